@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/cost"
 	"github.com/gesta-db/gesta/internal/errs"
@@ -357,7 +358,7 @@ func writeAppendResponse(w http.ResponseWriter, dst []byte, commit *event.Commit
 		} else {
 			dst = append(dst, ',')
 		}
-		dst = appendQuoted(dst, name)
+		dst = jsonquote.Append(dst, name)
 	}
 	if len(created) > 0 {
 		dst = append(dst, ']')
@@ -391,8 +392,8 @@ func streamPath(topic, key []byte) string {
 }
 
 func appendOutcome(dst []byte, s *event.Append, o *event.StreamOutcome) []byte {
-	dst = appendQuoted(append(dst, `{"topic":`...), string(s.Topic))
-	dst = appendQuoted(append(dst, `,"key":`...), string(s.Key))
+	dst = jsonquote.Append(append(dst, `{"topic":`...), string(s.Topic))
+	dst = jsonquote.Append(append(dst, `,"key":`...), string(s.Key))
 	dst = strconv.AppendUint(append(dst, `,"first_revision":`...), o.FirstRevision, 10)
 	dst = strconv.AppendUint(append(dst, `,"last_revision":`...), o.LastRevision, 10)
 	dst = strconv.AppendUint(append(dst, `,"first_offset":`...), o.FirstOffset, 10)

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/api/cloudevents"
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/api/jsonwalk"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -152,7 +153,7 @@ func attributes(h http.Header) ([]byte, error) {
 		line = append(line, `,"source":"urn:gesta:unstated"`...) // package cloudevents treats this source as absent
 	}
 	if contentType := h.Get("Content-Type"); contentType != "" {
-		line = appendQuoted(append(line, `,"datacontenttype":`...), contentType)
+		line = jsonquote.Append(append(line, `,"datacontenttype":`...), contentType)
 	}
 	for name, values := range h {
 		attr, isAttribute := strings.CutPrefix(name, "Ce-")
@@ -173,7 +174,7 @@ func attributes(h http.Header) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		line = appendQuoted(append(appendQuoted(append(line, ','), attr), ':'), value)
+		line = jsonquote.Append(append(jsonquote.Append(append(line, ','), attr), ':'), value)
 	}
 	return append(line, '}'), nil
 }

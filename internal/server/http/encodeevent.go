@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/api/cloudevents"
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
@@ -46,10 +47,10 @@ func (x envelope) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte
 func (x envelope) native(dst []byte, r *eventwire.Recorded) []byte {
 	dst = strconv.AppendUint(append(dst, `{"offset":`...), r.Offset, 10)
 	dst = strconv.AppendUint(append(dst, `,"revision":`...), r.Revision, 10)
-	dst = appendQuoted(append(dst, `,"topic":`...), r.Topic)
-	dst = appendQuoted(append(dst, `,"key":`...), r.Key)
-	dst = appendQuoted(append(dst, `,"id":`...), r.ID)
-	dst = appendQuoted(append(dst, `,"type":`...), r.Type)
+	dst = jsonquote.Append(append(dst, `,"topic":`...), r.Topic)
+	dst = jsonquote.Append(append(dst, `,"key":`...), r.Key)
+	dst = jsonquote.Append(append(dst, `,"id":`...), r.ID)
+	dst = jsonquote.Append(append(dst, `,"type":`...), r.Type)
 	if r.SchemaVersion > 0 {
 		dst = strconv.AppendUint(append(dst, `,"schema_version":`...), uint64(r.SchemaVersion), 10)
 	}
@@ -58,12 +59,12 @@ func (x envelope) native(dst []byte, r *eventwire.Recorded) []byte {
 		dst = appendTime(append(dst, `,"time":`...), r.Time)
 	}
 	if r.Source != "" {
-		dst = appendQuoted(append(dst, `,"source":`...), r.Source)
+		dst = jsonquote.Append(append(dst, `,"source":`...), r.Source)
 	}
 	dst = appendMetadata(dst, r.Metadata)
 	dst = appendTags(dst, r.Tags)
 	if r.ContentType != "" {
-		dst = appendQuoted(append(dst, `,"content_type":`...), r.ContentType)
+		dst = jsonquote.Append(append(dst, `,"content_type":`...), r.ContentType)
 	}
 	return append(x.data(dst, &r.Event), '}')
 }
@@ -83,7 +84,7 @@ func appendMetadata(dst []byte, metadata map[string]string) []byte {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendQuoted(append(appendQuoted(dst, name), ':'), metadata[name])
+		dst = jsonquote.Append(append(jsonquote.Append(dst, name), ':'), metadata[name])
 	}
 	return append(dst, '}')
 }
@@ -97,7 +98,7 @@ func appendTags(dst []byte, tags []string) []byte {
 		if i > 0 {
 			dst = append(dst, ',')
 		}
-		dst = appendQuoted(dst, tag)
+		dst = jsonquote.Append(dst, tag)
 	}
 	return append(dst, ']')
 }
@@ -113,7 +114,7 @@ func (x envelope) data(dst []byte, e *eventwire.Event) []byte {
 			return grown
 		}
 	} else if isText(e.Data) {
-		return appendQuoted(append(dst, `,"data":`...), string(e.Data))
+		return jsonquote.Append(append(dst, `,"data":`...), string(e.Data))
 	}
 	dst = base64.StdEncoding.AppendEncode(append(dst, `,"data_base64":"`...), e.Data)
 	return append(dst, '"')

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/api/jsonwalk"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -152,7 +153,7 @@ func same(t *testing.T, doc, got, want []byte) {
 			t.Fatalf("%q is %q, want %q (%v)", got, jsonwalk.Unquote(got), text, err)
 		}
 	}
-	if quoted := appendQuoted(nil, string(got)); !json.Valid(quoted) {
+	if quoted := jsonquote.Append(nil, string(got)); !json.Valid(quoted) {
 		t.Fatalf("%q is no JSON", quoted)
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -202,10 +203,10 @@ func (p *pageBuilder) write(w http.ResponseWriter, c *call, dst []byte) ([]byte,
 		dst = strconv.AppendUint(append(dst, `,"resolved_offset":`...), p.resolved, 10)
 	}
 	if next != "" {
-		dst = appendQuoted(append(dst, `,"next":`...), next)
+		dst = jsonquote.Append(append(dst, `,"next":`...), next)
 	}
 	if p.empty != "" {
-		dst = appendQuoted(append(dst, `,"empty":`...), p.empty)
+		dst = jsonquote.Append(append(dst, `,"empty":`...), p.empty)
 	}
 	if p.unmigrated.Events > 0 {
 		dst = appendUnmigrated(append(dst, `,"unmigrated":`...), p.unmigrated)
@@ -230,7 +231,7 @@ func (p *pageBuilder) headers(h http.Header) {
 // appendUnmigrated appends the number of events that could not be migrated, and the reason for the first of them.
 func appendUnmigrated(dst []byte, u event.Unmigrated) []byte {
 	dst = strconv.AppendUint(append(dst, `{"events":`...), u.Events, 10)
-	return append(appendQuoted(append(dst, `,"first":`...), u.First), '}')
+	return append(jsonquote.Append(append(dst, `,"first":`...), u.First), '}')
 }
 
 // revision returns the stream's revision if the page reaches its newest event without omitting any. A client can use it
