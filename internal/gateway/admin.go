@@ -60,7 +60,8 @@ func (g *Gateway) Allow(caller Caller, action Action, topic []byte) error {
 	return g.auth.Authorize(caller, action, topic)
 }
 
-// Sees reports whether the caller may perform the action. Use it instead of Allow to filter items out of a response.
+// Sees reports whether the caller may perform the action. Use it instead of Allow to decide whether an item appears in
+// a response.
 func (g *Gateway) Sees(caller Caller, action Action, topic []byte) bool {
 	return g.auth.Sees(caller, action, topic)
 }

@@ -41,8 +41,8 @@ type Call struct {
 	Created []string
 
 	started time.Time
-	epoch   *appendEpoch
-	inner   event.Call
+	epoch   *appendEpoch // epoch in which the call was queued
+	inner   event.Call   // the call as the router sees it
 }
 
 // appender authorizes appends, creates their topics if necessary and submits them to the router. It is safe for
@@ -122,6 +122,7 @@ func (a *appender) Append(ctx context.Context, caller Caller, commit *event.Comm
 	return outcome, created, err
 }
 
+// append is Append without tracing.
 func (a *appender) append(ctx context.Context, caller Caller, commit *event.Commit) (outcome event.Outcome, created []string, err error) {
 	done := make(chan struct{})
 	c := &Call{Commit: commit, Done: func(*Call) { close(done) }}
@@ -140,6 +141,7 @@ func (a *appender) append(ctx context.Context, caller Caller, commit *event.Comm
 	return *c.Outcome, c.Created, nil
 }
 
+// start applies the default deadline to c and prepares the call that the router receives.
 func (a *appender) start(c *Call, now time.Time) {
 	c.started = now
 	if c.Deadline.IsZero() {
@@ -148,7 +150,8 @@ func (a *appender) start(c *Call, now time.Time) {
 	c.inner = event.Call{Commit: c.Commit, Deadline: c.Deadline, Done: a.finish, User: c}
 }
 
-// onCallDone is the Done callback of every inner call.
+// onCallDone completes an append when its shard has responded, unless the append must be resubmitted to recreate a
+// deleted entity.
 func (a *appender) onCallDone(inner *event.Call) {
 	c := inner.User.(*Call)
 	c.Outcome = &inner.Outcome
@@ -159,6 +162,7 @@ func (a *appender) onCallDone(inner *event.Call) {
 	a.end(c, inner.Err)
 }
 
+// end completes c with err, which is nil on success, and notifies the listener.
 func (a *appender) end(c *Call, err error) {
 	c.Err = err
 	if notify := a.listener.AppendDone; notify != nil {
@@ -167,6 +171,7 @@ func (a *appender) end(c *Call, err error) {
 	c.Done(c)
 }
 
+// check returns an error if the node rejects writes, or if the caller may not append to one of the commit's topics.
 func (a *appender) check(caller Caller, commit *event.Commit) error {
 	if err := a.admission.admitAppend(); err != nil {
 		return err
@@ -214,6 +219,7 @@ func (a *appender) enableHistoryImport(ctx context.Context, c *Call, allow func(
 	return nil
 }
 
+// countEvents returns the number of events in all streams of a commit.
 func countEvents(commit *event.Commit) (n int) {
 	for i := range commit.Streams {
 		n += len(commit.Streams[i].Events)

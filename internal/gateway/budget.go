@@ -17,12 +17,12 @@ type Budget struct {
 	shared  *Budget // parent budget shared by all connections; nil if there is none
 
 	mu    sync.Mutex
-	used  int64
+	used  int64         // bytes reserved
 	freed chan struct{} // created by a waiter; closed and cleared when bytes are released
 }
 
-// Memory holds the budgets shared by all connections of a node. Responses have a separate budget so that clients that
-// stop reading cannot block other clients' writes.
+// Memory holds the budgets shared by all connections of a node: Requests for requests, and Answers for responses. They
+// are separate so that clients that stop reading cannot block other clients' writes.
 type Memory struct {
 	Requests, Answers *Budget
 }
@@ -44,6 +44,7 @@ func NewMemory(limit int64, l *limits.Limits) *Memory {
 	}
 }
 
+// newSharedBudget returns a node-wide budget of limit bytes.
 func newSharedBudget(limit int64) *Budget { return &Budget{setting: "memory_limit", limit: limit} }
 
 // NewBudget returns an empty request budget for one connection, nested in m unless m is nil.
@@ -64,8 +65,8 @@ func NewReplies(l *limits.Limits) *Budget {
 	return &Budget{setting: "in_flight_bytes", limit: max(l.InFlightBytes, maxConcurrentStates*int64(l.StateBytes))}
 }
 
-// Acquire reserves n bytes without blocking, or returns a Busy error. A request larger than the whole budget is admitted
-// if nothing else is in flight.
+// Acquire reserves n bytes without blocking, or returns a Busy error. A request larger than the whole budget is
+// admitted if nothing else is in flight.
 func (b *Budget) Acquire(n int) error {
 	full, _ := b.take(int64(n))
 	if full == nil {
@@ -74,6 +75,7 @@ func (b *Budget) Acquire(n int) error {
 	return full.busy()
 }
 
+// busy returns the Busy error that reports this budget as exhausted.
 func (b *Budget) busy() error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -51,6 +51,7 @@ type timeRange struct {
 	buckets  int
 }
 
+// parseTimeRange validates the range and bucket count of a request and applies their defaults.
 func (t topicsServer) parseTimeRange(q *gestav1.CountsRequest, topic Topic) (s timeRange, err error) {
 	buckets := uint64(cmp.Or(q.GetBuckets(), DefaultBuckets))
 	if buckets > MaxBuckets {
@@ -112,6 +113,7 @@ func parseTime(field, s string, now time.Time, topic Topic, fallback time.Time) 
 	return time.Time{}, errInvalidTime(field, s)
 }
 
+// errInvalidTime returns the error for a request field whose value s is not a time.
 func errInvalidTime(field, s string) error {
 	return errs.New(errs.Invalid, "%s has invalid time %.100q; use 2006-01-02T15:04:05Z, 2006-01-02 (UTC), -2h, start (topic creation) or end (now)", field, s).With("field", field)
 }

@@ -16,6 +16,7 @@ import (
 
 // Cursors stores named positions.
 type Cursors interface {
+	// Cursor returns the named cursor and whether it exists.
 	Cursor(name string) (Cursor, bool)
 	// Cursors returns, in name order, the cursors whose names have the prefix and sort after the given name.
 	Cursors(prefix, after string, limit int) (cursors []Cursor, more bool)
@@ -115,6 +116,7 @@ func checkCursor(name string) error {
 	return nil
 }
 
+// cursorMessage converts a cursor to its API message.
 func cursorMessage(c Cursor) *gestav1.Cursor {
 	return &gestav1.Cursor{Name: c.Name, Position: c.Position, Updated: timestamppb.New(c.Updated)}
 }
@@ -156,6 +158,7 @@ func (c cursorsServer) checkShardPosition(ctx context.Context, p position.Positi
 	return nil
 }
 
+// errForeignPosition returns the error for a position that this cluster's log does not contain.
 func errForeignPosition() error {
 	return errs.New(errs.Invalid, "position belongs to another cluster, or to a history that diverged in a recovery or restore; use one returned by this cluster").With("field", "position")
 }

@@ -12,6 +12,27 @@
 // The gateway is independent of any wire protocol: it uses the types of package event and coded errors. The router
 // locates a topic's shards and their leaders.
 //
+// # Terms
+//
+//   - A commit is an atomic append to one or more streams.
+//   - An entity is a stream whose events are produced by commands. Its kind is its topic.
+//   - A handler is an application process that executes the commands of some kinds. A service is the named group of
+//     handlers that serves a kind.
+//   - To fold is to compute an entity's state from its events.
+//   - A grant is the authorization of a long-lived call. It is revoked when the caller loses permission.
+//   - A budget limits bytes in flight; see [Budget].
+//
+// # Components
+//
+// [Gateway] embeds six components, which [New] connects:
+//
+//	admission      rejects requests while the node drains or is out of disk space
+//	topicManager   creates and deletes topics, ordered with the appends in flight
+//	appender       authorizes and submits appends
+//	readService    authorizes reads and compiles their filters
+//	entityService  authorizes and validates commands, state queries, deletions and handlers
+//	entityRouter   sends commands and state queries to the node that runs their entity
+//
 // Start reading at [Gateway.Submit] for appends, [Gateway.Read] for reads, [Gateway.Execute] for commands and
 // [Gateway.Call] for the admin API.
 package gateway

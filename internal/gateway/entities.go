@@ -31,12 +31,12 @@ type EntityOptions struct {
 	Listener  *entity.Listener
 	Placement Placement // if nil, all entities run on this node
 	Nodes     Nodes     // nil if there are no other nodes
-	// EveryState is passed to entity.Config.
+
+	// The next three functions configure the dispatcher. See the fields of entity.Config with the same names.
 	EveryState func() bool
-	// Kept is passed to entity.Config.
-	Kept func(kind string) entity.Kept
-	// Migrations is passed to entity.Config.
+	Kept       func(kind string) entity.Kept
 	Migrations func() entity.Migrations
+
 	// IDs is the prefix of generated command IDs. No other process may ever use the same prefix.
 	IDs string
 }
@@ -77,6 +77,7 @@ func (es *entityService) EntityStats() entity.Stats {
 	return es.dispatcher.Stats()
 }
 
+// errNoEntities returns the error for an entity request to a gateway without Options.Entities.
 func errNoEntities() error {
 	return errs.New(errs.Unsupported, "entities are not available on this node")
 }
@@ -199,6 +200,7 @@ func (es *entityService) StateInJSON(kind string, s *event.State) (*event.State,
 	return es.dispatcher.StateInJSON(kind, s)
 }
 
+// checkNames validates the kind and key of an entity.
 func (es *entityService) checkNames(kind, key string) error {
 	if err := event.CheckTopic(kind); err != nil {
 		return errs.New(errs.Invalid, "kind: %w", err).With("field", "kind")

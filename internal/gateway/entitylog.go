@@ -85,8 +85,9 @@ func (l *entityLog) Prepare(ctx context.Context, kind string) error {
 // versionScanTimeout limits the duration of one call to Versions.
 const versionScanTimeout = 10 * time.Second
 
-// Versions scans a topic's events after a position, or all of them if the position is empty, and returns the position
-// reached. After versionScanTimeout it fails with Unavailable, and the next call resumes from that position.
+// Versions calls found with the type, schema version and encoding of each of a topic's events after a position, or of
+// all events if the position is empty. It returns the position reached. After versionScanTimeout it fails with
+// Unavailable, and the caller can resume from that position.
 func (l *entityLog) Versions(ctx context.Context, topic, after string, found func(typ []byte, version uint32, event []byte)) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, versionScanTimeout)
 	defer cancel()

@@ -48,6 +48,7 @@ func (s *readService) ApplyFilter(spec *event.ReadSpec, f Filter) (err error) {
 	return nil
 }
 
+// filterValues converts the values of a filter field to bytes. It rejects empty values and more than limit of them.
 func filterValues(field string, given []string, limit int) (list [][]byte, err error) {
 	if len(given) > limit {
 		return nil, errs.New(errs.TooLarge, "%d %s exceed the maximum of %d", len(given), field, limit).With("field", field).With("max", strconv.Itoa(limit))

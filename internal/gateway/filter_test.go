@@ -90,7 +90,7 @@ func TestWhereFilterStopsOnCancel(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := r.Next(ctx); !errors.Is(err, context.Canceled) || len(failed) != 0 {
-		t.Fatalf("%v, told %v", err, failed)
+		t.Fatalf("%v, reported failures %v", err, failed)
 	}
 	again, err := f.Read(t.Context(), anonymous, 1, spec)
 	if err != nil {
@@ -101,6 +101,6 @@ func TestWhereFilterStopsOnCancel(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, err := f.Read(t.Context(), anonymous, 2, event.ReadSpec{Scope: event.ScopeAll}); errs.CodeOf(err) != errs.NotFound || len(failed) != 1 {
-		t.Fatalf("%v, told %v", err, failed)
+		t.Fatalf("%v, reported failures %v", err, failed)
 	}
 }

@@ -123,7 +123,7 @@ func TestConcurrentAppendsCreateTopicOnce(t *testing.T) {
 	}
 	wg.Wait()
 	if len(made) != 1 || f.topics.Made() != 1 {
-		t.Fatalf("told %v, made %d", made, f.topics.Made())
+		t.Fatalf("reported %v, created %d", made, f.topics.Made())
 	}
 }
 
@@ -470,7 +470,7 @@ func TestListener(t *testing.T) {
 	must(f.DeleteTopic(t.Context(), anonymous, "b"))
 	want := []string{"created a", "append 1 <nil>", "append 1 broken", "read", "batch 1 false", "end", "created b", "deleted b"}
 	if fmt.Sprint(events) != fmt.Sprint(want) {
-		t.Fatalf("told %q, want %q", events, want)
+		t.Fatalf("reported %q, want %q", events, want)
 	}
 }
 

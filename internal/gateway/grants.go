@@ -35,6 +35,8 @@ func (r *grantedReader) Next(ctx context.Context) (event.Batch, error) {
 	return b, err
 }
 
+// contextFor returns a child of ctx that is also canceled when the grant is revoked. It reuses the child for as long as
+// ctx stays the same.
 func (r *grantedReader) contextFor(ctx context.Context) context.Context {
 	if ctx != r.lastCtx {
 		if r.cancel != nil {
@@ -108,6 +110,7 @@ func (es *entityService) grantKinds(caller Caller, kinds []entity.KindConfig) (g
 	return grants, nil
 }
 
+// releaseAll releases every grant.
 func releaseAll(grants []*authz.Grant) {
 	for _, g := range grants {
 		g.Release()

@@ -36,6 +36,7 @@ func (s *readService) Read(ctx context.Context, caller Caller, shard uint32, spe
 	return s.instrument(r), nil
 }
 
+// read is Read without notifying the listener.
 func (s *readService) read(ctx context.Context, caller Caller, spec event.ReadSpec) (event.Reader, error) {
 	if err := s.admission.admit(); err != nil {
 		return nil, err
@@ -91,6 +92,7 @@ func (s *readService) instrument(r event.Reader) event.Reader {
 	return &instrumentedReader{Reader: r, reads: s}
 }
 
+// instrumentedReader is a reader that reports its batches, errors and end to the listener.
 type instrumentedReader struct {
 	event.Reader
 	reads  *readService
@@ -98,6 +100,7 @@ type instrumentedReader struct {
 	closed bool
 }
 
+// Next implements event.Reader.
 func (r *instrumentedReader) Next(ctx context.Context) (event.Batch, error) {
 	notify := r.reads.listener.ReadBatch
 	if notify == nil {
@@ -111,18 +114,20 @@ func (r *instrumentedReader) Next(ctx context.Context) (event.Batch, error) {
 		r.reads.reportReadError(err)
 		return b, err
 	}
-	notify(time.Since(start), len(b.Events), sizeOf(b.Events), r.live)
+	notify(time.Since(start), len(b.Events), totalBytes(b.Events), r.live)
 	r.live = r.live || b.Live
 	return b, nil
 }
 
-func sizeOf(events [][]byte) (n int) {
+// totalBytes returns the combined size of encoded events.
+func totalBytes(events [][]byte) (n int) {
 	for _, e := range events {
 		n += len(e)
 	}
 	return n
 }
 
+// Close implements event.Reader.
 func (r *instrumentedReader) Close() {
 	r.Reader.Close()
 	if notify := r.reads.listener.ReadEnded; notify != nil && !r.closed {

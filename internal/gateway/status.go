@@ -39,7 +39,7 @@ type Check struct {
 }
 
 // Ready reports whether the node can serve calls, and returns the result of each check. It does not cover individual
-// shards; see ClusterStatus.
+// shards; the cluster status does.
 func (g *Gateway) Ready() (bool, []Check) {
 	checks := []Check{g.clusterCheck(), g.diskCheck(), g.drainCheck()}
 	for _, own := range g.checks {
@@ -59,6 +59,7 @@ func ErrStarting(checks []Check) *errs.Error {
 	return errs.New(errs.Unavailable, "%s", strings.Join(reasons(checks), "; ")).With("reason", "starting")
 }
 
+// reasons returns the failure reasons and warnings of the checks.
 func reasons(checks []Check) (reason []string) {
 	for _, c := range checks {
 		if c.Reason != "" {

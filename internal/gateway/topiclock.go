@@ -16,6 +16,7 @@ type nameLocks struct {
 	byName map[string]chan struct{} // each channel is closed on unlock
 }
 
+// locked reports whether the named topic is being created or deleted.
 func (n *nameLocks) locked(name []byte) bool {
 	if n.held.Load() == 0 {
 		return false
@@ -25,6 +26,7 @@ func (n *nameLocks) locked(name []byte) bool {
 	return n.byName[string(name)] != nil
 }
 
+// lock blocks until it has locked the name. It returns an Unavailable error if ctx ends first.
 func (n *nameLocks) lock(ctx context.Context, name string) error {
 	for {
 		freed := n.tryLock(name)
@@ -54,6 +56,7 @@ func (n *nameLocks) tryLock(name string) <-chan struct{} {
 	return nil
 }
 
+// unlock unlocks the name and wakes its waiters.
 func (n *nameLocks) unlock(name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -62,8 +65,8 @@ func (n *nameLocks) unlock(name string) {
 	n.held.Add(-1)
 }
 
-// appendEpoch counts the in-flight appends that started in one period, so that a topic deletion can wait for them
-// without waiting for later appends.
+// appendEpoch counts the in-flight appends that were queued between two topic deletions, so that a deletion can wait
+// for them without waiting for later appends.
 type appendEpoch struct {
 	prev      *appendEpoch // previous epoch, which may still have appends in flight
 	pending   atomic.Int64 // appends in flight, plus one until wait is called
@@ -71,14 +74,17 @@ type appendEpoch struct {
 	once      sync.Once
 }
 
+// newAppendEpoch returns an empty epoch that follows before, which may be nil.
 func newAppendEpoch(before *appendEpoch) *appendEpoch {
 	f := &appendEpoch{prev: before, completed: make(chan struct{})}
 	f.pending.Store(1)
 	return f
 }
 
+// add registers n appends. Each must call done when it completes.
 func (f *appendEpoch) add(n int) { f.pending.Add(int64(n)) }
 
+// done records that one append has completed.
 func (f *appendEpoch) done() {
 	if f.pending.Add(-1) == 0 {
 		close(f.completed)

@@ -33,6 +33,7 @@ type topicsServer struct {
 	retention func(ctx context.Context, t *Topic, all bool) *gestav1.TopicKeep // see Options.Keep
 }
 
+// errUnknownTopic returns the NotFound error for a topic.
 func errUnknownTopic(name string) *errs.Error {
 	return errs.New(errs.NotFound, "topic %s not found", name).With("topic", name)
 }
@@ -61,6 +62,7 @@ func (t topicsServer) CreateTopic(ctx context.Context, q *gestav1.CreateTopicReq
 	return &gestav1.CreateTopicResponse{Topic: topicMessage(&made, 0)}, nil // a new topic has no events
 }
 
+// topicMessage converts a topic and its event count to the API message.
 func topicMessage(t *Topic, events uint64) *gestav1.Topic {
 	m := &gestav1.Topic{Name: t.Name, Created: timestamppb.New(t.Created), Shard: t.Shard, Partitions: t.Shards(), Events: events}
 	if t.Kafka != "" {
@@ -123,6 +125,7 @@ func (t topicsServer) ListTopics(ctx context.Context, q *gestav1.ListTopicsReque
 	return list, nil
 }
 
+// pageSize validates the limit of a list request. Zero selects DefaultPageSize.
 func pageSize(limit uint32) (int, error) {
 	switch {
 	case limit == 0:

@@ -17,6 +17,7 @@ type Tracer interface {
 
 // Span is one operation in a trace. It may be ended by a different goroutine than the one that started it.
 type Span interface {
+	// Text and Number set a string and an integer attribute.
 	Text(name, value string)
 	Number(name string, value int64)
 	// End must be called once, with the error returned to the caller or nil on success.

@@ -32,6 +32,8 @@ func (srv *Server) adminRoutes(routes []route) []route {
 	return routes
 }
 
+// adminCall returns the handler for an admin API call. It decodes the request, calls the gateway and encodes the
+// response.
 func (srv *Server) adminCall(a *admin.Call) handler {
 	return func(w http.ResponseWriter, c *call) error {
 		request := a.NewRequest()
@@ -117,6 +119,7 @@ func (srv *Server) readObject(w http.ResponseWriter, c *call, v any) error {
 	return nil
 }
 
+// readQuery sets the request's fields from the query parameters.
 func readQuery(c *call, a *admin.Call, request proto.Message) error {
 	names := make([]string, len(a.InQuery))
 	for i, f := range a.InQuery {
@@ -128,7 +131,7 @@ func readQuery(c *call, a *admin.Call, request proto.Message) error {
 	}
 	for i, f := range a.InQuery {
 		if names[i] == "limit" {
-			if _, err := q.page(gateway.DefaultPageSize); err != nil {
+			if _, err := q.pageLimit(gateway.DefaultPageSize); err != nil {
 				return err
 			}
 		}

@@ -19,6 +19,7 @@ import (
 //go:embed openapi.yaml docs.html docs.js docs.css
 var docFiles embed.FS
 
+// pageTypes maps the file extensions of the documentation routes to their content types.
 var pageTypes = map[string]string{
 	"yaml": "application/yaml", "json": typeJSON, "html": "text/html; charset=utf-8", "js": "text/javascript; charset=utf-8", "css": "text/css; charset=utf-8",
 }
@@ -63,8 +64,8 @@ var openAPI = sync.OnceValues(func() (document map[string]any, more bool) {
 	return document, admin.Describe(document)
 })
 
-// openYAML returns the OpenAPI document as YAML. If nothing was added, that is the original file.
-var openYAML = sync.OnceValues(func() ([]byte, error) {
+// openAPIYAML returns the OpenAPI document as YAML. If nothing was added, that is the original file.
+var openAPIYAML = sync.OnceValues(func() ([]byte, error) {
 	document, more := openAPI()
 	if !more {
 		return docFiles.ReadFile("openapi.yaml")
@@ -72,7 +73,8 @@ var openYAML = sync.OnceValues(func() ([]byte, error) {
 	return yaml.Marshal(document)
 })
 
-var openJSON = sync.OnceValues(func() ([]byte, error) {
+// openAPIJSON returns the OpenAPI document as JSON.
+var openAPIJSON = sync.OnceValues(func() ([]byte, error) {
 	document, _ := openAPI()
 	var text bytes.Buffer
 	e := json.NewEncoder(&text)

@@ -19,13 +19,13 @@ import (
 type scope uint8
 
 const (
-	scopeStream scope = iota
-	scopeTopic
-	scopeCommit
+	scopeStream scope = iota // the path names the topic and the key
+	scopeTopic               // the path names the topic
+	scopeCommit              // the body names the streams
 )
 
-// allows returns the members that a body may have in this scope.
-func (s scope) allows() members {
+// allows returns the JSON keys that the top-level object of a body may have in this scope.
+func (s scope) allows() memberSet {
 	switch s {
 	case scopeCommit:
 		return memberStreams | memberCommandID | memberNoCreate
@@ -46,10 +46,10 @@ const (
 type bodyFormat uint8
 
 const (
-	bodyNative bodyFormat = iota
-	bodyStructured
-	bodyBatch
-	bodyBinary
+	bodyNative     bodyFormat = iota // native JSON
+	bodyStructured                   // one CloudEvent in JSON
+	bodyBatch                        // a JSON array of CloudEvents
+	bodyBinary                       // one CloudEvent whose data is the body and whose attributes are headers
 )
 
 // appendRequest is an append being parsed. Native JSON is transcoded to the wire encoding of gesta.v1.AppendRequest,
@@ -58,10 +58,10 @@ type appendRequest struct {
 	*call
 	scope     scope
 	format    bodyFormat
-	condition condition // from the headers
-	command   []byte
-	noCreate  bool
-	out       wire.Codec
+	condition condition  // from the headers
+	command   []byte     // command ID; empty if there is none
+	noCreate  bool       // fail instead of creating a missing topic
+	out       wire.Codec // receives the transcoded native JSON
 
 	// Indexes of the stream and event being parsed, used in field names of errors; -1 outside a stream or event.
 	stream, event int
@@ -69,16 +69,22 @@ type appendRequest struct {
 	byStream [][]cloudEvent
 }
 
+// appendStream serves an append to the stream that the path names.
 func (srv *Server) appendStream(w http.ResponseWriter, c *call) error {
 	return srv.append(w, c, scopeStream)
 }
+
+// appendTopic serves an append to the topic that the path names. The body provides the key.
 func (srv *Server) appendTopic(w http.ResponseWriter, c *call) error {
 	return srv.append(w, c, scopeTopic)
 }
+
+// appendCommit serves an atomic append to the streams that the body lists.
 func (srv *Server) appendCommit(w http.ResponseWriter, c *call) error {
 	return srv.append(w, c, scopeCommit)
 }
 
+// append parses an append request, commits it and writes the outcome.
 func (srv *Server) append(w http.ResponseWriter, c *call, s scope) error {
 	buf := newScratch()
 	defer buf.free()
@@ -120,10 +126,10 @@ func (srv *Server) append(w http.ResponseWriter, c *call, s scope) error {
 
 // decode builds the commit. It returns nil for an empty batch of CloudEvents, which is valid.
 func (q *appendRequest) decode(body []byte) (*event.Commit, error) {
-	if err := q.headers(); err != nil {
+	if err := q.parseHeaders(); err != nil {
 		return nil, err
 	}
-	if err := q.read(body); err != nil {
+	if err := q.parseBody(body); err != nil {
 		return nil, err
 	}
 	if q.format == bodyBatch && len(q.byStream) == 0 {
@@ -137,7 +143,8 @@ func (q *appendRequest) decode(body []byte) (*event.Commit, error) {
 	return event.DecodeTraced(q.out.Bytes(), q.gw.Limits(), rand.Text, traceparent)
 }
 
-func (q *appendRequest) headers() (err error) {
+// parseHeaders sets the condition, format and options of the request from its headers and query.
+func (q *appendRequest) parseHeaders() (err error) {
 	if q.condition, err = headerCondition(q.Header); err != nil {
 		return err
 	}
@@ -191,6 +198,7 @@ func checkEncoding(h http.Header) error {
 	return withStatus(http.StatusUnsupportedMediaType, "unsupported media type", invalidField("Content-Encoding", "unsupported Content-Encoding %.40q; send the body uncompressed", encoding))
 }
 
+// setIdempotencyKey uses the Idempotency-Key header as the command ID.
 func (q *appendRequest) setIdempotencyKey() error {
 	key, err := idempotencyKey(q.Header)
 	if err != nil {
@@ -199,6 +207,8 @@ func (q *appendRequest) setIdempotencyKey() error {
 	return q.setCommand("Idempotency-Key", []byte(key))
 }
 
+// setCommand sets the command ID, which deduplicates retries. It rejects an ID that differs from one already set, and
+// attributes the error to field.
 func (q *appendRequest) setCommand(field string, id []byte) error {
 	if len(q.command) > 0 && string(q.command) != string(id) {
 		return invalidField(field, "Idempotency-Key and command_id differ; set only one")
@@ -207,9 +217,10 @@ func (q *appendRequest) setCommand(field string, id []byte) error {
 	return nil
 }
 
-func (q *appendRequest) read(body []byte) error {
+// parseBody parses the body according to q.format.
+func (q *appendRequest) parseBody(body []byte) error {
 	if q.format == bodyBinary {
-		return q.binary(body, q.Header)
+		return q.parseBinary(body, q.Header)
 	}
 	body, err := checkJSON(body)
 	if err != nil {
@@ -222,9 +233,9 @@ func (q *appendRequest) read(body []byte) error {
 		return errs.As(err).With("field", "body")
 	}
 	if q.format == bodyStructured {
-		return q.structured(body)
+		return q.parseStructured(body)
 	}
-	return q.batch(body)
+	return q.parseBatch(body)
 }
 
 // typicalStreamBytes is the estimated encoded size of one stream in a request.
@@ -265,7 +276,7 @@ func (q *appendRequest) fieldPath(name string) string {
 func (q *appendRequest) translateError(err error) error {
 	e := errs.As(err)
 	field := e.Details["field"]
-	name := q.nameOf(field)
+	name := q.requestFieldName(field)
 	if name == field || q.format == bodyNative && q.scope == scopeCommit {
 		return err
 	}
@@ -276,7 +287,8 @@ func (q *appendRequest) translateError(err error) error {
 	return translated
 }
 
-func (q *appendRequest) nameOf(field string) string {
+// requestFieldName maps a field path of gesta.v1.AppendRequest to its name in the HTTP request.
+func (q *appendRequest) requestFieldName(field string) string {
 	rest, inStream := strings.CutPrefix(field, "streams[")
 	if !inStream {
 		if field == "streams" && q.scope != scopeCommit {
@@ -320,6 +332,7 @@ func (q *appendRequest) cloudName(stream int, name string) string {
 	return orBody(name)
 }
 
+// cloudAttributes maps event fields to their CloudEvents attributes, where the names differ.
 var cloudAttributes = map[string]string{"content_type": "datacontenttype", "schema_version": "gestaschemaversion", "key": "subject"}
 
 // batchField returns the field name of an attribute of the i-th event in a batch.
@@ -331,6 +344,7 @@ func batchField(i int, name string) string {
 	return field
 }
 
+// orBody returns name, or "body" if name is empty.
 func orBody(name string) string {
 	if name == "" {
 		return "body"
@@ -338,6 +352,7 @@ func orBody(name string) string {
 	return name
 }
 
+// jsonHeader is a shared Content-Type value, which saves an allocation per response.
 var jsonHeader = []string{typeJSON}
 
 // writeAppendResponse writes the outcome of a commit. It builds the body in dst and returns that buffer for reuse.
@@ -383,6 +398,7 @@ func writeAppendResponse(w http.ResponseWriter, dst []byte, commit *event.Commit
 	return dst
 }
 
+// streamPath returns the URL path from which a stream can be read.
 func streamPath(topic, key []byte) string {
 	escaped := url.PathEscape(string(key))
 	if escaped == "." || escaped == ".." {
@@ -391,6 +407,7 @@ func streamPath(topic, key []byte) string {
 	return "/v1/streams/" + string(topic) + "/" + escaped + "/events"
 }
 
+// appendOutcome appends a JSON object with the revisions and offsets that one stream's events received.
 func appendOutcome(dst []byte, s *event.Append, o *event.StreamOutcome) []byte {
 	dst = jsonquote.Append(append(dst, `{"topic":`...), string(s.Topic))
 	dst = jsonquote.Append(append(dst, `,"key":`...), string(s.Key))

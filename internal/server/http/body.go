@@ -24,10 +24,13 @@ type scratch struct {
 // maxPooledBytes is the capacity of the largest buffer that is kept for reuse.
 const maxPooledBytes = limits.MiB
 
+// scratches pools the buffers of requests.
 var scratches = sync.Pool{New: func() any { return new(scratch) }}
 
+// newScratch returns pooled buffers, which the caller must free.
 func newScratch() *scratch { return scratches.Get().(*scratch) }
 
+// free returns the buffers to the pool, except for oversized ones.
 func (s *scratch) free() {
 	if cap(s.in) > maxPooledBytes {
 		s.in = nil
@@ -41,6 +44,7 @@ func (s *scratch) free() {
 // requestOverhead is the estimated memory cost of a request, in addition to its body.
 const requestOverhead = 512
 
+// budgetKey is the context key of a connection's connBudget.
 type budgetKey struct{}
 
 // withBudget attaches an in-flight budget to a connection. The budget is created on first use, because the gateway may
@@ -49,6 +53,7 @@ func (srv *Server) withBudget(ctx context.Context, _ net.Conn) context.Context {
 	return context.WithValue(ctx, budgetKey{}, &connBudget{server: srv})
 }
 
+// connBudget holds the lazily created request budget of one connection.
 type connBudget struct {
 	server *Server
 	once   sync.Once
@@ -75,7 +80,7 @@ func (srv *Server) readBody(w http.ResponseWriter, c *call, s *scratch) (done fu
 		return nil, bodyTooLarge(limit, c)
 	}
 	r := reservation{budget: budgetOf(c)}
-	if err := srv.fill(w, c, s, limit, &r); err != nil {
+	if err := srv.fillBody(w, c, s, limit, &r); err != nil {
 		r.free()
 		return nil, err
 	}
@@ -115,7 +120,8 @@ func (srv *Server) skipBody(w http.ResponseWriter, c *call) error {
 	return err
 }
 
-func (srv *Server) fill(w http.ResponseWriter, c *call, s *scratch, limit int, r *reservation) (err error) {
+// fillBody reads a body of at most limit bytes into s.in, and grows r to cover it.
+func (srv *Server) fillBody(w http.ResponseWriter, c *call, s *scratch, limit int, r *reservation) (err error) {
 	s.in, err = readUpTo(c.Body, s.in[:0], unreservedBytes)
 	for errors.Is(err, errTooLong) && len(s.in) <= limit {
 		// If the length is known, reserve it all at once, so that partial reservations cannot deadlock each other.
@@ -148,8 +154,10 @@ func (srv *Server) fill(w http.ResponseWriter, c *call, s *scratch, limit int, r
 	return invalidField("body", "incomplete request body: %v", err)
 }
 
+// errTooLong is returned by readUpTo when the input exceeds the limit.
 var errTooLong = errors.New("size limit exceeded")
 
+// readUpTo appends the rest of r to b. It returns errTooLong, along with the bytes read, once b is longer than limit.
 func readUpTo(r io.Reader, b []byte, limit int) ([]byte, error) {
 	for {
 		if len(b) > limit {
@@ -167,6 +175,7 @@ func readUpTo(r io.Reader, b []byte, limit int) ([]byte, error) {
 	}
 }
 
+// bodyTooLarge returns the error for a body of more than limit bytes.
 func bodyTooLarge(limit int, c *call) error {
 	return errs.New(errs.TooLarge, "request body exceeds %d bytes (commit_bytes is %d); split the request", limit, c.gw.Limits().CommitBytes).
 		With("field", "body").With("limit", "commit_bytes")

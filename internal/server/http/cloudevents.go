@@ -22,8 +22,8 @@ type cloudEvent struct {
 	index int
 }
 
-// structured parses a body that is a single CloudEvent in JSON.
-func (q *appendRequest) structured(body []byte) error {
+// parseStructured parses a body that is a single CloudEvent in JSON.
+func (q *appendRequest) parseStructured(body []byte) error {
 	if len(body) == 0 || body[0] != '{' {
 		return invalidField("body", "body must be a single CloudEvent (a JSON object)")
 	}
@@ -34,8 +34,8 @@ func (q *appendRequest) structured(body []byte) error {
 	return q.groupBySubject([]cloudEvent{one})
 }
 
-// batch parses a body that is a JSON array of CloudEvents, which form one commit.
-func (q *appendRequest) batch(body []byte) error {
+// parseBatch parses a body that is a JSON array of CloudEvents, which form one commit.
+func (q *appendRequest) parseBatch(body []byte) error {
 	list, ok := jsonwalk.List(body)
 	if !ok {
 		return invalidField("body", "body must be a batch of CloudEvents (a JSON array)")
@@ -60,6 +60,7 @@ func (q *appendRequest) batch(body []byte) error {
 	return q.groupBySubject(events)
 }
 
+// parseCloudEvent parses one CloudEvent in JSON. Errors are attributed to field.
 func parseCloudEvent(v []byte, field string) (one cloudEvent, err error) {
 	if one.key, one.event, err = cloudevents.ParseJSON(v); err != nil {
 		return one, invalidField(field, "%s is not a valid CloudEvent 1.0: %w", field, err)
@@ -112,13 +113,13 @@ func (q *appendRequest) cloudCommit(traceparent string) *event.CommitSpec {
 	return spec
 }
 
-// binary parses a CloudEvent in binary mode: the body is the event's data, and the Ce-* headers are its attributes.
-// Only the type is required.
-func (q *appendRequest) binary(body []byte, h http.Header) error {
+// parseBinary parses a CloudEvent in binary mode: the body is the event's data, and the Ce-* headers are its
+// attributes. Only the type is required.
+func (q *appendRequest) parseBinary(body []byte, h http.Header) error {
 	if h.Get("Ce-Type") == "" {
 		return invalidField("Ce-Type", "missing Ce-Type header: with Content-Type %.80q, the body is the event's data and Ce-Type is its type; to send events as JSON, use Content-Type: application/json", h.Get("Content-Type"))
 	}
-	line, err := attributes(h)
+	line, err := headersToCloudEvent(h)
 	if err != nil {
 		return err
 	}
@@ -146,8 +147,8 @@ func dataOf(body []byte, declared string) (data []byte, contentType string, err 
 	return data, declared, nil
 }
 
-// attributes converts the Ce-* headers to a JSON CloudEvent without data.
-func attributes(h http.Header) ([]byte, error) {
+// headersToCloudEvent converts the Ce-* headers to a JSON CloudEvent without data.
+func headersToCloudEvent(h http.Header) ([]byte, error) {
 	line := []byte(`{"specversion":"1.0"`)
 	if h.Get("Ce-Source") == "" {
 		line = append(line, `,"source":"urn:gesta:unstated"`...) // package cloudevents treats this source as absent

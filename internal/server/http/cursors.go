@@ -14,6 +14,7 @@ import (
 
 func cursorsOf(c *call) gestav1.CursorsClient { return gestav1.NewCursorsClient(c.gw.As(c.caller)) }
 
+// getCursor returns a cursor, with its position as the ETag.
 func (srv *Server) getCursor(w http.ResponseWriter, c *call) error {
 	if _, err := parseQuery(c.Request); err != nil {
 		return err
@@ -30,6 +31,7 @@ func (srv *Server) getCursor(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
+// putCursor creates or moves a cursor. The expected position may come from a conditional header or the body.
 func (srv *Server) putCursor(w http.ResponseWriter, c *call) error {
 	if _, err := parseQuery(c.Request); err != nil {
 		return err
@@ -115,6 +117,7 @@ func parseCursorUpdate(body []byte) (to string, expect *string, err error) {
 	return *given["position"], given["expected_position"], nil
 }
 
+// deleteCursor deletes a cursor.
 func (srv *Server) deleteCursor(w http.ResponseWriter, c *call) error {
 	if _, err := parseQuery(c.Request); err != nil {
 		return err
@@ -151,4 +154,5 @@ func cursorCondition(h http.Header) (expect *string, err error) {
 	return &positions[0], nil
 }
 
+// quotedTag formats a position as an entity tag.
 func quotedTag(position string) string { return `"` + position + `"` }

@@ -17,18 +17,18 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// envelope selects the JSON encoding of an event.
-type envelope struct {
+// eventEncoder encodes recorded events as JSON, in the native format or as CloudEvents.
+type eventEncoder struct {
 	cloud bool // encode as a CloudEvent instead of native JSON
 	lines bool // encode on a single line
-	// json, if not nil, converts an event's data to JSON where a schema makes that possible.
-	json func(recorded []byte) []byte
+	// toJSON, if not nil, converts an event's data to JSON where a schema makes that possible.
+	toJSON func(recorded []byte) []byte
 }
 
 // append appends the encoding of a recorded event, and sets view to its fields.
-func (x envelope) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte, error) {
-	if x.json != nil {
-		recorded = x.json(recorded)
+func (x eventEncoder) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte, error) {
+	if x.toJSON != nil {
+		recorded = x.toJSON(recorded)
 	}
 	if err := eventwire.AliasRecorded(recorded, view); err != nil {
 		return dst, errs.New(errs.Corrupt, "cannot decode stored event: %w", err)
@@ -44,7 +44,7 @@ func (x envelope) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte
 }
 
 // native appends an event in the native JSON format. Empty fields are omitted.
-func (x envelope) native(dst []byte, r *eventwire.Recorded) []byte {
+func (x eventEncoder) native(dst []byte, r *eventwire.Recorded) []byte {
 	dst = strconv.AppendUint(append(dst, `{"offset":`...), r.Offset, 10)
 	dst = strconv.AppendUint(append(dst, `,"revision":`...), r.Revision, 10)
 	dst = jsonquote.Append(append(dst, `,"topic":`...), r.Topic)
@@ -69,12 +69,14 @@ func (x envelope) native(dst []byte, r *eventwire.Recorded) []byte {
 	return append(x.data(dst, &r.Event), '}')
 }
 
+// appendTime appends t as a JSON string in RFC 3339 format and UTC.
 func appendTime(dst []byte, t time.Time) []byte {
 	dst = append(dst, '"')
 	dst = t.UTC().AppendFormat(dst, time.RFC3339Nano)
 	return append(dst, '"')
 }
 
+// appendMetadata appends the "metadata" member of an event, unless it is empty.
 func appendMetadata(dst []byte, metadata map[string]string) []byte {
 	if len(metadata) == 0 {
 		return dst
@@ -89,6 +91,7 @@ func appendMetadata(dst []byte, metadata map[string]string) []byte {
 	return append(dst, '}')
 }
 
+// appendTags appends the "tags" member of an event, unless it is empty.
 func appendTags(dst []byte, tags []string) []byte {
 	if len(tags) == 0 {
 		return dst
@@ -105,7 +108,7 @@ func appendTags(dst []byte, tags []string) []byte {
 
 // data appends the event's data in the most readable form that round-trips when posted again: JSON as is, other text as
 // a string, and anything else in base64.
-func (x envelope) data(dst []byte, e *eventwire.Event) []byte {
+func (x eventEncoder) data(dst []byte, e *eventwire.Event) []byte {
 	if len(e.Data) == 0 {
 		return dst
 	}
@@ -120,8 +123,9 @@ func (x envelope) data(dst []byte, e *eventwire.Event) []byte {
 	return append(dst, '"')
 }
 
-// value appends JSON data as stored. For line-based formats, it removes line breaks.
-func (x envelope) value(dst, data []byte) ([]byte, bool) {
+// value appends JSON data as stored, and reports whether the data is valid JSON. For line-based formats, it removes
+// line breaks.
+func (x eventEncoder) value(dst, data []byte) ([]byte, bool) {
 	if x.lines {
 		return jsondata.AppendLine(dst, data)
 	}

@@ -26,6 +26,7 @@ type Entities interface {
 	DeleteEntity(context.Context, gateway.Caller, *gateway.Deletion) (event.Outcome, error)
 }
 
+// entities returns Options.Entities, or the gateway if that is nil.
 func (srv *Server) entities(c *call) Entities {
 	if srv.opts.Entities != nil {
 		return srv.opts.Entities
@@ -42,7 +43,8 @@ type payloadJSON struct {
 	DataBase64  []byte          `json:"data_base64,omitempty"`
 }
 
-func valueOf(p event.Payload, version uint32) *payloadJSON {
+// newPayloadJSON converts a reply or state to its form in a response. version is 0 for a reply.
+func newPayloadJSON(p event.Payload, version uint32) *payloadJSON {
 	v := &payloadJSON{Type: p.Type, Version: version, ContentType: p.ContentType}
 	if v.ContentType == "" {
 		v.ContentType = typeJSON
@@ -56,11 +58,12 @@ func valueOf(p event.Payload, version uint32) *payloadJSON {
 	return v
 }
 
+// stateOf converts a state to its form in a response. It returns nil for nil.
 func stateOf(s *event.State) *payloadJSON {
 	if s == nil {
 		return nil
 	}
-	return valueOf(s.Payload, s.Version)
+	return newPayloadJSON(s.Payload, s.Version)
 }
 
 // executeResponse is the response to a command.
@@ -73,10 +76,11 @@ type executeResponse struct {
 	Repeated bool         `json:"repeated"`
 	Reply    *payloadJSON `json:"reply,omitempty"`
 	State    *payloadJSON `json:"state,omitempty"`
-	// Overtaken is copied from entity.Outcome.
+	// Overtaken reports an interleaved write to a Kafka-backed topic; see entity.Outcome.
 	Overtaken bool `json:"overtaken,omitempty"`
 }
 
+// execute sends a command to an entity and writes the outcome.
 func (srv *Server) execute(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "return_state", "expect")
 	if err != nil {
@@ -119,7 +123,7 @@ func (srv *Server) execute(w http.ResponseWriter, c *call) error {
 		a.Position = o.Position.String()
 	}
 	if o.Reply != nil {
-		a.Reply = valueOf(*o.Reply, 0)
+		a.Reply = newPayloadJSON(*o.Reply, 0)
 	}
 	w.Header().Set("ETag", etag(o.Revision))
 	respond(w, http.StatusOK, a)
@@ -211,7 +215,7 @@ func metadataOf(h http.Header) (pairs []event.Pair, err error) {
 		}
 	}
 	if len(ceHeaders) > 1 {
-		line, err := attributes(ceHeaders)
+		line, err := headersToCloudEvent(ceHeaders)
 		if err != nil {
 			return nil, err
 		}
@@ -236,6 +240,7 @@ type stateResponse struct {
 	State    *payloadJSON `json:"state"`
 }
 
+// entityState returns an entity's current state, or its state at the given revision or point.
 func (srv *Server) entityState(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "revision", "at")
 	if err != nil {
@@ -270,6 +275,7 @@ func (srv *Server) entityState(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
+// deleteEntity deletes an entity by appending a tombstone.
 func (srv *Server) deleteEntity(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "expect")
 	if err != nil {

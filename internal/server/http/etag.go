@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
+// etag formats a revision as an entity tag.
 func etag(revision uint64) string { return `"` + strconv.FormatUint(revision, 10) + `"` }
 
 // compressionSuffixes lists the suffixes that proxies add to the ETag of a response that they compress. Other proxies
@@ -43,11 +44,11 @@ func checkPreconditions(w http.ResponseWriter, h http.Header) (bool, error) {
 	if tag == "" {
 		return true, nil
 	}
-	if match := strings.Join(h[ifMatch], ","); match != "" && !matches(match, tag) {
+	if match := strings.Join(h[ifMatch], ","); match != "" && !matchesTag(match, tag) {
 		return false, withStatus(http.StatusPreconditionFailed, "precondition failed",
 			errs.New(errs.Conflict, "If-Match %.80q does not match ETag %q; omit If-Match to read the current version", match, tag))
 	}
-	if none := strings.Join(h[ifNoneMatch], ","); none != "" && matches(none, tag) {
+	if none := strings.Join(h[ifNoneMatch], ","); none != "" && matchesTag(none, tag) {
 		w.Header().Del("Content-Type")
 		w.WriteHeader(http.StatusNotModified)
 		return false, nil
@@ -55,7 +56,8 @@ func checkPreconditions(w http.ResponseWriter, h http.Header) (bool, error) {
 	return true, nil
 }
 
-func matches(list, tag string) bool {
+// matchesTag reports whether the value of an If-Match or If-None-Match header is "*" or lists tag.
+func matchesTag(list, tag string) bool {
 	tags, _ := parseTags(list)
 	return strings.TrimSpace(list) == "*" || slices.Contains(tags, tag)
 }

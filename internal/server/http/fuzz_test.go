@@ -154,6 +154,6 @@ func same(t *testing.T, doc, got, want []byte) {
 		}
 	}
 	if quoted := jsonquote.Append(nil, string(got)); !json.Valid(quoted) {
-		t.Fatalf("%q is no JSON", quoted)
+		t.Fatalf("%q is not valid JSON", quoted)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
+// index lists the main routes.
 func (srv *Server) index(w http.ResponseWriter, _ *call) error {
 	respond(w, http.StatusOK, map[string]string{
 		"health": "/health", "ready": "/ready", "version": "/version", "metrics": "/metrics", "status": "/v1/status", "topics": "/v1/topics",
@@ -17,6 +18,7 @@ func (srv *Server) index(w http.ResponseWriter, _ *call) error {
 	return nil
 }
 
+// health is the liveness check. It always succeeds.
 func (srv *Server) health(w http.ResponseWriter, _ *call) error {
 	respond(w, http.StatusOK, map[string]string{"status": "ok"})
 	return nil
@@ -46,6 +48,7 @@ func (srv *Server) ready(w http.ResponseWriter, c *call) error {
 	return nil
 }
 
+// version describes the binary and the node.
 func (srv *Server) version(w http.ResponseWriter, _ *call) error {
 	respond(w, http.StatusOK, srv.opts.Version())
 	return nil

@@ -19,6 +19,8 @@ func checkJSON(body []byte) ([]byte, error) {
 	return bytes.TrimSpace(text), nil
 }
 
+// isString reports whether the valid JSON value v is a string.
 func isString(v []byte) bool { return v[0] == '"' }
 
+// isNull reports whether the valid JSON value v is null.
 func isNull(v []byte) bool { return v[0] == 'n' }

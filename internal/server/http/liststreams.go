@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// stream describes one stream in a list response.
-type stream struct {
+// streamSummary describes one stream in a list response.
+type streamSummary struct {
 	Key          string    `json:"key"`
 	Revision     uint64    `json:"revision"`
 	Offset       uint64    `json:"offset"`
@@ -19,17 +19,19 @@ type stream struct {
 	Events       string    `json:"events"`
 }
 
+// streamList is one page of streams. Next is the URL of the next page, if there is one.
 type streamList struct {
-	Streams []stream `json:"streams"`
-	Next    string   `json:"next,omitempty"`
+	Streams []streamSummary `json:"streams"`
+	Next    string          `json:"next,omitempty"`
 }
 
+// listStreams returns one page of a topic's streams.
 func (srv *Server) listStreams(w http.ResponseWriter, c *call) error {
 	q, err := parseQuery(c.Request, "prefix", "after", "limit")
 	if err != nil {
 		return err
 	}
-	limit, err := q.page(gateway.DefaultPageSize)
+	limit, err := q.pageLimit(gateway.DefaultPageSize)
 	if err != nil {
 		return err
 	}
@@ -44,9 +46,9 @@ func (srv *Server) listStreams(w http.ResponseWriter, c *call) error {
 	if err != nil {
 		return err
 	}
-	list := streamList{Streams: make([]stream, len(found.GetStreams()))}
+	list := streamList{Streams: make([]streamSummary, len(found.GetStreams()))}
 	for i, s := range found.GetStreams() {
-		list.Streams[i] = stream{Key: s.GetKey(), Revision: s.GetRevision(), Offset: s.GetOffset(), RecordedTime: s.GetRecordedTime().AsTime(),
+		list.Streams[i] = streamSummary{Key: s.GetKey(), Revision: s.GetRevision(), Offset: s.GetOffset(), RecordedTime: s.GetRecordedTime().AsTime(),
 			Events: streamPath([]byte(c.path[0]), []byte(s.GetKey()))}
 	}
 	if last, more := admin.Last(found); more {

@@ -37,8 +37,9 @@ func (q *appendRequest) nativeRequest(body []byte) error {
 	return nil
 }
 
+// nativeCommit transcodes the top-level object of a commit.
 func (q *appendRequest) nativeCommit(w jsonwalk.Members) error {
-	seen := members(0)
+	seen := memberSet(0)
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
 		m, err := q.lookupMember(&seen, scopeCommit.allows(), name)
 		if err != nil {
@@ -60,6 +61,7 @@ func (q *appendRequest) nativeCommit(w jsonwalk.Members) error {
 	return nil
 }
 
+// nativeStreams transcodes the "streams" array of a commit.
 func (q *appendRequest) nativeStreams(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
@@ -84,8 +86,8 @@ func (q *appendRequest) nativeStreams(v []byte) error {
 }
 
 // nativeStream transcodes the members of one stream, and any request-level members in the same object.
-func (q *appendRequest) nativeStream(w jsonwalk.Members, allowed members) error {
-	seen := members(0)
+func (q *appendRequest) nativeStream(w jsonwalk.Members, allowed memberSet) error {
+	seen := memberSet(0)
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
 		m, err := q.lookupMember(&seen, allowed, name)
 		if err != nil {
@@ -101,7 +103,8 @@ func (q *appendRequest) nativeStream(w jsonwalk.Members, allowed members) error 
 	return nil
 }
 
-func (q *appendRequest) nativeMember(m members, value []byte) error {
+// nativeMember transcodes the value of member m of a stream object.
+func (q *appendRequest) nativeMember(m memberSet, value []byte) error {
 	switch m {
 	case memberTopic:
 		return q.nativeString(1, "topic", value)
@@ -124,7 +127,7 @@ func (q *appendRequest) nativeMember(m members, value []byte) error {
 }
 
 // nativeOption parses a member that applies to the whole request.
-func (q *appendRequest) nativeOption(m members, value []byte) error {
+func (q *appendRequest) nativeOption(m memberSet, value []byte) error {
 	if m == memberCommandID {
 		if !isString(value) {
 			return invalidField("command_id", "command_id must be a string")
@@ -149,6 +152,7 @@ func (q *appendRequest) nativeString(number uint32, name string, value []byte) e
 	return nil
 }
 
+// nativeEvents transcodes the "events" array of a stream.
 func (q *appendRequest) nativeEvents(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
@@ -172,9 +176,10 @@ func (q *appendRequest) nativeEvents(v []byte) error {
 	}
 }
 
+// nativeEvent transcodes one event. It handles the data last, because its meaning depends on the content type.
 func (q *appendRequest) nativeEvent(w jsonwalk.Members) error {
 	var data, contentType []byte
-	seen := members(0)
+	seen := memberSet(0)
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
 		m, err := q.lookupMember(&seen, membersOfEvent, name)
 		if err != nil {
@@ -213,12 +218,14 @@ func (q *appendRequest) nativeEvent(w jsonwalk.Members) error {
 // isJSONType reports whether a content type denotes JSON. The empty type does.
 func isJSONType(contentType string) bool { return contentType == "" || jsondata.IsType(contentType) }
 
+// mediaType returns a content type in lowercase and without parameters.
 func mediaType(contentType string) string {
 	media, _, _ := strings.Cut(contentType, ";")
 	return strings.ToLower(strings.TrimSpace(media))
 }
 
-func (q *appendRequest) nativeEventMember(m members, v []byte) error {
+// nativeEventMember transcodes the value of member m of an event. The numbers are the event's Protobuf field numbers.
+func (q *appendRequest) nativeEventMember(m memberSet, v []byte) error {
 	switch m {
 	case memberID:
 		return q.nativeString(1, "id", v)
@@ -245,6 +252,7 @@ func (q *appendRequest) nativeEventMember(m members, v []byte) error {
 	return q.nativeBase64(v)
 }
 
+// nativeTime transcodes an event's time to a google.protobuf.Timestamp.
 func (q *appendRequest) nativeTime(v []byte) error {
 	if !isString(v) {
 		return q.invalidField("time", "must be a string like 2006-01-02T15:04:05Z")
@@ -261,6 +269,7 @@ func (q *appendRequest) nativeTime(v []byte) error {
 	return nil
 }
 
+// nativeBase64 decodes "data_base64" into the event's data.
 func (q *appendRequest) nativeBase64(v []byte) error {
 	if !isString(v) {
 		return q.invalidField("data_base64", "must be a string")
@@ -276,6 +285,7 @@ func (q *appendRequest) nativeBase64(v []byte) error {
 	return nil
 }
 
+// nativeMetadata transcodes an event's metadata, which is an object of strings.
 func (q *appendRequest) nativeMetadata(v []byte) error {
 	w, ok := jsonwalk.Object(v)
 	if !ok {
@@ -294,6 +304,7 @@ func (q *appendRequest) nativeMetadata(v []byte) error {
 	return nil
 }
 
+// nativeTags transcodes an event's tags, which are an array of strings.
 func (q *appendRequest) nativeTags(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
@@ -312,11 +323,12 @@ func (q *appendRequest) nativeTags(v []byte) error {
 	}
 }
 
-// members is a set of JSON member names.
-type members uint32
+// memberSet is a bit set of the JSON object members (keys) that an append request can contain. It is used to detect
+// unknown and duplicate keys without allocating.
+type memberSet uint32
 
 const (
-	memberStreams members = 1 << iota
+	memberStreams memberSet = 1 << iota
 	memberCommandID
 	memberNoCreate
 	memberTopic
@@ -338,7 +350,8 @@ const (
 		memberSource | memberMetadata | memberTags
 )
 
-var memberNames = map[string]members{
+// memberNames maps each JSON key to its bit.
+var memberNames = map[string]memberSet{
 	"streams":        memberStreams,
 	"command_id":     memberCommandID,
 	"no_create":      memberNoCreate,
@@ -359,7 +372,7 @@ var memberNames = map[string]members{
 }
 
 // names returns the members of the set as a sorted, comma-separated list.
-func (m members) names() string {
+func (m memberSet) names() string {
 	var names []string
 	for name, one := range memberNames {
 		if m&one != 0 {
@@ -372,7 +385,7 @@ func (m members) names() string {
 
 // lookupMember returns the bit for the JSON object member with the given name, and adds it to seen. It rejects members
 // that are duplicated or not allowed here.
-func (q *appendRequest) lookupMember(seen *members, allowed members, name []byte) (members, error) {
+func (q *appendRequest) lookupMember(seen *memberSet, allowed memberSet, name []byte) (memberSet, error) {
 	m := memberNames[string(jsonwalk.UnquoteName(name))] & allowed
 	switch {
 	case m == 0:

@@ -18,23 +18,24 @@ import (
 // pageBuilder accumulates one page of events.
 type pageBuilder struct {
 	*readParams
-	limit    uint64
-	out      []byte
-	n        uint64
+	limit    uint64      // maximum number of events
+	out      []byte      // encoded events, separated by commas
+	n        uint64      // number of events in out
 	full     bool        // more events follow this page
 	reserved reservation // reserved from the response budget
 
 	position    position.Position
 	others      position.List // positions in the other shards
 	hasPosition bool
-	resolved    uint64
+	resolved    uint64             // see event.Batch.ResolvedOffset
 	last        eventwire.Recorded // its strings alias the batch; only its numbers are used later
 	empty       string             // reason why the page is empty
 
 	unmigrated event.Unmigrated
 }
 
-func (srv *Server) page(w http.ResponseWriter, c *call, r *readParams) error {
+// servePage serves a read with a single page of events.
+func (srv *Server) servePage(w http.ResponseWriter, c *call, r *readParams) error {
 	buf := newScratch()
 	defer buf.free()
 	p := pageBuilder{readParams: r, limit: r.spec.Limit, out: buf.out[:0], reserved: srv.responseReservation()}
@@ -123,14 +124,15 @@ func (p *pageBuilder) collect(ctx context.Context, reader event.Reader) error {
 		if p.resolved == 0 {
 			p.resolved = b.ResolvedOffset
 		}
-		if err := p.take(b); err != nil || b.Live {
+		if err := p.addBatch(b); err != nil || b.Live {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *pageBuilder) take(b event.Batch) (err error) {
+// addBatch adds a batch's events to the page, and sets p.full if they do not all fit.
+func (p *pageBuilder) addBatch(b event.Batch) (err error) {
 	p.unmigrated.Add(b.Unmigrated)
 	for _, e := range b.Events {
 		if p.full = p.n == p.limit || len(p.out) >= pageBytes || p.n > 0 && !p.reserved.tryGrow(len(p.out)); p.full {
@@ -184,7 +186,7 @@ func (p *pageBuilder) write(w http.ResponseWriter, c *call, dst []byte) ([]byte,
 	if fresh, err := checkPreconditions(w, c.Header); !fresh {
 		return dst, err
 	}
-	p.headers(h)
+	p.setHeaders(h)
 	if p.format == formatBatch {
 		h.Set("Content-Type", typeCloudBatch)
 		_, _ = w.Write([]byte{'['})
@@ -216,7 +218,8 @@ func (p *pageBuilder) write(w http.ResponseWriter, c *call, dst []byte) ([]byte,
 	return dst, nil
 }
 
-func (p *pageBuilder) headers(h http.Header) {
+// setHeaders sets the Gesta-* response headers that describe the page.
+func (p *pageBuilder) setHeaders(h http.Header) {
 	if p.hasPosition {
 		h.Set("Gesta-Position", string(p.appendPosition(nil)))
 	}

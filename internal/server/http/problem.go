@@ -20,6 +20,7 @@ type problem struct {
 	Details map[string]string `json:"details,omitempty"`
 }
 
+// problemType is the content type of a problem document.
 const problemType = "application/problem+json"
 
 // statusError overrides the HTTP status that an error's code maps to.
@@ -31,6 +32,7 @@ type statusError struct {
 
 func (e statusError) Unwrap() error { return e.error }
 
+// withStatus wraps err so that its problem document has the given status and title.
 func withStatus(status int, title string, err error) error { return statusError{err, status, title} }
 
 // problemOf converts an error to a problem document. All HTTP errors go through it.
@@ -48,6 +50,7 @@ func problemOf(err error) problem {
 	return p
 }
 
+// writeProblem responds with the problem document for err and related headers, such as Retry-After.
 func writeProblem(w http.ResponseWriter, err error) {
 	p := problemOf(err)
 	h := w.Header()

@@ -20,6 +20,7 @@ type query url.Values
 // isRepeatable reports whether a parameter may appear more than once.
 func isRepeatable(name string) bool { return name == "type" || name == "tag" }
 
+// parseQuery parses the query of r. It rejects parameters that are not listed in allowed, and duplicates.
 func parseQuery(r *http.Request, allowed ...string) (query, error) {
 	values, err := url.ParseQuery(r.URL.RawQuery)
 	if err != nil {
@@ -38,10 +39,13 @@ func parseQuery(r *http.Request, allowed ...string) (query, error) {
 	return query(values), nil
 }
 
+// has reports whether the parameter is present, even if it is empty.
 func (q query) has(name string) bool { _, ok := q[name]; return ok }
 
+// text returns the first value of a parameter, or "" if it is absent.
 func (q query) text(name string) string { return url.Values(q).Get(name) }
 
+// boolean returns a Boolean parameter, or fallback if it is absent. An empty value means true.
 func (q query) boolean(name string, fallback bool) (bool, error) {
 	switch v := q.text(name); {
 	case !q.has(name):
@@ -67,7 +71,8 @@ func (q query) limit(fallback uint64) (uint64, error) {
 	return n, nil
 }
 
-func (q query) page(fallback uint64) (uint64, error) {
+// pageLimit is like limit, but rejects a value above the maximum page size.
+func (q query) pageLimit(fallback uint64) (uint64, error) {
 	n, err := q.limit(fallback)
 	if n > gateway.MaxPageSize {
 		return 0, errs.New(errs.TooLarge, "limit %d exceeds the maximum page size of %d", n, gateway.MaxPageSize).With("field", "limit").With("max", strconv.Itoa(gateway.MaxPageSize))

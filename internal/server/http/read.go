@@ -25,9 +25,10 @@ type readParams struct {
 	spec    event.ReadSpec
 	shard   uint32
 	format  responseFormat
-	encoder envelope
+	encoder eventEncoder
 }
 
+// readStream serves a read of one stream.
 func (srv *Server) readStream(w http.ResponseWriter, c *call) error {
 	if err := checkStream(c); err != nil {
 		return err
@@ -36,6 +37,7 @@ func (srv *Server) readStream(w http.ResponseWriter, c *call) error {
 	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "where", "limit", "follow", "stale", "envelope", "schema")
 }
 
+// readTopic serves a read of all streams in a topic.
 func (srv *Server) readTopic(w http.ResponseWriter, c *call) error {
 	if err := event.CheckTopic(c.path[0]); err != nil {
 		return err
@@ -45,6 +47,7 @@ func (srv *Server) readTopic(w http.ResponseWriter, c *call) error {
 		"order")
 }
 
+// readShard serves a read of all topics in a shard.
 func (srv *Server) readShard(w http.ResponseWriter, c *call) error {
 	n, err := strconv.ParseUint(c.path[0], 10, 32)
 	if err != nil {
@@ -54,6 +57,7 @@ func (srv *Server) readShard(w http.ResponseWriter, c *call) error {
 		"order")
 }
 
+// checkStream validates the topic and key in the path.
 func checkStream(c *call) error {
 	if err := event.CheckTopic(c.path[0]); err != nil {
 		return err
@@ -61,6 +65,8 @@ func checkStream(c *call) error {
 	return event.CheckKey(c.path[1], c.gw.Limits())
 }
 
+// read completes r from the request, whose query may use only the allowed parameters, and responds with a page or a
+// streaming response.
 func (srv *Server) read(w http.ResponseWriter, c *call, r readParams, allowed ...string) error {
 	q, err := parseQuery(c.Request, allowed...)
 	if err != nil {
@@ -72,42 +78,44 @@ func (srv *Server) read(w http.ResponseWriter, c *call, r readParams, allowed ..
 	if r.format == formatNDJSON || r.format == formatSSE {
 		return srv.streamEvents(w, c, &r)
 	}
-	return srv.page(w, c, &r)
+	return srv.servePage(w, c, &r)
 }
 
 // parse fills in r from the request's headers and query.
 func (r *readParams) parse(c *call, q query) (err error) {
-	r.encoder.json = c.gw.AsJSON
+	r.encoder.toJSON = c.gw.AsJSON
 	if r.format, err = negotiate(c.Header); err != nil {
 		return err
 	}
-	if err := r.direction(q); err != nil {
+	if err := r.parseDirection(q); err != nil {
 		return err
 	}
-	if err := r.envelope(q); err != nil {
+	if err := r.parseEnvelope(q); err != nil {
 		return err
 	}
-	if err := r.order(q); err != nil {
+	if err := r.parseOrder(q); err != nil {
 		return err
 	}
-	if err := r.schema(c, q); err != nil {
+	if err := r.parseSchema(c, q); err != nil {
 		return err
 	}
-	if err := r.from(c, q); err != nil {
+	if err := r.parseFrom(c, q); err != nil {
 		return err
 	}
 	if r.format == formatPage || r.format == formatBatch {
-		r.spec.Limit, err = q.page(defaultPageSize)
+		r.spec.Limit, err = q.pageLimit(defaultPageSize)
 	} else {
 		r.spec.Limit, err = q.limit(0)
 	}
 	if err != nil {
 		return err
 	}
-	return r.filter(c, q)
+	return r.parseFilter(c, q)
 }
 
-func (r *readParams) direction(q query) (err error) {
+// parseDirection parses the direction, follow and stale parameters. Forward reads with server-sent events follow by
+// default.
+func (r *readParams) parseDirection(q query) (err error) {
 	switch v := q.text("direction"); v {
 	case "", "forwards":
 	case "backwards":
@@ -130,9 +138,9 @@ func (r *readParams) direction(q query) (err error) {
 	return nil
 }
 
-// order parses the order in which events from several shards are merged. Ordering by recorded time requires a fixed set
-// of events, so it is not allowed with follow.
-func (r *readParams) order(q query) error {
+// parseOrder parses the order in which events from several shards are merged. Ordering by recorded time requires a
+// fixed set of events, so it is not allowed with follow.
+func (r *readParams) parseOrder(q query) error {
 	switch v := q.text("order"); v {
 	case "", "shard":
 	case "recorded":
@@ -146,8 +154,8 @@ func (r *readParams) order(q query) error {
 	return nil
 }
 
-// schema parses whether events are returned as stored or migrated to the latest schema version.
-func (r *readParams) schema(c *call, q query) error {
+// parseSchema parses whether events are returned as stored or migrated to the latest schema version.
+func (r *readParams) parseSchema(c *call, q query) error {
 	switch v := q.text("schema"); {
 	case v == "" && !q.has("schema"), v == "stored":
 	case v == "latest":
@@ -158,7 +166,8 @@ func (r *readParams) schema(c *call, q query) error {
 	return nil
 }
 
-func (r *readParams) envelope(q query) error {
+// parseEnvelope parses whether events are encoded in the native format or as CloudEvents.
+func (r *readParams) parseEnvelope(q query) error {
 	r.encoder.lines = r.format == formatNDJSON || r.format == formatSSE
 	switch v := q.text("envelope"); {
 	case v == "" && !q.has("envelope"):
@@ -172,9 +181,9 @@ func (r *readParams) envelope(q query) error {
 	return nil
 }
 
-// from parses the starting point. Last-Event-ID takes precedence, because a browser sends it when it reconnects to the
-// same URL.
-func (r *readParams) from(c *call, q query) (err error) {
+// parseFrom parses the starting point. Last-Event-ID takes precedence, because a browser sends it when it reconnects to
+// the same URL.
+func (r *readParams) parseFrom(c *call, q query) (err error) {
 	if last := c.Header.Get("Last-Event-ID"); last != "" && r.format == formatSSE {
 		r.spec.From, err = event.ParsePoint("pos:"+last, r.spec.Backwards)
 		if err != nil {
@@ -197,7 +206,8 @@ func (r *readParams) from(c *call, q query) (err error) {
 // parameterOf maps the field names of gateway.Filter errors to query parameters.
 var parameterOf = map[string]string{"types": "type", "tags": "tag", "key_prefix": "key_prefix", "where": "where"}
 
-func (r *readParams) filter(c *call, q query) error {
+// parseFilter parses the type, tag, key_prefix and where parameters.
+func (r *readParams) parseFilter(c *call, q query) error {
 	if q.has("where") && q.text("where") == "" {
 		return invalidField("where", "where must not be empty; omit it to read all events")
 	}

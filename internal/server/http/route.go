@@ -38,11 +38,13 @@ type route struct {
 	streaming    bool // GET responses may be unbounded and manage their own deadlines
 }
 
+// The largest numbers of segments and parameters in any route. They size arrays, so that routing does not allocate.
 const (
 	maxPathSegments = 6
 	maxPathParams   = 3
 )
 
+// routeTable returns all routes, including those of the admin API.
 func (srv *Server) routeTable() []route {
 	plain := func(pattern string, get handler) route { return route{pattern: pattern, get: get, head: get} }
 	routes := []route{
@@ -57,7 +59,7 @@ func (srv *Server) routeTable() []route {
 		{pattern: "/v1/topics/{topic}/streams", get: srv.listStreams, head: srv.listStreams, needsGateway: true},
 		{pattern: "/v1/cursors/{name}", get: srv.getCursor, head: srv.getCursor, put: srv.putCursor, del: srv.deleteCursor, needsGateway: true},
 		plain("/", srv.index), plain("/health", srv.health), plain("/ready", srv.ready), plain("/version", srv.version), plain("/metrics", srv.metrics),
-		plain("/openapi.yaml", serveDocument("openapi.yaml", openYAML)), plain("/openapi.json", serveDocument("openapi.json", openJSON)),
+		plain("/openapi.yaml", serveDocument("openapi.yaml", openAPIYAML)), plain("/openapi.json", serveDocument("openapi.json", openAPIJSON)),
 		plain("/docs", serveFile("docs.html")), plain("/docs.js", serveFile("docs.js")), plain("/docs.css", serveFile("docs.css")),
 	}
 	routes = srv.adminRoutes(routes)
@@ -79,7 +81,7 @@ func headOf(get handler) handler {
 func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c := call{Request: r, caller: callerOf(r)}
 	srv.setBodyDeadline(w, r)
-	if grpcCall(r) {
+	if isGRPCCall(r) {
 		writeProblem(w, errs.New(errs.Invalid, "received a gRPC call on the HTTP port; use the gRPC address (port 7070 by default)"))
 		return
 	}
@@ -121,6 +123,8 @@ func (srv *Server) fail(w http.ResponseWriter, c *call, found *route, err error)
 	}
 }
 
+// dispatch authenticates the caller, if the route needs the gateway, and runs the handler for the request's method.
+// found is nil if no route matches.
 func (srv *Server) dispatch(w http.ResponseWriter, c *call, found *route) error {
 	if found == nil {
 		return errs.New(errs.NotFound, "no route for %.200q; GET / lists the available routes", c.URL.Path)
@@ -163,7 +167,8 @@ func (srv *Server) withResponseTimeout(ctx context.Context) (context.Context, co
 	return context.WithTimeout(ctx, limit-min(errorWriteMargin, limit/4))
 }
 
-func grpcCall(r *http.Request) bool {
+// isGRPCCall reports whether r was sent by a gRPC client.
+func isGRPCCall(r *http.Request) bool {
 	return strings.HasPrefix(r.Header.Get("Content-Type"), "application/grpc")
 }
 
@@ -190,6 +195,7 @@ func (srv *Server) find(c *call) *route {
 	return nil
 }
 
+// splitPath appends the segments of path to parts. It returns false if there are more than maxPathSegments.
 func splitPath(path string, parts []string) ([]string, bool) {
 	for {
 		part, rest, more := strings.Cut(path, "/")
@@ -204,6 +210,8 @@ func splitPath(path string, parts []string) ([]string, bool) {
 	}
 }
 
+// match reports whether the path segments match the route, and stores the path parameters in params. If encoded is set,
+// it percent-decodes them.
 func (r *route) match(parts []string, encoded bool, params *[maxPathParams]string) bool {
 	if len(parts) != len(r.parts) {
 		return false
@@ -230,6 +238,7 @@ func (r *route) match(parts []string, encoded bool, params *[maxPathParams]strin
 	return true
 }
 
+// handler returns the handler for an HTTP method, or nil if the route does not support it.
 func (r *route) handler(method string) handler {
 	switch method {
 	case http.MethodGet:
@@ -246,6 +255,7 @@ func (r *route) handler(method string) handler {
 	return nil
 }
 
+// set registers h for an HTTP method. A GET handler also serves HEAD.
 func (r *route) set(method string, h handler) {
 	switch method {
 	case http.MethodGet:
@@ -259,6 +269,7 @@ func (r *route) set(method string, h handler) {
 	}
 }
 
+// methods returns the HTTP methods that the route supports.
 func (r *route) methods() (allowed []string) {
 	for _, m := range []string{http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodDelete} {
 		if r.handler(m) != nil {
@@ -274,6 +285,7 @@ func (c *call) identify() (err error) {
 	return err
 }
 
+// callerOf returns the address of the caller and the name in its verified client certificate, if any.
 func callerOf(r *http.Request) gateway.Caller {
 	caller := gateway.Caller{Addr: r.RemoteAddr}
 	if r.TLS != nil && len(r.TLS.VerifiedChains) > 0 {

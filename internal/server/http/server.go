@@ -76,6 +76,7 @@ func DefaultSettings() Settings {
 	}
 }
 
+// orDefault returns s with its zero durations replaced by the defaults.
 func (s Settings) orDefault() Settings {
 	defaults := DefaultSettings()
 	for _, f := range []struct{ is, fallback *time.Duration }{
@@ -137,8 +138,8 @@ func (srv *Server) Serve(l net.Listener) error {
 	return err
 }
 
-// Close ends reads that follow the log and lets other requests finish. If ctx ends first, Close aborts them and returns
-// ctx's error.
+// Close shuts the server down gracefully. It ends reads in follow mode, which would never finish, and waits for other
+// requests. If ctx ends first, Close aborts them and returns ctx's error.
 func (srv *Server) Close(ctx context.Context) error {
 	srv.drain()
 	err := srv.httpServer.Shutdown(ctx)

@@ -125,7 +125,7 @@ func TestCORS(t *testing.T) {
 	}
 	any := openWith(t, Settings{CORSOrigins: []string{"*"}}, "a")
 	if a := any.do("GET", "/v1/topics", "", "Origin", untrusted); a.Header.Get("Access-Control-Allow-Origin") != untrusted {
-		t.Errorf("everybody may: %v", a.Header)
+		t.Errorf("all origins allowed: %v", a.Header)
 	}
 }
 
@@ -147,6 +147,6 @@ func TestCrossOriginWritesAreDenied(t *testing.T) {
 		}
 	}
 	if a := openWith(t, Settings{CORSOrigins: []string{"*"}}).do("POST", drain, "", foreign[0]...); a.StatusCode != 204 {
-		t.Errorf("everybody may: %d %s", a.StatusCode, a.body)
+		t.Errorf("all origins allowed: %d %s", a.StatusCode, a.body)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// reservation is the part of a budget that one request holds.
+// reservation is the number of bytes that one request or response has reserved from a memory budget.
 type reservation struct {
 	budget *gateway.Budget // nil means no limit
 	taken  int
@@ -28,6 +28,7 @@ func (r *reservation) reserve(ctx context.Context, size int, timeout time.Durati
 	return err
 }
 
+// free releases the whole reservation.
 func (r *reservation) free() {
 	if r.taken > 0 {
 		r.budget.Release(r.taken)

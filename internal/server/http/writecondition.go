@@ -11,15 +11,16 @@ import (
 
 // condition is the expected state of a stream. The zero value imposes no condition.
 type condition struct {
-	given    bool
+	given    bool // the request specifies a condition
 	header   bool // set by If-Match or If-None-Match, so a conflict returns 412
-	exact    bool
+	exact    bool // the stream must be at revision
 	revision uint64
 	kind     event.ExpectKind // used if exact is false
 	// oneOf lists the acceptable revisions if there are several. The revision field starts as the first of them.
 	oneOf []uint64
 }
 
+// expect converts the condition to an expectation of package event.
 func (x condition) expect() event.Expect {
 	if x.exact {
 		return event.Expect{Kind: event.Exact, Revision: x.revision}
@@ -70,6 +71,7 @@ func headerCondition(h http.Header) (x condition, err error) {
 	return x, nil
 }
 
+// parseRevisions parses a list of entity tags, each of which must be a revision.
 func parseRevisions(list string) (revisions []uint64, ok bool) {
 	tags, ok := parseTags(list)
 	for _, tag := range tags {

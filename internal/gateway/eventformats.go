@@ -12,7 +12,8 @@ type Forms interface {
 	Encode(commit *event.Commit)
 }
 
-// Latest returns the migrator that upcasts events on read, or nil if there is no schema support.
+// Latest returns the migrator that converts events to their latest schema version on read, or nil if there is no schema
+// support.
 func (s *readService) Latest() event.Migrator {
 	if s.forms == nil {
 		return nil

@@ -85,6 +85,7 @@ func (er *entityRouter) owner(kind, key string) (local bool, node uint64) {
 	return er.placement.Owner(kind, key)
 }
 
+// clustered reports whether entities can run on other nodes.
 func (er *entityRouter) clustered() bool { return er.placement != nil && er.nodes != nil }
 
 // servedRemotely reports whether another node runs the entities of a kind. Handlers that have left this node are not
@@ -119,6 +120,7 @@ func (a *retryQueue) put(c *entity.Call, delay time.Duration, send func([]*entit
 	}
 }
 
+// take removes and returns all queued commands.
 func (a *retryQueue) take() []*entity.Call {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -145,6 +147,7 @@ func (er *entityRouter) checkService(ctx context.Context, h *entity.Hello) error
 	}
 }
 
+// servedByAnother returns an error if a service other than h's serves one of h's kinds in the cluster.
 func (er *entityRouter) servedByAnother(h *entity.Hello) error {
 	for i := range h.Kinds {
 		kind := h.Kinds[i].Name
@@ -235,6 +238,7 @@ func isRedirect(e *gestav1.Error) bool {
 	return errs.Code(e.GetCode()) == errs.Unavailable && (reason == entity.Moved || reason == "draining")
 }
 
+// callPeer sends the request q to a node and decodes its response into r.
 func (er *entityRouter) callPeer(ctx context.Context, node uint64, method string, q, r proto.Message) error {
 	body, err := proto.Marshal(q)
 	if err != nil {
@@ -250,7 +254,8 @@ func (er *entityRouter) callPeer(ctx context.Context, node uint64, method string
 	return nil
 }
 
-// AnswerPeer serves another node's entity request. The result handled is false if the method is not an entity method.
+// AnswerPeer serves an entity request from another node. It returns handled == false if method is not an entity method,
+// so that the caller can try other services.
 func (er *entityRouter) AnswerPeer(ctx context.Context, method string, body []byte) (response []byte, handled bool, err error) {
 	if method != methodState {
 		return nil, false, nil
@@ -296,6 +301,7 @@ func (er *entityRouter) ExecuteForPeer(body []byte, deadline time.Time, done fun
 	er.executeLocal([]*entity.Call{c})
 }
 
+// remoteState fetches an entity's state from the node that runs the entity.
 func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *StateQuery) (entity.Outcome, error) {
 	q, r := &gestav1.StateRequest{Kind: query.Kind, Key: query.Key, AsJson: query.JSON, FromEvents: query.FromEvents}, &gestav1.StateResponse{}
 	if query.Revision > 0 {
@@ -311,6 +317,7 @@ func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *Sta
 	return o, setPosition(&o, r.GetPosition())
 }
 
+// servePeerState answers the request that remoteState sends.
 func (er *entityRouter) servePeerState(ctx context.Context, body []byte) (*gestav1.StateResponse, error) {
 	q := &gestav1.StateRequest{}
 	if err := proto.Unmarshal(body, q); err != nil {

@@ -57,7 +57,7 @@ func (srv *Server) streamEvents(w http.ResponseWriter, c *call, r *readParams) e
 	}
 	f.begin(b)
 	for err == nil {
-		if err = f.batch(b); err == nil {
+		if err = f.sendBatch(b); err == nil {
 			b, err = reader.Next(ctx)
 		}
 	}
@@ -169,6 +169,7 @@ func (f *streamWriter) cancelBegin() bool {
 	return !begun
 }
 
+// appendRetry appends the server-sent event field that sets the client's reconnection delay.
 func appendRetry(dst []byte) []byte {
 	return append(strconv.AppendInt(append(dst, "retry: "...), retryMillis, 10), "\n\n"...)
 }
@@ -218,12 +219,13 @@ func (f *streamWriter) heartbeat() {
 	f.send(append(b, '\n'))
 }
 
+// appendID appends the ID line of a server-sent event. The ID is a position token.
 func appendID(dst, token []byte) []byte {
 	return append(append(append(dst, "id: "...), token...), '\n')
 }
 
-// batch sends a batch, in several chunks if it is large.
-func (f *streamWriter) batch(b event.Batch) error {
+// sendBatch sends a batch, in several chunks if it is large.
+func (f *streamWriter) sendBatch(b event.Batch) error {
 	buf := newScratch()
 	defer buf.free()
 	f.mu.Lock()
@@ -231,7 +233,7 @@ func (f *streamWriter) batch(b event.Batch) error {
 	buf.out = buf.out[:0]
 	var view eventwire.Recorded
 	for _, e := range b.Events {
-		if err := f.event(buf, e, &view, &b); err != nil {
+		if err := f.encodeEvent(buf, e, &view, &b); err != nil {
 			return err
 		}
 		if len(buf.out) >= chunkBytes {
@@ -255,7 +257,9 @@ func (f *streamWriter) batch(b event.Batch) error {
 	return f.err
 }
 
-func (f *streamWriter) event(buf *scratch, e []byte, view *eventwire.Recorded, b *event.Batch) (err error) {
+// encodeEvent appends the event e of batch b to buf.out, as an NDJSON line or a server-sent event. view is scratch
+// space.
+func (f *streamWriter) encodeEvent(buf *scratch, e []byte, view *eventwire.Recorded, b *event.Batch) (err error) {
 	if f.format == formatNDJSON {
 		if buf.out, err = f.encoder.append(buf.out, e, view); err == nil {
 			buf.out = append(buf.out, '\n')
@@ -304,6 +308,7 @@ func (f *streamWriter) end(err error) {
 	panic(http.ErrAbortHandler)
 }
 
+// appendProblem appends a server-sent event that contains a problem document.
 func appendProblem(dst, problem []byte) []byte {
 	return append(append(append(dst, "event: problem\ndata: "...), problem...), "\n\n"...)
 }

@@ -7,7 +7,8 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 )
 
-// deliveriesToJSON converts pulled events as reads do: Protobuf payloads that a schema describes become JSON.
+// deliveriesToJSON converts the events in the response to a subscription pull as reads do: Protobuf payloads that a
+// schema describes become JSON. Other responses are left unchanged.
 func (c *call) deliveriesToJSON(response proto.Message) {
 	pulled, _ := response.(*gestav1.PullResponse)
 	for _, delivery := range pulled.GetDeliveries() {

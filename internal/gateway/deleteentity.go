@@ -11,10 +11,14 @@ import (
 
 // Deletion is a request to delete an entity.
 type Deletion struct {
-	Kind, Key, ID string
-	Expected      uint64
-	Expects       bool
-	Metadata      []event.Pair
+	Kind, Key string
+	// ID is the optional idempotency key. A retry with the same ID returns the first outcome.
+	ID string
+	// Expected is the revision that the entity must have. It applies only if Expects is set.
+	Expected uint64
+	Expects  bool
+	// Metadata is stored with the tombstone.
+	Metadata []event.Pair
 }
 
 // maxDeleteAttempts is how many times a deletion is attempted when it conflicts with concurrent writes.
@@ -76,6 +80,8 @@ func (es *entityService) findPriorDeletion(ctx context.Context, d *Deletion) (o 
 	return lookup.Known[0].Outcome, true, nil
 }
 
+// deleteOnce appends a tombstone at the entity's current revision. It returns a Conflict error if that is not the
+// expected revision, or if another write comes first.
 func (es *entityService) deleteOnce(ctx context.Context, d *Deletion) (o event.Outcome, err error) {
 	h, _, err := es.log.Head(ctx, []byte(d.Kind), []byte(d.Key))
 	switch {
@@ -103,6 +109,7 @@ func (es *entityService) deleteOnce(ctx context.Context, d *Deletion) (o event.O
 	return o, err
 }
 
+// tombstone returns the commit that deletes an entity, provided that the entity is still at revision.
 func (es *entityService) tombstone(d *Deletion, revision uint64) (*event.Commit, error) {
 	id := d.ID
 	if id == "" {
