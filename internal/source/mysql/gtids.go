@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
 )
 
 // gtid is a global transaction ID, which identifies a transaction on every server that has it.
@@ -27,6 +29,9 @@ func (g gtid) String() string {
 
 // gtids is a GTID set. In MySQL, it can hold any transactions. In MariaDB, it holds all transactions of each domain up
 // to a sequence number.
+//
+// go-mysql parses the text, but its set types are not used. They have no difference operation, and its MariaDB set moves
+// backward on an out-of-order GTID (0-1-7 plus 0-2-5 is 0-2-5), which would rewind the checkpoint.
 type gtids struct {
 	mariadb  bool
 	bySource map[string]numbers
@@ -45,82 +50,51 @@ type span struct{ from, to uint64 }
 // for MariaDB.
 func readGTIDs(text string, mariadb bool) (s gtids, err error) {
 	s = gtids{mariadb, map[string]numbers{}}
-	for one := range strings.SplitSeq(strings.ReplaceAll(text, "\n", ""), ",") {
-		if one = strings.TrimSpace(one); one == "" {
-			continue
-		}
-		if mariadb {
-			err = s.readDomain(one)
-		} else {
-			err = s.readServer(strings.ToLower(one))
-		}
-		if err != nil {
-			return s, err
-		}
-	}
-	return s, nil
+	return s, s.parse(text)
 }
 
-func (s gtids) readDomain(one string) error {
-	domain, rest, _ := strings.Cut(one, "-")
-	n, err := readNumbers(rest, true)
-	if err == nil {
-		s.bySource[domain] = n
+// parse stores the source IDs of a GTID set in s, replacing their previous sequence numbers.
+func (s gtids) parse(text string) error {
+	if text = strings.TrimSpace(text); text == "" {
+		return nil
 	}
-	return err
-}
-
-// readServer parses a UUID with its intervals. Intervals after a tag belong to that tag.
-func (s gtids) readServer(one string) error {
-	uuid, rest, _ := strings.Cut(one, ":")
-	sourceID, from := uuid, 0
-	parts := strings.Split(rest, ":")
-	for i := 0; i <= len(parts); i++ {
-		tag := i < len(parts) && (parts[i] == "" || parts[i][0] < '0' || parts[i][0] > '9')
-		if i < len(parts) && !tag {
-			continue
+	if s.mariadb {
+		all, err := parseMariaDBGTIDs(text)
+		for _, g := range all {
+			s.bySource[g.sourceID] = numbers{[]span{{1, g.number}}, g.server}
 		}
-		if i > from {
-			n, err := readNumbers(strings.Join(parts[from:i], ":"), false)
-			if err != nil {
-				return err
+		return err
+	}
+	parsed, err := mysql.ParseMysqlGTIDSet(text)
+	if err != nil {
+		return fmt.Errorf("invalid GTID set %q: %w", text, err)
+	}
+	for uuid, byTag := range *parsed.(*mysql.MysqlGTIDSet) {
+		for tag, intervals := range byTag {
+			var n numbers
+			for _, i := range intervals {
+				n.spans = append(n.spans, span{uint64(i.Start), uint64(i.Stop - 1)})
 			}
-			s.bySource[sourceID] = n
-		}
-		if tag {
-			sourceID, from = uuid+":"+parts[i], i+1
+			s.bySource[strings.TrimSuffix(uuid.String()+":"+tag.String(), ":")] = n
 		}
 	}
 	return nil
 }
 
-// readNumbers parses MySQL intervals such as 1-5:7, or a MariaDB server ID and sequence number such as 1-270.
-func readNumbers(text string, mariadb bool) (n numbers, err error) {
-	if mariadb {
-		last := uint64(0)
-		if got, _ := fmt.Sscanf(text, "%d-%d", &n.server, &last); got != 2 {
-			return n, fmt.Errorf("invalid MariaDB GTID position %q", text)
-		}
-		n.spans = []span{{1, last}}
-		return n, nil
-	}
-	for part := range strings.SplitSeq(text, ":") {
-		from, to, ranges := strings.Cut(part, "-")
-		if !ranges {
-			to = from
-		}
-		var one span
-		if one.from, err = strconv.ParseUint(from, 10, 64); err == nil {
-			one.to, err = strconv.ParseUint(to, 10, 64)
-		}
+// parseMariaDBGTIDs parses a comma-separated list of MariaDB GTIDs, in which a domain may occur more than once.
+func parseMariaDBGTIDs(text string) (all []gtid, err error) {
+	for one := range strings.FieldsSeq(strings.ReplaceAll(text, ",", " ")) {
+		g, err := mysql.ParseMariadbGTID(one)
 		if err != nil {
-			return n, fmt.Errorf("invalid GTID interval %q", text)
+			return nil, err
 		}
-		n.spans = append(n.spans, one)
+		all = append(all, gtid{sourceID: domainOf(g.DomainID), server: g.ServerID, number: g.SequenceNumber})
 	}
-	return n, nil
+	return all, nil
 }
 
+// append appends a GTID's text after the source ID: intervals such as 1-5:7 for MySQL, or the server ID and sequence
+// number, such as 1-270, for MariaDB.
 func (n numbers) append(to []byte) []byte {
 	if n.server != 0 {
 		to = append(strconv.AppendUint(to, uint64(n.server), 10), '-')
@@ -137,18 +111,22 @@ func (n numbers) append(to []byte) []byte {
 	return to
 }
 
+// separator returns the text that follows a source ID in the server's syntax.
+func (s gtids) separator() string {
+	if s.mariadb {
+		return "-"
+	}
+	return ":"
+}
+
 // String returns the set in the server's syntax.
 func (s gtids) String() string {
-	between := byte(':')
-	if s.mariadb {
-		between = '-'
-	}
 	var b []byte
 	for i, sourceID := range slices.Sorted(maps.Keys(s.bySource)) {
 		if i > 0 {
 			b = append(b, ',')
 		}
-		b = s.bySource[sourceID].append(append(append(b, sourceID...), between))
+		b = s.bySource[sourceID].append(append(append(b, sourceID...), s.separator()...))
 	}
 	return string(b)
 }
@@ -166,11 +144,9 @@ func (s gtids) MarshalJSON() ([]byte, error) {
 // read adds the members that MarshalJSON wrote.
 func (s gtids) read(all map[string]string) error {
 	for sourceID, text := range all {
-		n, err := readNumbers(text, s.mariadb)
-		if err != nil {
+		if err := s.parse(sourceID + s.separator() + text); err != nil {
 			return err
 		}
-		s.bySource[sourceID] = n
 	}
 	return nil
 }
@@ -184,6 +160,13 @@ func (s gtids) clone() gtids {
 	return c
 }
 
+// last returns the latest transaction of a MariaDB domain, which must be in the set.
+func (s gtids) last(domain string) gtid {
+	n := s.bySource[domain]
+	return gtid{sourceID: domain, server: n.server, number: n.spans[0].to}
+}
+
+// has reports whether the set contains g.
 func (s gtids) has(g gtid) bool {
 	n := s.bySource[g.sourceID]
 	for i := len(n.spans) - 1; i >= 0; i-- {

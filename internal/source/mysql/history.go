@@ -5,7 +5,7 @@ import (
 	"database/sql"
 	"fmt"
 	"maps"
-	"strings"
+	"slices"
 )
 
 // resume verifies that the server has the checkpoint's history and all later transactions. If an operator has accepted
@@ -70,23 +70,16 @@ func (f *feed) checkDomains(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	state := map[string]numbers{} // by domain and server ID
-	for one := range strings.SplitSeq(all[0][0], ",") {
-		if last := strings.LastIndexByte(one, '-'); last > 0 {
-			domain, rest, _ := strings.Cut(one, "-")
-			n, err := readNumbers(rest, true)
-			if err != nil {
-				return err
-			}
-			state[domain+"-"+rest[:strings.IndexByte(rest, '-')]] = n
-		}
+	state, err := parseMariaDBGTIDs(all[0][0]) // the last GTID of each domain and server ID
+	if err != nil {
+		return err
 	}
-	for domain, n := range f.position.bySource {
-		text := string(n.append(nil))
-		has := state[domain+"-"+text[:strings.IndexByte(text, '-')]]
-		if len(has.spans) == 0 || has.spans[0].to < n.spans[0].to {
-			return gap("the server's binlog is missing transaction %s-%s, which was already captured: a lagging replica was "+
-				"promoted, or the server was reset or restored from a backup", domain, text)
+	for domain := range f.position.bySource {
+		last := f.position.last(domain)
+		covers := func(g gtid) bool { return g.sourceID == domain && g.server == last.server && g.number >= last.number }
+		if !slices.ContainsFunc(state, covers) {
+			return gap("the server's binlog is missing transaction %s, which was already captured: a lagging replica was "+
+				"promoted, or the server was reset or restored from a backup", last)
 		}
 	}
 	return nil
@@ -104,8 +97,8 @@ func (f *feed) known(recheck bool) gtids {
 		for sourceID := range all.bySource {
 			if !known.mariadb {
 				known = known.minus(all)
-			} else if earlier, err := readNumbers(behind, true); err == nil && behind != "" && earlier.spans[0].to < known.bySource[sourceID].spans[0].to {
-				known.bySource[sourceID] = earlier
+			} else if earlier, err := readGTIDs(sourceID+"-"+behind, true); err == nil && earlier.last(sourceID).number < known.last(sourceID).number {
+				maps.Copy(known.bySource, earlier.bySource)
 			}
 		}
 	}
