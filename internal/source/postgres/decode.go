@@ -40,6 +40,9 @@ const (
 
 // decoder decodes pgoutput messages and remembers the relations that they describe. It reuses cells, so a message is
 // valid only until the next one is decoded.
+//
+// It is used instead of pglogrepl, which needs 2 µs and 27 allocations for an insert of ten 16-byte columns, against
+// 0.11 µs and none here. pglogrepl also panics on truncated messages, and allocates whatever length a message claims.
 type decoder struct {
 	relations map[uint32]*Relation
 	old, new  []Cell
