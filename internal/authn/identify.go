@@ -7,6 +7,8 @@ import (
 	"strings"
 	"sync"
 
+	"golang.org/x/sync/singleflight"
+
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 )
@@ -124,50 +126,32 @@ func (i *identityCache) getOrCreate(k identityKey, find func() *authz.Identity) 
 	return identity
 }
 
-// coalescer shares one run of a function among concurrent callers. Unlike singleflight, a caller only joins a run that
-// starts after its own call.
+// coalescer shares one run of a function among concurrent callers. A caller only joins a run that starts after its own
+// call, so the result is never older than the call. Runs do not overlap. The zero value is ready to use.
 type coalescer struct {
-	mu      sync.Mutex
-	running *flight
-	next    *flight // starts when the current run ends; nil if no caller is waiting for it
+	// group holds the run that has not started yet. The run removes itself just before it starts.
+	group singleflight.Group
+	// lastDone is closed when the latest run ends. Only the run that is in group accesses the field.
+	lastDone chan struct{}
 }
 
-type flight struct {
-	done chan struct{}
-	err  error
-}
-
+// do returns the result of the next run of fn, or ctx.Err() if ctx is done first. The run does not depend on ctx.
 func (l *coalescer) do(ctx context.Context, fn func(context.Context) error) error {
-	l.mu.Lock()
-	f := l.next
-	if f == nil {
-		f = &flight{done: make(chan struct{})}
-		l.next = f
-		if l.running == nil {
-			l.start(fn)
+	result := l.group.DoChan("", func() (any, error) {
+		if l.lastDone != nil {
+			<-l.lastDone
 		}
-	}
-	l.mu.Unlock()
+		l.lastDone = make(chan struct{})
+		defer close(l.lastDone)
+		l.group.Forget("")
+		ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
+		defer cancel()
+		return nil, fn(ctx)
+	})
 	select {
-	case <-f.done:
-		return f.err
+	case r := <-result:
+		return r.Err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-}
-
-// start starts the next flight, and any that follow it. The caller must hold l.mu.
-func (l *coalescer) start(fn func(context.Context) error) {
-	l.running, l.next = l.next, nil
-	go func(f *flight) {
-		ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
-		f.err = fn(ctx)
-		cancel()
-		close(f.done)
-		l.mu.Lock()
-		defer l.mu.Unlock()
-		if l.running = nil; l.next != nil {
-			l.start(fn)
-		}
-	}(l.running)
 }

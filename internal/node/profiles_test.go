@@ -3,12 +3,11 @@ package node
 import (
 	"bytes"
 	"net/http"
-	"runtime/pprof"
 	"strings"
 	"testing"
 	"time"
 
-	"google.golang.org/protobuf/encoding/protowire"
+	"github.com/google/pprof/profile"
 )
 
 // The admin listener supports the paths and parameters of net/http/pprof.
@@ -37,73 +36,31 @@ func TestProfiles(t *testing.T) {
 	}
 }
 
-// The delta of two identical profiles sums to zero, and every ID and string that it references exists.
+// A delta contains only the samples that were added between two profiles.
 func TestProfileDelta(t *testing.T) {
-	var same bytes.Buffer
-	if err := pprof.Lookup("threadcreate").WriteTo(&same, 0); err != nil {
-		t.Fatal(err)
+	encode := func(count int64) []byte {
+		at := &profile.Location{ID: 1, Address: 1}
+		p := profile.Profile{
+			SampleType: []*profile.ValueType{{Type: "objects", Unit: "count"}},
+			PeriodType: &profile.ValueType{Type: "objects", Unit: "count"},
+			Location:   []*profile.Location{at},
+			Sample:     []*profile.Sample{{Location: []*profile.Location{at}, Value: []int64{count}}},
+		}
+		var b bytes.Buffer
+		if err := p.Write(&b); err != nil {
+			t.Fatal(err)
+		}
+		return b.Bytes()
 	}
-	delta, err := profileDelta(same.Bytes(), same.Bytes(), time.Second)
+	encoded, err := profileDelta(encode(2), encode(5), time.Second)
 	if err != nil {
 		t.Fatal(err)
 	}
-	plain, err := inflate(delta)
+	delta, err := profile.ParseData(encoded)
 	if err != nil {
 		t.Fatal(err)
 	}
-	var texts, sum, samples uint64
-	named, there := map[uint64]bool{}, map[uint64]bool{}
-	eachField(t, plain, func(number protowire.Number, value []byte) {
-		switch number {
-		case stringTableField:
-			texts++
-		case 2:
-			samples++
-			eachField(t, value, func(number protowire.Number, value []byte) {
-				if number == 1 {
-					named[numberOf(value)] = true
-				} else if number == 2 {
-					sum += numberOf(value)
-				}
-			})
-		case 4:
-			eachField(t, value, func(number protowire.Number, value []byte) {
-				if number == 1 {
-					there[numberOf(value)] = true
-				}
-			})
-		}
-	})
-	if samples == 0 || samples%2 != 0 || sum != 0 || texts == 0 {
-		t.Errorf("%d samples add up to %d", samples, int64(sum))
+	if len(delta.Sample) != 1 || delta.Sample[0].Value[0] != 3 || delta.DurationNanos != int64(time.Second) {
+		t.Errorf("want one sample of 3 over one second, got:\n%s", delta)
 	}
-	for id := range named {
-		if !there[id] {
-			t.Errorf("location %d is missing", id)
-		}
-	}
-}
-
-// eachField calls field for each field of a message, with the contents of length-delimited fields and the encoded value
-// of others.
-func eachField(t *testing.T, b []byte, field func(protowire.Number, []byte)) {
-	t.Helper()
-	for len(b) > 0 {
-		number, kind, n := protowire.ConsumeTag(b)
-		m := protowire.ConsumeFieldValue(number, kind, b[max(n, 0):])
-		if n < 0 || m < 0 {
-			t.Fatal("the profile is malformed")
-		}
-		value := b[n : n+m]
-		if kind == protowire.BytesType {
-			value, _ = protowire.ConsumeBytes(value)
-		}
-		field(number, value)
-		b = b[n+m:]
-	}
-}
-
-func numberOf(b []byte) uint64 {
-	v, _ := protowire.ConsumeVarint(b)
-	return v
 }

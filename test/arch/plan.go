@@ -257,6 +257,8 @@ var restrictedImports = map[string][]string{
 	"cel.dev":                         {"internal/filter"},
 	"github.com/santhosh-tekuri":      {"internal/schema"},
 	"github.com/bufbuild":             {"internal/schema"},
+	"github.com/MicahParks/jwkset":    {"internal/authn/oidc"},
+	"github.com/google/pprof":         {"internal/node"},
 	"github.com/golang-jwt/jwt":       {"internal/authn/oidc"},
 	"github.com/go-sql-driver/mysql":  {"internal/mysql", "internal/subscription/sink/mysql", "internal/source/mysql"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},

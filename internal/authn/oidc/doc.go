@@ -12,6 +12,10 @@
 //   - A token that cannot be validated because keys are missing fails with unavailable, never unauthenticated.
 //   - Errors state the cause, but reveal the issuer's configuration only for tokens that the issuer signed.
 //
+// Package jwkset parses the keys. go-jose is not used because it rejects padded base64 parameters, which some providers
+// publish. Fetches are not shared through singleflight, because a rate-limited caller must be able to join a running
+// fetch without starting one.
+//
 // The caller stores the issuer resources and cached keys, and package authz decides on permissions. Start reading at
 // [Issuers.Find].
 package oidc

@@ -4,15 +4,14 @@ import (
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/ed25519"
-	"crypto/elliptic"
 	"crypto/rsa"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
-	"math/big"
+	"math"
 	"slices"
-	"strings"
+
+	"github.com/MicahParks/jwkset"
 )
 
 // key is a public key and the only algorithms with which it may be used.
@@ -47,104 +46,57 @@ func readKeys(set []byte) (all []key, skipped int, err error) {
 	return all, skipped, nil
 }
 
-// webKey is a JSON Web Key (RFC 7517).
+// webKey holds the members of a JSON Web Key (RFC 7517) that are needed to verify signatures. The others, such as a
+// certificate chain, are not decoded, so that an error in them does not make the key unusable.
 type webKey struct {
-	Type       string   `json:"kty"`
-	ID         string   `json:"kid"`
-	Use        string   `json:"use"`
-	Operations []string `json:"key_ops"`
-	Algorithm  string   `json:"alg"`
-	Curve      string   `json:"crv"`
+	Type       jwkset.KTY `json:"kty"`
+	ID         string     `json:"kid"`
+	Use        string     `json:"use"`
+	Operations []string   `json:"key_ops"`
+	Algorithm  string     `json:"alg"`
+	Curve      jwkset.CRV `json:"crv"`
 	N, E, X, Y string
 }
 
 var errUnsupportedKey = errors.New("unsupported key type")
 
-func readKey(text []byte) (k key, err error) {
+// readKey parses one JSON Web Key. It fails unless the key is suitable for verifying signatures.
+func readKey(text []byte) (key, error) {
 	var w webKey
 	if err := json.Unmarshal(text, &w); err != nil {
-		return k, err
+		return key{}, err
 	}
 	if w.Use != "" && w.Use != "sig" || w.Operations != nil && !slices.Contains(w.Operations, "verify") {
-		return k, errUnsupportedKey
+		return key{}, errUnsupportedKey
 	}
-	k.id = w.ID
-	switch w.Type {
-	case "RSA":
-		k.algorithms = algorithms[:6]
-		k.public, err = w.rsa()
-	case "EC":
-		k.public, k.algorithms, err = w.ecdsa()
-	case "OKP":
-		k.algorithms = []string{"EdDSA"}
-		k.public, err = w.ed25519()
-	default:
-		err = errUnsupportedKey
+	parsed, err := jwkset.NewJWKFromMarshal(jwkset.JWKMarshal{KTY: w.Type, CRV: w.Curve, N: w.N, E: w.E, X: w.X, Y: w.Y},
+		jwkset.JWKMarshalOptions{}, jwkset.JWKValidateOptions{})
+	if err != nil {
+		return key{}, err
 	}
-	if err == nil && w.Algorithm != "" {
-		if !slices.Contains(k.algorithms, w.Algorithm) {
-			return k, errUnsupportedKey
-		}
-		k.algorithms = []string{w.Algorithm}
+	allowed := algorithmsFor(parsed.Key())
+	if slices.Contains(allowed, w.Algorithm) {
+		allowed = []string{w.Algorithm}
+	} else if w.Algorithm != "" || allowed == nil {
+		return key{}, errUnsupportedKey
 	}
-	return k, err
+	return key{id: w.ID, algorithms: allowed, public: parsed.Key()}, nil
 }
 
 // RSA keys outside these bounds are too weak or too slow.
 const minRSABits, maxRSABits = 2048, 8192
 
-func (w *webKey) rsa() (crypto.PublicKey, error) {
-	n, errN := decodeParam(w.N)
-	e, errE := decodeParam(w.E)
-	if err := errors.Join(errN, errE); err != nil {
-		return nil, err
+// algorithmsFor returns the signature algorithms that a public key may verify, or nil if it is unsafe or unsupported.
+func algorithmsFor(public crypto.PublicKey) []string {
+	switch k := public.(type) {
+	case *rsa.PublicKey:
+		if bits := k.N.BitLen(); bits >= minRSABits && bits <= maxRSABits && k.E >= 3 && k.E <= math.MaxInt32 && k.E%2 == 1 {
+			return algorithms[:6]
+		}
+	case *ecdsa.PublicKey:
+		return map[string][]string{"P-256": {"ES256"}, "P-384": {"ES384"}, "P-521": {"ES512"}}[k.Params().Name]
+	case ed25519.PublicKey:
+		return []string{"EdDSA"}
 	}
-	modulus, exponent := new(big.Int).SetBytes(n), new(big.Int).SetBytes(e)
-	if bits := modulus.BitLen(); bits < minRSABits || bits > maxRSABits || exponent.BitLen() > 31 || exponent.Int64() < 3 || exponent.Bit(0) == 0 {
-		return nil, errUnsupportedKey
-	}
-	return &rsa.PublicKey{N: modulus, E: int(exponent.Int64())}, nil
-}
-
-func (w *webKey) ecdsa() (crypto.PublicKey, []string, error) {
-	curves := map[string]struct {
-		curve     elliptic.Curve
-		algorithm string
-	}{"P-256": {elliptic.P256(), "ES256"}, "P-384": {elliptic.P384(), "ES384"}, "P-521": {elliptic.P521(), "ES512"}}
-	c, known := curves[w.Curve]
-	if !known {
-		return nil, nil, errUnsupportedKey
-	}
-	x, errX := decodeParam(w.X)
-	y, errY := decodeParam(w.Y)
-	if err := errors.Join(errX, errY); err != nil {
-		return nil, nil, err
-	}
-	size := (c.curve.Params().BitSize + 7) / 8
-	if len(x) > size || len(y) > size {
-		return nil, nil, errUnsupportedKey
-	}
-	point := make([]byte, 1+2*size)
-	point[0] = 4 // uncompressed
-	copy(point[1+size-len(x):], x)
-	copy(point[1+2*size-len(y):], y)
-	public, err := ecdsa.ParseUncompressedPublicKey(c.curve, point) // also checks that the point is on the curve
-	return public, []string{c.algorithm}, err
-}
-
-func (w *webKey) ed25519() (crypto.PublicKey, error) {
-	x, err := decodeParam(w.X)
-	if err != nil || w.Curve != "Ed25519" || len(x) != ed25519.PublicKeySize {
-		return nil, errUnsupportedKey
-	}
-	return ed25519.PublicKey(x), nil
-}
-
-// decodeParam decodes a base64url key parameter (RFC 7518). It tolerates padding, which some providers add.
-func decodeParam(text string) ([]byte, error) {
-	b, err := base64.RawURLEncoding.DecodeString(strings.TrimRight(text, "="))
-	if err != nil || len(b) == 0 {
-		return nil, errUnsupportedKey
-	}
-	return b, nil
+	return nil
 }
