@@ -47,7 +47,7 @@ const busyBytes = 1 << 20
 func (n *Node) startSubscriptions(sinks map[string]subscription.Factory, usage func() SinkUsage) {
 	language := sync.OnceValue(filter.New)
 	n.subscriptions = subscription.NewSubscriptions(subscription.Options{
-		Mine:     n.ownsFiles,
+		Mine: n.ownsFiles, Leads: n.leadsShard,
 		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().TopicShards, Factories: sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (subscription.Condition, error) { return language().Compile(text) },
@@ -66,6 +66,12 @@ func (n *Node) startSubscriptions(sinks map[string]subscription.Factory, usage f
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { n.subscriptions.Lead(ctx, lead.Shard, lead) })
 }
 
+// leadsShard reports whether this node is a shard's leader.
+func (n *Node) leadsShard(number uint32) bool {
+	return n.engine.host.Leader(number) == n.engine.host.Identity().Replica
+}
+
+// shardLoad returns the offset of the newest event of a local replica, and reports whether many appends are queued.
 func (n *Node) shardLoad(number uint32) (newest uint64, busy bool) {
 	if l := n.engine.host.Local(number); l != nil {
 		s := l.Status()

@@ -3,11 +3,13 @@ package source
 import (
 	"context"
 	"crypto/rand"
+	"errors"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/supervisor"
 )
 
 // Drainer is implemented by a Feed that can determine when it has caught up.
@@ -23,8 +25,6 @@ type condition struct {
 	done chan error
 }
 
-var errEnded = errs.New(errs.Unavailable, "the source's worker stopped, probably because of a leader change; retry")
-
 // await runs do on the worker's loop, and then waits until the predicate that do returns is true or fails.
 func (w *worker) await(ctx context.Context, do func() (met func() (bool, error))) error {
 	done := make(chan error, 1)
@@ -33,7 +33,7 @@ func (w *worker) await(ctx context.Context, do func() (met func() (bool, error))
 	case err := <-done:
 		return err
 	case <-w.ended:
-		return errEnded
+		return supervisor.ErrWorkerStopped
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -66,13 +66,27 @@ func (w *worker) resume(ctx context.Context, how string) error {
 	})
 }
 
-// drain waits until every change made upstream before the call is committed.
+// drain waits until every change made upstream before the call is committed. If the worker is still connecting for the
+// first time, drain waits for the outcome.
 func (w *worker) drain(ctx context.Context, name string) error {
+	err := w.await(ctx, func() func() (bool, error) {
+		return func() (bool, error) {
+			status := w.core.status()
+			state, _ := status.state(name)
+			return state != Starting, nil
+		}
+	})
+	if err != nil {
+		return err
+	}
 	w.mu.Lock()
 	feed := w.open
 	state, reason := w.coreStatus.state(name)
 	w.mu.Unlock()
 	if feed == nil {
+		if w.supervised.Err() != nil {
+			return supervisor.ErrWorkerStopped
+		}
 		return errs.New(errs.Unavailable, "cannot drain source %s while it is %s: %s", name, state, reason)
 	}
 	can, is := feed.(Drainer)
@@ -86,6 +100,9 @@ func (w *worker) drain(ctx context.Context, name string) error {
 		cancel()
 	})()
 	number, err := can.Drain(draining)
+	if err != nil && w.supervised.Err() != nil && errs.AsPanic(err) == nil {
+		return supervisor.ErrWorkerStopped
+	}
 	if err != nil {
 		return errs.New(errs.Unavailable, "source %s lost its connection before it was drained: %w", name, err)
 	}
@@ -101,19 +118,32 @@ func (w *worker) drain(ctx context.Context, name string) error {
 
 // Resume applies a resume patch, as Core.Resume does, to the source's workers on this node. It returns their number.
 func (m *Sources) Resume(ctx context.Context, name, how string) (parts int, err error) {
-	for _, r := range m.local(name) {
-		if w, _ := r.currentWorker(); w != nil {
+	return m.each(ctx, name, func(r *running) (err error) {
+		if w, _ := r.Worker(); w != nil {
 			err = w.resume(ctx, how)
 		} else if how != "" {
 			err = writeResumePatch(ctx, r.log, cursorKey(r.def.id), how, m.o.Limits)
 		}
 		if err != nil {
-			return parts, err
+			return err
 		}
-		if r.supervisor.Resume(); r.def.backing != nil {
+		if r.Resume(); r.def.backing != nil {
 			m.o.Observer(r.def.name).Resume()
 		}
-		parts++
+		return nil
+	})
+}
+
+// each calls f for the named source on each shard that this node leads, and returns the number of successful calls. It
+// waits for a source that is starting or being replaced, and stops at the first error.
+func (m *Sources) each(ctx context.Context, name string, f func(*running) error) (parts int, err error) {
+	for _, r := range m.local(name) {
+		switch err := m.all.Do(ctx, r.key(), f); {
+		case err == nil:
+			parts++
+		case !errors.Is(err, supervisor.ErrRemoved): // the caller detects a shard that no node has covered
+			return parts, err
+		}
 	}
 	return parts, nil
 }
@@ -148,48 +178,27 @@ func writeResumePatch(ctx context.Context, log Log, key, how string, lim *limits
 
 // Drain waits until the source's workers on this node have committed every change made upstream before the call.
 func (m *Sources) Drain(ctx context.Context, name string) (parts int, err error) {
-	for _, r := range m.local(name) {
-		w, why := r.currentWorker()
-		if r.def.paused {
-			return parts, errs.New(errs.Conflict, "cannot drain source %s while it is paused; resume it first", name)
-		} else if w == nil {
-			return parts, errs.New(errs.Unavailable, "source %s is not running: %w", name, errOrEnded(why))
+	return m.each(ctx, name, func(r *running) error {
+		switch w, why := r.Worker(); {
+		case r.def.paused:
+			return errs.New(errs.Conflict, "cannot drain source %s while it is paused; resume it first", name)
+		case w != nil:
+			return r.Guard(func() error { return w.drain(ctx, name) })
+		case why != nil:
+			return errs.New(errs.Unavailable, "source %s is not running: %w", name, why)
 		}
-		if err = r.supervisor.Guard(func() error { return w.drain(ctx, name) }); err != nil {
-			return parts, err
-		}
-		parts++
-	}
-	return parts, nil
+		return supervisor.ErrWorkerStopped
+	})
 }
 
-func errOrEnded(why error) error {
-	if why == nil {
-		return errEnded
-	}
-	return why
-}
-
-// WaitPaused waits until the workers of a paused source have stopped on this node.
+// WaitPaused waits until the workers of a paused source have stopped on this node. It returns their number.
 func (m *Sources) WaitPaused(ctx context.Context, name string) (parts int, err error) {
-	for {
-		m.mu.Lock()
-		changed := m.changed
-		m.mu.Unlock()
-		busy := false
-		all := m.local(name)
-		for _, r := range all {
-			busy = busy || !r.def.paused
+	return m.each(ctx, name, func(r *running) error {
+		if !r.def.paused {
+			return supervisor.ErrWorkerStopped // makes each wait for the replacement
 		}
-		if !busy {
-			return len(all), nil
-		}
-		select {
-		case <-changed:
-		case <-ctx.Done():
-			return 0, ctx.Err()
-		}
-	}
+		return nil
+	})
 }
 
 // Remove waits for a paused source to stop, and then drops the objects that it created upstream.
@@ -202,7 +211,7 @@ func (m *Sources) Remove(ctx context.Context, name string) (parts int, err error
 		if err != nil {
 			return parts, err
 		}
-		err = r.supervisor.Guard(func() error {
+		err = r.Guard(func() error {
 			connector, err := m.open(&r.def, r.shard, r.log)
 			if err != nil {
 				return err

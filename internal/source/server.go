@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 	"strconv"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -54,45 +55,70 @@ const (
 	methodRemove     = "sources/remove"
 )
 
-// runLocal executes a peer method on this node. known is false if the method is not recognized.
-func (s *Server) runLocal(ctx context.Context, method, name string) (parts int, known bool, err error) {
+// A request waits this long for sources to be started or replaced. A status request waits only briefly, because it is
+// how an operator finds a worker that does not stop.
+const statusSyncTimeout, commandSyncTimeout = time.Second, 5 * time.Second
+
+// command returns the implementation of a peer method, or nil if the method is not recognized.
+func (s *Server) command(method string) func(ctx context.Context, name string) (parts int, err error) {
+	resume := func(how string) func(context.Context, string) (int, error) {
+		return func(ctx context.Context, name string) (int, error) { return s.local.Resume(ctx, name, how) }
+	}
 	switch method {
 	case methodRetry:
-		parts, err = s.local.Resume(ctx, name, "")
+		return resume("")
 	case methodAccept:
-		parts, err = s.local.Resume(ctx, name, Accept)
+		return resume(Accept)
 	case methodConfirm:
-		parts, err = s.local.Resume(ctx, name, ConfirmExclusions)
+		return resume(ConfirmExclusions)
 	case methodResync:
-		parts, err = s.local.Resume(ctx, name, Resync)
+		return resume(Resync)
 	case methodDrain:
-		parts, err = s.local.Drain(ctx, name)
+		return s.local.Drain
 	case methodWaitPaused:
-		parts, err = s.local.WaitPaused(ctx, name)
+		return s.local.WaitPaused
 	case methodRemove:
-		parts, err = s.local.Remove(ctx, name)
-	default:
-		return 0, false, nil
+		return s.local.Remove
 	}
-	return parts, true, err
+	return nil
+}
+
+// runLocal executes a peer method on this node, once its sources reflect the current resources.
+func (s *Server) runLocal(ctx context.Context, method, name string) (parts int, err error) {
+	s.local.waitStarted(ctx, name, s.shards(name), commandSyncTimeout)
+	return s.command(method)(ctx, name)
+}
+
+// localStatus returns the status of the sources on this node, once they reflect the current resources.
+func (s *Server) localStatus(ctx context.Context, name string) *gestav1.ListSourcesResponse {
+	s.local.waitStarted(ctx, name, s.shards(name), statusSyncTimeout)
+	return &gestav1.ListSourcesResponse{Sources: s.local.Status(name)}
 }
 
 // AnswerPeer handles another node's request for the shards that this node leads. handled is false if the method does
 // not belong to this service.
 func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
 	if method == gestav1.Sources_ListSources_FullMethodName {
-		answer, err = proto.Marshal(&gestav1.ListSourcesResponse{Sources: s.local.Status(string(body))})
+		answer, err = proto.Marshal(s.localStatus(ctx, string(body)))
 		return answer, true, err
 	}
-	parts, handled, err := s.runLocal(ctx, method, string(body))
-	return strconv.AppendInt(nil, int64(parts), 10), handled, err
+	if s.command(method) == nil {
+		return nil, false, nil
+	}
+	// The sender may have changed the source just before. An error is ignored, so that sources can be managed while the
+	// meta group has no leader.
+	refreshing, cancel := context.WithTimeout(ctx, statusSyncTimeout)
+	defer cancel()
+	_ = s.store.Refresh(refreshing)
+	parts, err := s.runLocal(ctx, method, string(body))
+	return strconv.AppendInt(nil, int64(parts), 10), true, err
 }
 
 // broadcast executes a peer method on all nodes and returns the first error. An unreachable node is an error only if
 // the other nodes do not cover all of the source's shards. If all nodes respond and a shard is still not covered, the
 // error is no_leader.
 func (s *Server) broadcast(ctx context.Context, method, name string) error {
-	parts, _, err := s.runLocal(ctx, method, name)
+	parts, err := s.runLocal(ctx, method, name)
 	var unreachable error
 	for _, a := range s.others(ctx, method, []byte(name)) {
 		switch errs.CodeOf(a.Err) {
@@ -152,7 +178,7 @@ func (s *Server) ListSources(ctx context.Context, q *gestav1.ListSourcesRequest)
 	if err := s.checkExists(ctx, q.GetName()); err != nil {
 		return nil, err
 	}
-	list := &gestav1.ListSourcesResponse{Sources: s.local.Status(q.GetName())}
+	list := s.localStatus(ctx, q.GetName())
 	for _, a := range s.others(ctx, gestav1.Sources_ListSources_FullMethodName, []byte(q.GetName())) {
 		var there gestav1.ListSourcesResponse
 		if a.Err == nil && proto.Unmarshal(a.Body, &there) == nil {

@@ -6,7 +6,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -14,12 +13,17 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/supervisor"
 )
 
 // Options holds the dependencies of Sources.
 type Options struct {
 	// Declared lists the resources of a kind. The channel is closed when any resource changes.
 	Declared func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	// Leads reports whether this node leads a shard, in which case Lead is running or about to be called for it. It may
+	// be nil.
+	Leads func(shard uint32) bool
 	// Factories holds the available connectors, keyed by the source type used in a definition.
 	Factories map[string]Factory
 	// BackedFactory creates the connector for a Kafka-backed topic; it is nil if this build has none. Observer returns
@@ -55,12 +59,8 @@ type Topics interface {
 
 // Sources runs the sources of the shards that this node leads.
 type Sources struct {
-	o       Options
-	applied resource.AppliedVersions // resource versions applied by the running calls to Lead
-
-	mu      sync.Mutex
-	all     map[sourceKey]*running
-	changed chan struct{} // closed when the set of running sources changes
+	o   Options
+	all supervisor.Group[sourceKey, source, *running]
 }
 
 // sourceKey identifies a source on one shard.
@@ -85,54 +85,57 @@ type source struct {
 	mark    uint64
 }
 
-// running is a source that has been started on this node.
+// running is a source on one shard of this node, for one version of its definition and one pause state. Its fields are
+// immutable.
 type running struct {
-	def    source
-	shard  uint32
-	log    Log
-	cancel context.CancelFunc
-	done   chan struct{}
+	*supervisor.Task[worker]
+	def   source
+	shard uint32
+	log   Log
+}
 
-	supervisor *errs.Supervisor
+func (r *running) key() sourceKey { return sourceKey{r.def.id, r.shard} }
 
-	mu     sync.Mutex
-	worker *worker // nil if no worker is running
-	err    error   // why no worker is running
+// matches reports whether the source can continue to run under the definition s.
+func (r *running) matches(s source) bool {
+	return s.change == r.def.change && s.mark == r.def.mark && s.paused == r.def.paused && s.name == r.def.name
 }
 
 // NewSources returns a Sources. No source runs until Lead is called.
-func NewSources(o Options) *Sources {
-	return &Sources{o: o, all: map[sourceKey]*running{}, changed: make(chan struct{})}
-}
+func NewSources(o Options) *Sources { return &Sources{o: o} }
 
-// Lead runs the sources of a shard on its leader until ctx is done.
+// Lead runs the sources of a shard on its leader until ctx is done. A source whose definition has changed is replaced,
+// and resumes from its checkpoint.
 func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
-	here := map[string]*running{}
-	took, end := m.applied.Begin()
-	defer func() {
-		end()
-		for _, r := range here {
-			r.cancel()
-		}
-		for _, r := range here {
-			m.unregister(shard, r)
-		}
-	}()
-	for ctx.Err() == nil {
-		declared, change, changed, reading := m.currentResources()
-		m.reconcile(ctx, here, m.sources(declared, reading, shard), shard, log)
-		took(change)
-		select {
-		case <-changed:
-		case <-ctx.Done():
-		}
-	}
+	m.all.Run(ctx, supervisor.Loop[sourceKey, source, *running]{
+		Plan: func() supervisor.Plan[sourceKey, source] {
+			declared, change, changed, reading := m.currentResources()
+			return supervisor.Plan[sourceKey, source]{Want: m.sources(declared, reading, shard), Version: change, Resources: changed}
+		},
+		Keep: (*running).matches,
+		New:  func(_ sourceKey, s source, _ *running) *running { return m.newRunning(s, shard, log) },
+	})
 }
 
 // Taken waits until the sources running on this node match the current resource version.
 func (m *Sources) Taken(ctx context.Context) {
 	_, change, _ := m.o.Declared("")
-	m.applied.Wait(ctx, change)
+	m.all.Sync(ctx, change)
+}
+
+// waitStarted waits up to timeout until this node's sources reflect all resource changes that it has seen, because a
+// client may manage a source immediately after changing it. shards lists the shards of the named source. The wait
+// includes those that this node has only just begun to lead.
+func (m *Sources) waitStarted(ctx context.Context, name string, shards []uint32, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	_, change, _ := m.o.Declared("")
+	m.all.SyncUntil(ctx, change, func() bool {
+		started := m.local(name)
+		return m.o.Leads == nil || !slices.ContainsFunc(shards, func(shard uint32) bool {
+			return m.o.Leads(shard) && !slices.ContainsFunc(started, func(r *running) bool { return r.shard == shard })
+		})
+	})
 }
 
 // currentResources returns the resources and the migrations, both at the same resource version.
@@ -150,8 +153,8 @@ func (m *Sources) currentResources() (all []resource.Resource, change uint64, ch
 
 // sources parses the definitions of the sources that run on a shard. It logs and skips any that this version cannot
 // parse.
-func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard uint32) map[string]source {
-	all := map[string]source{}
+func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard uint32) map[sourceKey]source {
+	all := map[sourceKey]source{}
 	for i := range declared {
 		r := &declared[i]
 		if r.Kind != resource.KindSource && r.Kind != resource.KindTopic {
@@ -173,93 +176,32 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 			if by != nil && spec.Events != nil {
 				s.reading, s.mark = by, by.Mark(spec.Events.Reads)
 			}
-			all[r.ID] = s
+			all[sourceKey{r.ID, shard}] = s
 		}
 	}
 	return all
 }
 
-// reconcile stops the sources whose definition was changed or removed, and then starts the missing ones from their
-// checkpoints.
-func (m *Sources) reconcile(ctx context.Context, here map[string]*running, want map[string]source, shard uint32, log Log) {
-	ended := []*running{}
-	for id, r := range here {
-		if s, ok := want[id]; !ok || s.change != r.def.change || s.mark != r.def.mark || s.paused != r.def.paused || s.name != r.def.name {
-			r.cancel()
-			ended = append(ended, r)
-			delete(here, id)
-		}
-	}
-	for _, r := range ended {
-		m.unregister(shard, r)
-	}
-	for id, s := range want {
-		if here[id] == nil {
-			here[id] = m.start(ctx, s, shard, log)
-		}
-	}
-}
-
-// unregister waits for a canceled source to stop and removes it from the running set.
-func (m *Sources) unregister(shard uint32, r *running) {
-	<-r.done
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if at := (sourceKey{r.def.id, shard}); m.all[at] == r {
-		delete(m.all, at)
-		m.notifyChanged()
-	}
-}
-
-// notifyChanged signals that the set of running sources has changed. The caller must hold m.mu.
-func (m *Sources) notifyChanged() {
-	close(m.changed)
-	m.changed = make(chan struct{})
-}
-
-func (m *Sources) start(ctx context.Context, s source, shard uint32, log Log) *running {
+// newRunning returns a source that has not been started.
+func (m *Sources) newRunning(s source, shard uint32, log Log) *running {
 	logger := m.o.Logger.With("source", s.name, "shard", shard)
-	r := &running{def: s, shard: shard, log: log, done: make(chan struct{}), supervisor: errs.NewSupervisor(logger)}
-	ctx, r.cancel = context.WithCancel(ctx)
-	m.mu.Lock()
-	m.all[sourceKey{s.id, shard}] = r
-	m.notifyChanged()
-	m.mu.Unlock()
-	if s.paused {
-		close(r.done)
-		return r
-	}
-	go func() {
-		defer close(r.done)
-		r.supervisor.Run(ctx, func(ctx context.Context) { m.run(ctx, r, logger) })
-	}()
+	r := &running{def: s, shard: shard, log: log}
+	r.Task = supervisor.NewTask[worker](supervisor.Config{
+		Kind: "source", Logger: logger, Paused: s.paused, Backoff: retry.Backoff{Min: firstWait, Max: maxWait},
+		Work: func(ctx context.Context) error { return m.runWorker(ctx, r, logger) },
+		Panicked: func(cause error) {
+			if s.backing != nil {
+				m.o.Observer(s.name).Stopped(cause)
+			}
+		},
+	})
 	return r
 }
 
-// run runs a source until ctx is done or a panic stops it. If the source fails to start, run retries with backoff.
-func (m *Sources) run(ctx context.Context, r *running, logger *slog.Logger) {
-	defer func() {
-		r.set(nil, nil)
-		if cause := r.supervisor.Err(); cause != nil && r.def.backing != nil {
-			m.o.Observer(r.def.name).Stopped(cause)
-		}
-	}()
-	defer errs.Contain(ctx)
-	for wait := firstWait; ; wait = min(2*wait, maxWait) {
-		err := m.runWorker(ctx, r, r.shard, r.log, logger)
-		if errs.Escalate(ctx, err) || ctx.Err() != nil {
-			return
-		}
-		logger.Error("source failed; retrying", "error", err, "in", wait.String())
-		r.set(nil, err)
-		if !sleep(ctx, wait) {
-			return
-		}
-	}
-}
-
-func (m *Sources) runWorker(ctx context.Context, r *running, shard uint32, log Log, logger *slog.Logger) error {
-	s := &r.def
+// runWorker creates a source's connector and runs a worker until ctx is done. It returns an error if the worker cannot
+// start.
+func (m *Sources) runWorker(ctx context.Context, r *running, logger *slog.Logger) error {
+	s, shard, log := &r.def, r.shard, r.log
 	connector, err := m.open(s, shard, log)
 	if err != nil {
 		return err
@@ -278,7 +220,7 @@ func (m *Sources) runWorker(ctx context.Context, r *running, shard uint32, log L
 		w.observer, w.ensureTopic = m.o.Observer(s.name), func(context.Context, string) error { return nil }
 		w.observer.Stopped(nil) // clear the error reported by an earlier worker
 	}
-	r.set(w, nil)
+	r.Set(w, nil)
 	w.run(ctx)
 	return nil
 }
@@ -319,22 +261,4 @@ func settingsOf(s *resource.Source) Settings {
 func fallbackTopicOf(s *resource.Source) string {
 	const refused = "refused"
 	return s.TopicOf(map[string]string{resource.NameSchema: refused, resource.NameTable: refused, resource.NameAggregateType: refused})
-}
-
-func (r *running) set(w *worker, why error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.worker, r.err = w, why
-}
-
-// sleep waits for d and returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

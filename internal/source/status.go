@@ -130,10 +130,10 @@ func (m *Sources) Status(name string) []*gestav1.SourceStatus {
 }
 
 func (r *running) status() *gestav1.SourceStatus {
-	w, why := r.currentWorker()
+	w, why := r.Worker()
 	s := &gestav1.SourceStatus{State: Starting}
 	if w != nil {
-		why = r.supervisor.Guard(func() error { s = w.status(r.def.name); return nil })
+		why = r.Guard(func() error { s = w.status(r.def.name); return nil })
 	}
 	switch {
 	case r.def.paused:
@@ -161,21 +161,9 @@ func (s *source) pauseEffect() string {
 	return "the upstream system retains its changes"
 }
 
-// currentWorker returns the source's worker, or the reason why it has none.
-func (r *running) currentWorker() (*worker, error) {
-	if cause := r.supervisor.Err(); cause != nil {
-		return nil, cause
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.worker, r.err
-}
-
 // local returns the matching sources on this node, sorted by name and shard.
 func (m *Sources) local(name string) (all []*running) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, r := range m.all {
+	for _, r := range m.all.All() {
 		if name == "" || r.def.name == name {
 			all = append(all, r)
 		}
