@@ -101,7 +101,7 @@ func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *subsc
 		if there, known := m.sinkCheckpoint(ctx, at); known && there.Position.Offset != c.Position.Offset {
 			return there, m.copyCheckpoint(ctx, lane, log, there)
 		}
-	} else if r := m.lane(at); r != nil && !s.paused {
+	} else if r := m.lanes.Get(at); r != nil && !s.paused {
 		r.flushCheckpoint(ctx)
 		c, found, err = logCheckpoint(ctx, log, lane, s)
 	}
@@ -121,12 +121,6 @@ func logCheckpoint(ctx context.Context, log Log, lane Lane, s *subscription) (c 
 		c.Position = s.start(lane)
 	}
 	return c, found, err
-}
-
-func (m *Subscriptions) lane(at laneKey) *laneRunner {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.lanes[at]
 }
 
 // copyCheckpoint writes a copy of a transactional sink's checkpoint to the log.
@@ -174,15 +168,17 @@ func (m *Subscriptions) sinkCheckpoint(ctx context.Context, at laneKey) (c Curso
 
 // localCheckpoint is like sinkCheckpoint, but considers only the lanes on this node.
 func (m *Subscriptions) localCheckpoint(ctx context.Context, at laneKey) (c Cursor, known bool) {
-	r := m.lane(at)
+	r := m.lanes.Get(at)
 	if r == nil {
 		return c, false
 	}
 	r.flushCheckpoint(ctx)
 	w, _ := r.state()
 	if w == nil {
-		c, known, err := m.storedCursor(ctx, r)
-		r.supervisor.Stop(err)
+		err := r.Guard(func() (err error) {
+			c, known, err = m.storedCursor(ctx, r)
+			return err
+		})
 		return c, known && err == nil
 	}
 	got := make(chan []byte, 1)

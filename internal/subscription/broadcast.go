@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/binary"
+	"errors"
 	"slices"
 
 	"google.golang.org/protobuf/proto"
@@ -28,6 +29,7 @@ type namedRequest interface {
 	GetName() string
 }
 
+// handlePeer serves a request that another node has broadcast. The response begins with the shards that it covers.
 func handlePeer[Q any, PQ interface {
 	*Q
 	namedRequest
@@ -36,12 +38,26 @@ func handlePeer[Q any, PQ interface {
 	if err := proto.Unmarshal(body, q); err != nil {
 		return nil, errs.New(errs.Invalid, "malformed peer request: %w", err)
 	}
+	timeout := statusWait
+	if _, list := any(q).(*gestav1.ListSubscriptionsRequest); !list {
+		s.tryRefresh(ctx) // the sender may have changed the subscription just before
+		timeout = commandSyncTimeout
+	}
+	s.local.waitStarted(ctx, q.GetName(), timeout)
 	led := s.local.shardsOf(q.GetName())
 	a, err := serve(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	return proto.MarshalOptions{}.MarshalAppend(appendShards(nil, led), a)
+}
+
+// tryRefresh briefly waits for this node to see the latest resources. An error is ignored, so that lanes can be managed
+// while the meta group has no leader.
+func (s *Server) tryRefresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, statusWait)
+	defer cancel()
+	_ = s.store.Refresh(ctx)
 }
 
 // appendShards appends the number of shards, followed by the shard numbers.
@@ -77,7 +93,9 @@ func broadcast[A any, PA message[A], Q namedRequest](ctx context.Context, s *Ser
 	if err != nil {
 		return nil, err
 	}
-	s.local.waitStarted(ctx)
+	unknown := s.checkExists(ctx, q.GetName())
+	read := s.shardsRead(q.GetName()) // determined first, because a topic that is created later has no lanes yet
+	s.local.waitStarted(ctx, q.GetName(), commandSyncTimeout)
 	led := s.local.shardsOf(q.GetName())
 	here, missing := serve(ctx, q)
 	switch {
@@ -99,14 +117,16 @@ func broadcast[A any, PA message[A], Q namedRequest](ctx context.Context, s *Ser
 		failed := o.unmarshal(a, &led)
 		err, all = cmp.Or(err, failed), append(all, a)
 	}
-	if err == nil {
-		err = s.checkCoverage(q, led)
+	if err == nil && (len(all) == 0 || !targetsOneStream(q)) {
+		err = checkCoverage(q, read, led)
 	}
 	if unreachable != nil && (errs.CodeOf(err) == errs.NoLeader || q.GetName() == "") {
 		err = unreachable
 	}
 	if err == nil && len(all) == 0 {
-		err = missing
+		if err = missing; len(read)+len(led) == 0 && q.GetName() != "" {
+			err = cmp.Or(unknown, error(errNoTopics))
+		}
 	}
 	if err != nil {
 		return nil, err
@@ -127,14 +147,21 @@ func (o *Answer) unmarshal(into proto.Message, led *[]uint32) error {
 	return proto.Unmarshal(body, into)
 }
 
-// checkCoverage returns an error if the subscription reads a shard that no response covers.
-func (s *Server) checkCoverage(q namedRequest, led []uint32) error {
+// targetsOneStream reports whether a request concerns a single stream. Such a request is complete once one node has
+// applied it; the nodes that lead the other shards respond with NotFound.
+func targetsOneStream(q namedRequest) bool {
+	stream, is := q.(interface{ GetTopic() string })
+	return is && stream.GetTopic() != ""
+}
+
+// checkCoverage returns NoLeader if the request applies to a shard that is in read but not in covered.
+func checkCoverage(q namedRequest, read, covered []uint32) error {
 	var only *uint32
-	if r, is := any(q).(*gestav1.RestartSubscriptionRequest); is {
+	if r, is := q.(*gestav1.RestartSubscriptionRequest); is {
 		only = r.Shard
 	}
-	for _, shard := range s.shardsRead(q.GetName()) {
-		if !slices.Contains(led, shard) && (only == nil || *only == shard) {
+	for _, shard := range read {
+		if !slices.Contains(covered, shard) && (only == nil || *only == shard) {
 			return errs.New(errs.NoLeader, "subscription %s is unavailable: shard %d has no leader or, for a SQLite sink, the node "+
 				"that stores the file is unreachable; retry", q.GetName(), shard)
 		}
@@ -156,10 +183,12 @@ func (s *Server) shardsRead(name string) []uint32 {
 	return topics.shardsOf(spec)
 }
 
-// ignoreIfIdle suppresses NotFound for a subscription that has no lanes because none of its topics exists yet.
-func (s *Server) ignoreIfIdle(name string, err error) error {
-	_, declared := s.store.Resource(resource.KindSubscription, name)
-	if errs.CodeOf(err) == errs.NotFound && declared && len(s.shardsRead(name)) == 0 {
+// errNoTopics is the result of a broadcast for a subscription that exists but has no lanes on any node.
+var errNoTopics = errs.New(errs.NotFound, "the subscription is idle because none of its topics exists yet")
+
+// ignoreIfIdle suppresses errNoTopics, for a request that an idle subscription satisfies trivially.
+func ignoreIfIdle(err error) error {
+	if errors.Is(err, errNoTopics) {
 		return nil
 	}
 	return err

@@ -6,13 +6,14 @@ import (
 	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // slowLog delays appends, and drops those that are canceled in the meantime.
 type slowLog struct{ *memLog }
 
 func (l slowLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {
-	if !sleep(ctx, shutdownWait/5) {
+	if retry.Sleep(ctx, shutdownWait/5) != nil {
 		return event.Outcome{}, ctx.Err()
 	}
 	return l.memLog.Append(ctx, c)

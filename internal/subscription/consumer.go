@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // consumer is a member of a consumer group. It fetches events from every node that leads one of the subscription's
@@ -90,7 +91,7 @@ func (c *consumer) set(node uint64, ready bool) {
 // await long-polls a node, and signals the consumer when the node may have events.
 func (c *consumer) await(node uint64, err error) {
 	for first := true; first || err != nil; first = false {
-		if err != nil && !sleep(c.ctx, peerRetryInterval) {
+		if err != nil && retry.Sleep(c.ctx, peerRetryInterval) != nil {
 			return
 		}
 		_, err = c.manager.callNode(c.ctx, node, &consumerRequest{Do: doWait, Subscription: c.subscriptionID, Consumer: c.name, Wait: longPollTimeout})

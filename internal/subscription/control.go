@@ -107,9 +107,13 @@ func (c *Core) needsResume() bool { return c.known.Lost || c.known.Paused }
 var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or its checkpoint could not be loaded; check `gesta subscriptions describe` and resume it first")
 
 // Resume continues after a stop. If a TxSink's table was lost or replaced, the checkpoint is written first to record
-// that the operator has accepted the current table.
+// that the operator has accepted the current table. If the row was paused, it is read again, because clearing the flag
+// has changed it.
 func (c *Core) Resume(now time.Time) {
 	c.now = now
+	if c.known.Paused && !c.known.Lost {
+		c.reload()
+	}
 	c.writes.must = c.writes.must || c.known.Lost
 	c.resume()
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // follower reads the log for a worker during one epoch of its core. It keeps a reader open only while it is reading or
@@ -56,7 +57,7 @@ func (f *follower) run(ctx context.Context) {
 			continue // the read blocks until an operator resumes the lane
 		}
 		f.w.logger.Warn("failed to read the log; retrying", "error", err)
-		sleep(ctx, time.Second)
+		_ = retry.Sleep(ctx, time.Second)
 	}
 }
 

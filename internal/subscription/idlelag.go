@@ -38,14 +38,11 @@ func (r *idleLag) set(at Cursor, known bool) {
 	r.reads, r.oldest = nil, time.Time{}
 }
 
-// last returns the checkpoint of a lane that has stopped.
-func (r *laneRunner) last() (at Cursor, known bool) {
-	if w, _ := r.state(); w != nil {
-		return w.core.cursor, w.core.loads > 0
-	}
-	r.idleLag.mu.Lock()
-	defer r.idleLag.mu.Unlock()
-	return r.idleLag.cursor, r.idleLag.known
+// get returns the checkpoint that was last recorded or read, if there is one.
+func (r *idleLag) get() (at Cursor, known bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.cursor, r.known
 }
 
 // idleStatus fills in the progress of a lane whose checkpoint no worker has loaded.

@@ -24,7 +24,7 @@ func (s *Server) ListSubscriptions(ctx context.Context, q *gestav1.ListSubscript
 	if err != nil {
 		return nil, err
 	}
-	s.local.waitStarted(ctx)
+	s.local.waitStarted(ctx, q.GetName(), statusWait)
 	list, err := s.list(ctx, q)
 	if err != nil {
 		return nil, err

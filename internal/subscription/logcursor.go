@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Log provides access to a shard on its leader, for one Raft term.
@@ -92,7 +93,7 @@ func (k *logCursor) write(ctx context.Context, c Cursor) error {
 		switch errs.CodeOf(err) {
 		case errs.UnknownOutcome, errs.Busy, errs.NoSpace, errs.Unavailable:
 			inDoubt = inDoubt || errs.CodeOf(err) == errs.UnknownOutcome
-			if !inDoubt && time.Since(began) > writeAfter || !sleep(ctx, wait) {
+			if !inDoubt && time.Since(began) > writeAfter || retry.Sleep(ctx, wait) != nil {
 				return err
 			}
 			continue
@@ -147,16 +148,4 @@ func Carry(ctx context.Context, log Log, key string) error {
 	c.Frees = true
 	_, err = log.Append(ctx, c)
 	return err
-}
-
-// sleep waits for d. It returns false if ctx is done first.
-func sleep(ctx context.Context, d time.Duration) bool {
-	t := time.NewTimer(d)
-	defer t.Stop()
-	select {
-	case <-t.C:
-		return true
-	case <-ctx.Done():
-		return false
-	}
 }

@@ -2,49 +2,59 @@ package subscription
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/supervisor"
 )
 
 // The operator commands in this file apply to the subscription's lanes on this node. If a call returns nil, the change
 // is durable and survives the worker. A call returns NotFound if this node runs no lane of the subscription, or none
-// that has the given hold.
+// that has the given hold. A command waits for a lane that is starting or being replaced.
 
 // Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero.
 func (m *Subscriptions) Replay(ctx context.Context, name string, at HoldKey) error {
-	return m.applyToHold(ctx, name, at, func(c *Core) error { return c.Replay(time.Now(), at) })
+	return m.applyToAny(ctx, name, nil, func(r *laneRunner) error {
+		return r.execute(ctx, func(c *Core) error { return c.Replay(time.Now(), at) })
+	})
 }
 
 // Skip skips the failing event of a stream, provided that it has the given revision.
 func (m *Subscriptions) Skip(ctx context.Context, name string, at HoldKey, revision uint64) error {
-	return m.applyToHold(ctx, name, at, func(c *Core) error { return c.Skip(time.Now(), at, revision) })
+	return m.applyToAny(ctx, name, nil, func(r *laneRunner) error {
+		return r.executeOnce(ctx, func(c *Core) error { return c.Skip(time.Now(), at, revision) })
+	})
 }
 
 // SkipFailing skips whichever event is failing in the lane.
 func (m *Subscriptions) SkipFailing(ctx context.Context, name string, lane uint32) error {
-	missing, skipped := m.checkLeads(name, nil), false
-	for _, r := range inLane(m.localLanes(name, nil), &lane) {
+	return m.applyToAny(ctx, name, &lane, func(r *laneRunner) error {
 		if r.sub.paused {
-			missing = errs.New(errs.NotFound, "lane %d of subscription %s is paused and has no failing event to skip", lane, name)
-			continue
+			return errs.New(errs.NotFound, "lane %d of subscription %s is paused and has no failing event to skip", lane, name)
 		}
-		switch err := r.execute(ctx, func(c *Core) error { return c.SkipFailing(time.Now()) }); {
-		case err == nil:
-			skipped = true
-		case errs.CodeOf(err) != errs.NotFound:
-			return err
-		default:
-			missing = err
-		}
+		return r.executeOnce(ctx, func(c *Core) error { return c.SkipFailing(time.Now()) })
+	})
+}
+
+// executeOnce is like execute, for a command that must not be repeated on the next worker once it has been applied.
+func (r *laneRunner) executeOnce(ctx context.Context, do func(*Core) error) error {
+	var applied atomic.Bool
+	err := r.execute(ctx, func(c *Core) error {
+		err := do(c)
+		applied.Store(err == nil)
+		return err
+	})
+	if errors.Is(err, supervisor.ErrWorkerStopped) && applied.Load() {
+		return errs.New(errs.UnknownOutcome, "the worker stopped before it confirmed the command, which may have taken "+
+			"effect; check `gesta subscriptions describe`")
 	}
-	if skipped {
-		return nil
-	}
-	return missing
+	return err
 }
 
 // inLane filters all by lane number. A nil lane selects every lane.
@@ -55,46 +65,29 @@ func inLane(all []*laneRunner, lane *uint32) []*laneRunner {
 	return slices.DeleteFunc(all, func(r *laneRunner) bool { return uint32(r.lane.Number) != *lane })
 }
 
-// applyToHold runs a command for one stream on every lane. The lanes that do not own the stream return NotFound.
-func (m *Subscriptions) applyToHold(ctx context.Context, name string, at HoldKey, do func(*Core) error) error {
-	done, missing := at == (HoldKey{}), m.checkLeads(name, nil)
-	for _, r := range m.localLanes(name, nil) {
-		switch err := r.execute(ctx, do); {
+// applyToAny runs a command on the selected lanes. A lane to which the command does not apply returns NotFound, which
+// is an error only if all lanes do.
+func (m *Subscriptions) applyToAny(ctx context.Context, name string, lane *uint32, do func(*laneRunner) error) error {
+	applied, notFound := false, errNoLanes(name)
+	for _, r := range inLane(m.localLanes(name, nil), lane) {
+		switch err := m.lanes.Do(ctx, r.key(), do); {
 		case err == nil:
-			done = true
+			applied = true
 		case errs.CodeOf(err) != errs.NotFound:
 			return err
 		default:
-			missing = err
+			notFound = err
 		}
 	}
-	if done && len(m.localLanes(name, nil)) > 0 {
+	if applied {
 		return nil
 	}
-	return missing
+	return notFound
 }
 
-// checkLeads returns NotFound if this node runs no lane of the subscription.
-func (m *Subscriptions) checkLeads(name string, shard *uint32) error {
-	if len(m.localLanes(name, shard)) > 0 {
-		return nil
-	}
+// errNoLanes returns the error for a command on a node that runs no lane of the subscription.
+func errNoLanes(name string) error {
 	return errs.New(errs.NotFound, "this node does not lead any shard that subscription %s reads", name)
-}
-
-func (r *laneRunner) execute(ctx context.Context, do func(*Core) error) error {
-	w, why := r.state()
-	if w == nil {
-		return errIdle(r, why)
-	}
-	return w.execute(ctx, do)
-}
-
-func errIdle(r *laneRunner, why string) error {
-	if why == "" {
-		return errs.New(errs.Unavailable, "subscription %s is starting on shard %d; retry shortly", r.name(), r.lane.Shard)
-	}
-	return errs.New(errs.Unavailable, "subscription %s is not running on shard %d (%s); fix that first", r.name(), r.lane.Shard, why)
 }
 
 const (
@@ -106,7 +99,11 @@ const (
 // waits for the current end of each shard. It ignores shards that this node does not lead, and returns an error if an
 // event before a position is parked.
 func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.List) error {
-	for _, r := range m.localLanes(name, nil) {
+	lanes := m.localLanes(name, nil)
+	if len(lanes) == 0 {
+		return errNoLanes(name)
+	}
+	for _, r := range lanes {
 		want := startIn(upTo, r.lane.Shard).Offset
 		if len(upTo) == 0 {
 			var err error
@@ -118,27 +115,21 @@ func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.Lis
 			return err
 		}
 	}
-	return m.checkLeads(name, nil)
-}
-
-// has reports whether the lane still runs on this node.
-func (m *Subscriptions) has(r *laneRunner) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.lanes[laneKey{r.lane.Subscription, r.lane.Shard, r.lane.Number}] == r
+	return nil
 }
 
 // waitFor blocks until a lane has completed all events up to an offset.
 func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64) error {
-	for pause := minPollInterval; ; pause = min(2*pause, maxPollInterval) {
-		if !m.has(r) {
+	for poll := (retry.Backoff{Min: minPollInterval, Max: maxPollInterval}); ; {
+		current := m.lanes.Get(r.key()) // follows the lane across replacements
+		if current == nil {
 			return errs.New(errs.NoLeader, "the leader of shard %d, which subscription %s reads, has changed; retry", r.lane.Shard, r.name())
 		}
-		now := m.status(ctx, r)
+		now := m.status(ctx, current)
 		if done, err := now.handled(want); done || err != nil {
 			return err
 		}
-		if !sleep(ctx, pause) {
+		if poll.Wait(ctx) != nil {
 			return errs.New(errs.Unavailable, "subscription %s has not caught up on shard %d: %s", now.Subscription, now.Shard, now.waitReason(want))
 		}
 	}

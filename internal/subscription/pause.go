@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/supervisor"
 )
 
 // pauseTimeout limits the time for writing the pause flag to sinks.
@@ -18,7 +20,7 @@ func (m *Subscriptions) Pause(ctx context.Context, name string, lane *uint32) er
 	err := m.setPaused(ctx, name, lane, true)
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
-	for m.working(name, lane) && sleep(ctx, minPollInterval) { // the caller may restart the subscription immediately
+	for m.working(name, lane) && retry.Sleep(ctx, minPollInterval) == nil { // the caller may restart the subscription immediately
 	}
 	return err
 }
@@ -31,42 +33,43 @@ func (m *Subscriptions) working(name string, lane *uint32) bool {
 // Resume reverses Pause, and also continues a subscription that stopped after an error. A subscription that an operator
 // paused starts as soon as the pause is removed from the resource.
 func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) error {
-	err := m.resume(ctx, name, lane)
-	for errors.Is(err, errWorkerStopped) && sleep(ctx, minPollInterval) { // the resource change is replacing the worker
-		err = m.resume(ctx, name, lane)
+	lanes := m.localLanes(name, nil)
+	if len(lanes) == 0 {
+		return errNoLanes(name)
 	}
-	return err
-}
-
-func (m *Subscriptions) resume(ctx context.Context, name string, lane *uint32) error {
 	failed := m.setPaused(ctx, name, lane, false)
 	if failed != nil && name != "" {
 		return failed
 	}
-	for _, r := range inLane(m.localLanes(name, nil), lane) { // includes new workers, which may have read the paused row
-		w, _ := r.state()
-		if failed == nil || !r.sub.exact() {
-			r.supervisor.Resume()
-		}
-		if w == nil || failed != nil && r.sub.exact() {
+	for _, r := range inLane(lanes, lane) {
+		if failed != nil && r.sub.exact() {
 			continue
 		}
-		resume := func(c *Core) error {
-			c.Resume(time.Now())
-			return nil
-		}
-		err := w.execute(ctx, resume)
-		if errors.Is(err, errCheckpointMoved) { // the worker reloaded the row, which may have cleared the stop
-			err = w.execute(ctx, resume)
-		}
-		if err != nil {
+		// A lane that was removed meanwhile needs nothing, because its next worker loads the checkpoint afresh.
+		err := m.lanes.Do(ctx, r.key(), func(r *laneRunner) error { return r.clearStop(ctx) })
+		if err != nil && !errors.Is(err, supervisor.ErrRemoved) {
 			return err
 		}
 	}
-	if failed != nil {
-		return failed
+	return failed
+}
+
+// clearStop continues a lane that was stopped by a panic, by a delivery error, or by the pause flag in its sink. Even a
+// new worker may have read that flag before it was cleared.
+func (r *laneRunner) clearStop(ctx context.Context) error {
+	w, _ := r.state()
+	if r.Resume(); w == nil {
+		return nil
 	}
-	return m.checkLeads(name, nil)
+	resume := func(c *Core) error {
+		c.Resume(time.Now())
+		return nil
+	}
+	err := w.execute(ctx, resume)
+	if errors.Is(err, errCheckpointMoved) { // the worker reloaded the row, which may have cleared the stop
+		err = w.execute(ctx, resume)
+	}
+	return err
 }
 
 // setPaused updates the pause flag in the checkpoint rows of as many lanes as possible, and returns the first error.
@@ -92,7 +95,7 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 
 // withTxSink opens the lane's TxSink outside of its worker and calls f with it. A panic stops the lane.
 func (m *Subscriptions) withTxSink(r *laneRunner, f func(TxSink) error) error {
-	return r.supervisor.Guard(func() error {
+	return r.Guard(func() error {
 		w, leave, err := m.idleWorker(r)
 		if err != nil {
 			return err

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"crypto/rand"
+	"fmt"
 	"math"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // A table is rebuilt by a second subscription with the same definition, its own checkpoints and a shadow table. Once it
@@ -75,7 +77,11 @@ func rebuildTarget(name string) (live string, is bool) { return strings.CutSuffi
 // rebuildable checks whether the subscription's table can be rebuilt, and counts the events that the lanes on this node
 // would have to process.
 func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events uint64, notes []string, err error) {
-	for i, r := range m.localLanes(name, nil) {
+	lanes := m.localLanes(name, nil)
+	if len(lanes) == 0 {
+		return 0, nil, errNoLanes(name)
+	}
+	for i, r := range lanes {
 		newest, err := m.newest(ctx, r)
 		if err != nil {
 			return 0, nil, err
@@ -104,14 +110,14 @@ func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events ui
 			return 0, nil, err
 		}
 	}
-	return events, notes, m.checkLeads(name, nil)
+	return events, notes, nil
 }
 
 // abandonRebuild drops a rebuild's shadow table.
 func (m *Subscriptions) abandonRebuild(ctx context.Context, name string) error {
 	all := m.localLanes(name, nil)
 	if len(all) == 0 {
-		return m.checkLeads(name, nil)
+		return errNoLanes(name)
 	}
 	return m.withTxSink(all[0], func(ledger TxSink) error { return ledger.(Rebuilder).Abandon(ctx, all[0].sub.id) })
 }
@@ -197,18 +203,18 @@ func (m *Subscriptions) startReplacing(ctx context.Context, r *laneRunner, w *wo
 
 // replace repeatedly tries to switch from the live table to the rebuilt one.
 func (m *Subscriptions) replace(ctx context.Context, r *laneRunner, w *worker) {
-	for pause := rebuildInterval; sleep(ctx, pause); {
+	for pause := rebuildInterval; retry.Sleep(ctx, pause) == nil; {
 		err := m.tryReplace(ctx, r, w)
 		if errs.Escalate(ctx, err) {
 			return
 		}
 		if err != nil && ctx.Err() == nil {
 			pause = min(2*pause, rebuildMaxInterval)
-			r.set(w, "cannot switch to the rebuilt table yet: "+err.Error())
+			r.Set(w, fmt.Errorf("cannot switch to the rebuilt table yet: %w", err))
 			continue
 		}
 		pause = rebuildInterval
-		r.set(w, "")
+		r.Set(w, nil)
 	}
 }
 

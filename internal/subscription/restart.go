@@ -24,27 +24,35 @@ type RestartOptions struct {
 // Restart moves a subscription to another position, from which events are redelivered. It returns the number of events
 // after that position. A paused subscription is moved too, and remains paused.
 func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32, to RestartOptions) (events uint64, err error) {
-	for _, r := range inLane(m.localLanes(name, shard), to.Lane) {
+	lanes := m.localLanes(name, shard)
+	if len(lanes) == 0 {
+		return 0, errNoLanes(name)
+	}
+	for _, r := range inLane(lanes, to.Lane) {
 		var n uint64
-		err := r.supervisor.Guard(func() (err error) {
-			n, err = m.restart(ctx, r, to)
+		err := m.lanes.Do(ctx, r.key(), func(r *laneRunner) error {
+			err := r.Guard(func() (err error) {
+				n, err = m.restart(ctx, r, to)
+				return err
+			})
+			if err == nil && !to.Dry {
+				r.Resume()
+			}
 			return err
 		})
 		if err != nil {
 			return 0, err
 		}
-		if !to.Dry {
-			r.supervisor.Resume()
-		}
 		events += n
 	}
-	return events, m.checkLeads(name, shard)
+	return events, nil
 }
 
+// restart moves one lane. If the lane is paused or was stopped by a panic, it changes the stored checkpoint directly.
 func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOptions) (events uint64, err error) {
 	w, why := r.state()
 	order := func(do func(*Core) error) error { return w.execute(ctx, do) }
-	if w == nil && (r.sub.paused || r.supervisor.Err() != nil) {
+	if w == nil && (r.sub.paused || r.Panic() != nil) {
 		idle, leave, err := m.idleWorker(r)
 		if err != nil {
 			return 0, err
@@ -59,7 +67,7 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 		}
 	}
 	if w == nil {
-		return 0, errIdle(r, why)
+		return 0, r.errNoWorker(why)
 	}
 	at, err := resolve(ctx, w.log, w.src.Lane.Shard, to.From)
 	if err != nil {

@@ -2,7 +2,6 @@ package subscription
 
 import (
 	"context"
-	"strings"
 	"sync"
 	"time"
 
@@ -13,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Store holds resources and their pause state. The meta group implements it.
@@ -70,9 +70,11 @@ func (s *Server) Taken(ctx context.Context) {
 	others.Wait()
 }
 
-// waitAllApplied is like waitApplied, but also waits for the other resource-driven workers.
+// waitAllApplied waits until the lanes and the other resource-driven workers on this node run the current resource
+// version and no earlier one.
 func (m *Subscriptions) waitAllApplied(ctx context.Context) {
-	m.waitApplied(ctx)
+	_, change, _ := m.o.Declared(resource.KindSubscription)
+	m.lanes.Sync(ctx, change)
 	if m.o.WaitOtherWorkers != nil {
 		m.o.WaitOtherWorkers(ctx)
 	}
@@ -88,9 +90,6 @@ func (s *Server) handleWaitApplied(ctx context.Context) error {
 // AnswerPeer handles another node's request for the shards that this node leads. handled is false if the method does
 // not belong to this package.
 func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
-	if strings.Contains(method, gestav1.Subscriptions_ServiceDesc.ServiceName) {
-		s.local.waitStarted(ctx)
-	}
 	switch method {
 	case gestav1.Subscriptions_ListSubscriptions_FullMethodName:
 		answer, err = handlePeer(ctx, s, body, s.list)
@@ -136,7 +135,7 @@ func (s *Server) RestartSubscription(ctx context.Context, q *gestav1.RestartSubs
 	for _, a := range all {
 		sum.Events += a.GetEvents()
 	}
-	return sum, s.ignoreIfIdle(q.GetName(), err)
+	return sum, ignoreIfIdle(err)
 }
 
 func (s *Server) restart(ctx context.Context, q *gestav1.RestartSubscriptionRequest) (*gestav1.RestartSubscriptionResponse, error) {
@@ -232,12 +231,12 @@ func (s *Server) WaitForSubscription(ctx context.Context, q *gestav1.WaitForSubs
 	if err := s.store.Refresh(ctx); err != nil {
 		return nil, err
 	}
-	for pause := minPollInterval; ; pause = min(2*pause, maxPollInterval) {
+	for poll := (retry.Backoff{Min: minPollInterval, Max: maxPollInterval}); ; {
 		_, err := broadcast(ctx, s, gestav1.Subscriptions_WaitForSubscription_FullMethodName, q, s.wait)
-		err = s.ignoreIfIdle(q.GetName(), err)
+		err = ignoreIfIdle(err)
 		switch errs.CodeOf(err) {
 		case errs.NoLeader, errs.Unavailable, errs.UnknownOutcome:
-			if sleep(ctx, pause) {
+			if poll.Wait(ctx) == nil {
 				continue
 			}
 		}

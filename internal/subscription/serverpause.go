@@ -19,7 +19,7 @@ func (s *Server) PauseSubscription(ctx context.Context, q *gestav1.PauseSubscrip
 	if q.GetPaused() && errs.CodeOf(err) == errs.NotFound {
 		err = nil // no lane is running, so the pause is already in effect
 	}
-	return &gestav1.PauseSubscriptionResponse{}, s.ignoreIfIdle(q.GetName(), err)
+	return &gestav1.PauseSubscriptionResponse{}, ignoreIfIdle(err)
 }
 
 // storePause stores the requested pause state in the meta group.

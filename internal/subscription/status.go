@@ -184,9 +184,7 @@ func (m *Subscriptions) statuses(ctx context.Context, lanes []*laneRunner) []Sta
 
 // localLanes returns the subscription's lanes on this node, sorted. An empty name or a nil shard selects all.
 func (m *Subscriptions) localLanes(name string, shard *uint32) (all []*laneRunner) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	for _, r := range m.lanes {
+	for _, r := range m.lanes.All() {
 		if (name == "" || r.name() == name) && (shard == nil || *shard == r.lane.Shard) {
 			all = append(all, r)
 		}
@@ -195,23 +193,6 @@ func (m *Subscriptions) localLanes(name string, shard *uint32) (all []*laneRunne
 		return cmp.Or(cmp.Compare(a.name(), b.name()), cmp.Compare(a.lane.Shard, b.lane.Shard), a.lane.Number-b.lane.Number)
 	})
 	return all
-}
-
-func (r *laneRunner) name() string {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.sub.name
-}
-
-// state returns the lane's worker, or the reason why it has none.
-func (r *laneRunner) state() (w *worker, why string) {
-	if cause := r.supervisor.Err(); cause != nil && !r.sub.paused {
-		return nil, fmt.Sprintf("stopped by an internal error (%s); no event was parked or skipped, and the stack is in the "+
-			"node's log. Report the bug, then retry with `gesta subscriptions resume %s`", cause, r.name())
-	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.worker, r.reason
 }
 
 // status returns a lane's current status, whether or not it has a worker.
@@ -232,9 +213,9 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 		r.idleLag.set(*s.last, true)
 	}
 	if !s.loaded {
-		lost = errors.Join(lost, r.supervisor.Guard(func() error { return m.idleStatus(ctx, r, &s) }))
+		lost = errors.Join(lost, r.Guard(func() error { return m.idleStatus(ctx, r, &s) }))
 	}
-	cause := r.supervisor.Err()
+	cause := r.Panic()
 	if cause != nil {
 		_, why = r.state()
 		s.LastError = cause.Error()

@@ -4,16 +4,16 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"math"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/supervisor"
 )
 
 // Receiver holds an opened sink. Exactly one of its fields is set.
@@ -42,6 +42,9 @@ type Options struct {
 	// Topics returns the shards of each topic, and a channel that is closed when a topic is created or deleted. If it
 	// is nil, every topic is on every shard.
 	Topics func() (all map[string][]uint32, changed <-chan struct{})
+	// Leads reports whether this node leads a shard, in which case Lead is running or about to be called for it. It may
+	// be nil.
+	Leads func(shard uint32) bool
 	// Factories maps each sink type in a subscription's `to` to its implementation in this build.
 	Factories map[string]Factory
 	// Compile compiles a filter expression. The result is used by one goroutine at a time.
@@ -77,49 +80,23 @@ type Subscriptions struct {
 	o      Options
 	memory *memory
 
-	mu    sync.Mutex
-	lanes map[laneKey]*laneRunner
-	hubs  map[string]*hub // consumer groups, by subscription ID
+	lanes supervisor.Group[laneKey, subscription, *laneRunner]
+
+	mu   sync.Mutex
+	hubs map[string]*hub // consumer groups, by subscription ID
 	// totals holds the counters of every subscription that has had a worker on this node, by ID.
 	totals map[string]*totals
 	// declared is the set of subscription IDs as of declaredVersion, the newest resource version seen.
 	declared        map[string]bool
 	declaredVersion uint64
-	applied         resource.AppliedVersions // resource versions applied by the active supervise calls
 
 	flushLimiter flushLimiter
-}
-
-// laneKey identifies a lane by subscription ID, shard and number.
-type laneKey struct {
-	id    string
-	shard uint32
-	lane  int
-}
-
-// laneRunner is a lane that runs on this node.
-type laneRunner struct {
-	sub    subscription
-	lane   Lane
-	log    Log
-	remote bool // the shard may be led by another node
-	cancel context.CancelFunc
-	done   chan struct{}
-
-	supervisor *errs.Supervisor
-
-	mu     sync.Mutex
-	worker *worker // nil if no worker is running
-	reason string  // why there is no worker
-
-	head    atomic.Uint64 // last known end of the shard
-	idleLag idleLag
 }
 
 // NewSubscriptions returns a Subscriptions with no lanes. Call Lead and Follow to run them.
 func NewSubscriptions(o Options) *Subscriptions {
 	return &Subscriptions{
-		o: o, memory: newMemory(o.Memory), lanes: map[laneKey]*laneRunner{}, hubs: map[string]*hub{}, totals: map[string]*totals{},
+		o: o, memory: newMemory(o.Memory), hubs: map[string]*hub{}, totals: map[string]*totals{},
 	}
 }
 
@@ -134,41 +111,50 @@ func (m *Subscriptions) Follow(ctx context.Context, shards func() map[uint32]Log
 	m.supervise(ctx, shards, func(s *subscription) bool { return s.spec.To.SQLite != nil && m.o.Mine(s.spec.To.SQLite.NodeID) })
 }
 
-// shardPollInterval is how often supervise checks for new shards.
-const shardPollInterval = time.Second
-
-// supervise keeps the lanes of the selected subscriptions and shards in line with the resources until ctx is done.
+// supervise keeps the lanes of the selected subscriptions and shards in line with the resources until ctx is done. A
+// lane whose definition has changed is replaced, and resumes from its checkpoint.
 func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]Log, which func(*subscription) bool) {
-	here := map[laneKey]*laneRunner{}
-	took, end := m.applied.Begin()
-	defer func() {
-		end()
-		for _, r := range here {
-			r.cancel()
-		}
-		for at, r := range here {
-			m.forget(at, r)
-		}
-	}()
-	var all []subscription
-	for known := (<-chan struct{})(make(chan struct{})); ctx.Err() == nil; {
+	var (
+		logs    map[uint32]Log
+		all     []subscription // parsed again only when the resources change
+		version uint64
+		known   <-chan struct{} = make(chan struct{})
+	)
+	plan := func() supervisor.Plan[laneKey, subscription] {
 		declared, change, changed, reading := m.currentResources()
-		if changed != known {
+		if changed != known || change != version {
 			all = slices.DeleteFunc(m.subscriptions(declared), func(s subscription) bool { return !which(&s) })
 			for i := range all {
 				if s := &all[i]; reading != nil {
 					s.reading, s.mark = reading, reading.Mark(s.spec.Reads)
 				}
 			}
-			known = changed
+			known, version = changed, change
 			m.pruneDeleted(declared, change)
 		}
 		topics, topicsChanged := m.topics()
-		of := shards()
-		m.reconcile(ctx, here, lanesOf(all, topics, of), of)
-		took(change)
-		waitForChange(ctx, changed, topicsChanged, func() bool { return len(shards()) != len(of) })
+		logs = shards()
+		return supervisor.Plan[laneKey, subscription]{
+			Want: lanesOf(all, topics, logs), Version: change, Resources: changed, Placement: topicsChanged,
+			Outdated: func() bool { return len(shards()) != len(logs) },
+		}
 	}
+	m.lanes.Run(ctx, supervisor.Loop[laneKey, subscription, *laneRunner]{
+		Plan: plan,
+		Keep: (*laneRunner).adopt,
+		BeforeStop: func(r *laneRunner, next subscription) {
+			if next.change != r.sub.change || next.mark != r.sub.mark || next.paused && !r.sub.paused && !r.sub.exact() {
+				r.flushCheckpoint(ctx)
+			}
+		},
+		New: func(at laneKey, s subscription, previous *laneRunner) *laneRunner {
+			r := m.newLane(at, s, logs[at.shard])
+			if previous != nil && s.paused {
+				r.idleLag.set(previous.idleLag.get())
+			}
+			return r
+		},
+	})
 }
 
 // currentResources returns the subscription resources and a schema view of the same resource version.
@@ -184,169 +170,61 @@ func (m *Subscriptions) currentResources() (all []resource.Resource, change uint
 	}
 }
 
-// waitStarted briefly waits until this node runs the current resource version, because a client may query a
-// subscription immediately after applying it.
-func (m *Subscriptions) waitStarted(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, statusWait)
+// commandSyncTimeout limits how long an operator command waits for lanes to be replaced. Stopping a worker takes a few
+// seconds at most, unless its sink ignores cancellation.
+const commandSyncTimeout = 5 * time.Second
+
+// waitStarted waits up to timeout until this node's lanes reflect all changes to resources and topics that it has seen,
+// because a client may manage a subscription immediately after changing it. If name is not empty, that includes the
+// subscription's lanes on shards that this node has only just begun to lead.
+func (m *Subscriptions) waitStarted(ctx context.Context, name string, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	m.waitApplied(ctx)
+	declared, change, _ := m.o.Declared(resource.KindSubscription)
+	m.lanes.SyncUntil(ctx, change, func() bool {
+		i := slices.IndexFunc(declared, func(r resource.Resource) bool { return r.Name == name })
+		return i < 0 || !m.missesLanes(&declared[i])
+	})
 }
 
-// waitApplied waits until this node runs the current resource version and no earlier one.
-func (m *Subscriptions) waitApplied(ctx context.Context) {
-	_, change, _ := m.o.Declared(resource.KindSubscription)
-	m.applied.Wait(ctx, change)
-}
-
-// waitForChange blocks until the resources, the topics or the number of shards change, or ctx is done.
-func waitForChange(ctx context.Context, declared, topicsChanged <-chan struct{}, more func() bool) {
-	ticks := time.NewTicker(shardPollInterval)
-	defer ticks.Stop()
-	for !more() {
-		select {
-		case <-ticks.C:
-		case <-declared:
-			return
-		case <-topicsChanged:
-			return
-		case <-ctx.Done():
-			return
+// missesLanes reports whether this node should run the subscription on a shard for which it has no lane yet.
+func (m *Subscriptions) missesLanes(r *resource.Resource) bool {
+	spec, err := r.Subscription()
+	if err != nil || m.o.Leads == nil {
+		return false
+	}
+	topics, _ := m.topics()
+	running := m.shardsOf(r.Name)
+	return slices.ContainsFunc(topics.shardsOf(spec), func(shard uint32) bool {
+		if slices.Contains(running, shard) {
+			return false
 		}
-	}
-}
-
-// reconcile stops the lanes that are obsolete or have changed, and then starts the missing ones. A changed lane resumes
-// from its checkpoint.
-func (m *Subscriptions) reconcile(ctx context.Context, here map[laneKey]*laneRunner, want map[laneKey]subscription, shards map[uint32]Log) {
-	ended := map[laneKey]*laneRunner{}
-	var flushes sync.WaitGroup
-	for at, r := range here {
-		s, ok := want[at]
-		if ok && (s.change != r.sub.change || s.mark != r.sub.mark || s.paused && !r.sub.paused && !r.sub.exact()) {
-			flushes.Go(func() {
-				_ = r.supervisor.Guard(func() error { r.flushCheckpoint(ctx); return nil })
-			})
+		if file := spec.To.SQLite; file != nil {
+			return m.o.Mine(file.NodeID)
 		}
-		if !ok || !s.same(&r.sub) {
-			ended[at] = r
-		}
-	}
-	flushes.Wait()
-	for _, r := range ended {
-		r.cancel()
-	}
-	for at, r := range ended {
-		m.forget(at, r)
-		delete(here, at)
-	}
-	m.reserveShares(here, want)
-	for at, s := range want {
-		if r := here[at]; r != nil {
-			r.rename(s)
-			continue
-		}
-		r := m.start(ctx, at, s, shards[at.shard])
-		if before := ended[at]; before != nil && s.paused {
-			r.idleLag.set(before.last())
-		}
-		here[at] = r
-	}
+		return m.o.Leads(shard)
+	})
 }
 
-// reserveShares registers all new lanes with the memory budget before any of them starts. Otherwise, the first would
-// receive the shares of all.
-func (m *Subscriptions) reserveShares(here map[laneKey]*laneRunner, want map[laneKey]subscription) {
-	for at, s := range want {
-		if here[at] == nil && !s.paused {
-			m.memory.lanes.Add(1)
-		}
-	}
-}
-
-// flushCheckpoint writes the lane's checkpoint if that is possible quickly. A new definition must not see events that
-// the old one filtered out, and a paused lane has no worker that remembers its progress.
-func (r *laneRunner) flushCheckpoint(ctx context.Context) {
-	w, _ := r.state()
-	if w == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*statusWait)
-	defer cancel()
-	w.status(ctx, math.MaxUint64) // makes the reader report its position
-	_ = w.execute(ctx, func(c *Core) error {
-		c.writes.must = c.writes.must || !c.needsResume()
-		return nil
-	}) // on failure, some events may be delivered again
-}
-
-// definition returns the lane's subscription, with its current name.
-func (r *laneRunner) definition() subscription {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.sub
-}
-
-func (r *laneRunner) rename(s subscription) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.sub.name = s.name
-}
-
-// forget waits for a lane to stop and unregisters it.
-func (m *Subscriptions) forget(at laneKey, r *laneRunner) {
-	<-r.done
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.lanes[at] == r {
-		delete(m.lanes, at)
-	}
-}
-
-func (m *Subscriptions) start(ctx context.Context, at laneKey, s subscription, log Log) *laneRunner {
-	r := &laneRunner{sub: s, lane: Lane{Subscription: s.id, Shard: at.shard, Number: at.lane}, log: log, remote: s.spec.To.SQLite != nil, done: make(chan struct{})}
+// newLane returns a lane that has not been started. It registers the lane with the memory budget now, because the first
+// of several new lanes would otherwise receive the shares of all.
+func (m *Subscriptions) newLane(at laneKey, s subscription, log Log) *laneRunner {
+	r := &laneRunner{sub: s, lane: Lane{Subscription: s.id, Shard: at.shard, Number: at.lane}, log: log, remote: s.spec.To.SQLite != nil}
+	r.currentName.Store(&s.name)
 	logger := m.o.Logger.With("subscription", s.name, "shard", at.shard, "lane", at.lane)
-	r.supervisor = errs.NewSupervisor(logger)
-	ctx, r.cancel = context.WithCancel(ctx)
-	if s.paused {
-		r.reason = Paused
+	if !s.paused {
+		m.memory.lanes.Add(1)
 	}
-	m.mu.Lock()
-	m.lanes[at] = r
-	m.mu.Unlock()
-	if s.paused {
-		close(r.done)
-		return r
-	}
-	go func() {
-		defer close(r.done)
-		defer m.memory.lanes.Add(-1)
-		r.supervisor.Run(ctx, func(ctx context.Context) { m.run(ctx, r, logger) })
-	}()
+	r.Task = supervisor.NewTask[worker](supervisor.Config{
+		Kind: "subscription", Logger: logger, Paused: s.paused, Backoff: retry.Backoff{Min: firstWait, Max: maxWait},
+		Work:     func(ctx context.Context) error { return m.runWorker(ctx, r, logger) },
+		Panicked: func(error) { r.idleLag.set(Cursor{}, false) }, // the status now comes from the stored checkpoint
+		Stopped:  func() { m.memory.lanes.Add(-1) },
+	})
 	return r
 }
 
-// run runs a lane until ctx is done or a panic stops it. If the lane fails to start, run retries with backoff.
-func (m *Subscriptions) run(ctx context.Context, r *laneRunner, logger *slog.Logger) {
-	defer func() {
-		if r.supervisor.Err() != nil { // the status now comes from the stored checkpoint
-			r.set(nil, "")
-			r.idleLag.set(Cursor{}, false)
-		}
-	}()
-	defer errs.Contain(ctx)
-	for wait := firstWait; ; wait = min(2*wait, maxWait) {
-		err := m.runWorker(ctx, r, logger)
-		if errs.Escalate(ctx, err) || ctx.Err() != nil {
-			return
-		}
-		logger.Error("subscription failed; retrying", "error", err, "in", wait.String())
-		r.set(nil, err.Error())
-		if !sleep(ctx, wait) {
-			return
-		}
-	}
-}
-
+// runWorker opens a lane's sink and runs a worker until ctx is done. It returns an error if the worker cannot start.
 func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *slog.Logger) error {
 	of := r.definition()
 	src, set, err := m.source(&of, r.lane)
@@ -355,18 +233,13 @@ func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *sl
 	}
 	defer Receiver{src.Sink, src.TxSink}.close()
 	w := newWorker(src, set, r.log, m, logger)
-	r.set(w, "")
+	r.Set(w, nil)
 	if _, is := rebuildTarget(of.name); is {
 		defer m.startReplacing(ctx, r, w)()
 	}
 	w.run(ctx)
+	r.idleLag.set(w.core.cursor.clone(), w.core.loads > 0)
 	return nil
-}
-
-func (r *laneRunner) set(w *worker, why string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.worker, r.reason = w, why
 }
 
 // source returns a lane's Source, with its sink opened, and its delivery settings.
@@ -417,7 +290,7 @@ func (m *Subscriptions) Acquire(ctx context.Context, shard uint32) error {
 		if _, busy := m.o.Shard(shard); !busy {
 			return nil
 		}
-		if !sleep(ctx, busyWait) {
+		if retry.Sleep(ctx, busyWait) != nil {
 			return fmt.Errorf("canceled before delivery: %w", ctx.Err())
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/supervisor"
 )
 
 // Source describes the events that a lane reads and the sink that receives them.
@@ -443,7 +444,7 @@ func (w *worker) execute(ctx context.Context, do func(*Core) error) error {
 	case err := <-o.got:
 		return err
 	case <-w.done:
-		return errWorkerStopped
+		return supervisor.ErrWorkerStopped
 	case <-ctx.Done():
 		w.post(func() { w.withdraw(o, ctx.Err()) })
 	}
@@ -451,7 +452,7 @@ func (w *worker) execute(ctx context.Context, do func(*Core) error) error {
 	case err := <-o.got:
 		return err
 	case <-w.done:
-		return errWorkerStopped
+		return supervisor.ErrWorkerStopped
 	}
 }
 
@@ -470,8 +471,6 @@ func (w *worker) withdraw(o *command, why error) {
 	o.got <- errs.New(errs.Unavailable, "nothing was changed: timed out loading the subscription's checkpoint (%w); check "+
 		"`gesta subscriptions describe` and retry", why)
 }
-
-var errWorkerStopped = errs.New(errs.Unavailable, "the shard's leader changed; retry")
 
 var errCheckpointMoved = errs.New(errs.Unavailable, "another worker moved the checkpoint concurrently; check the status and retry")
 
@@ -500,7 +499,7 @@ func (w *worker) processCommands() {
 
 func (w *worker) rejectCommands() {
 	for _, o := range w.commands {
-		o.got <- errWorkerStopped
+		o.got <- supervisor.ErrWorkerStopped
 	}
 	w.commands = nil
 }

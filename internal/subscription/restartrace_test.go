@@ -1,0 +1,158 @@
+package subscription
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// slowTable is a TxSink that takes a while to close, which prolongs the replacement of its lane.
+type slowTable struct{ *laneTables }
+
+func (slowTable) Close() { <-time.After(100 * time.Millisecond) }
+
+// slowNode runs the subscription "table" on two shards. Its workers are slow to start and stop, and it begins to run
+// the shards a while after it has become their leader.
+func slowNode(t *testing.T) (*Server, *memStore, *fakeTopics) {
+	store, topics, tables := newMemStore(), &fakeTopics{}, &laneTables{}
+	topics.set(map[string][]uint32{"orders": {1}})
+	declare(store, "table", orderTable)
+	m := NewSubscriptions(Options{
+		Declared: store.Declared, Topics: topics.list, Logger: slog.New(slog.DiscardHandler),
+		Factories: map[string]Factory{"postgres": func(*resource.Subscription) (Receiver, error) {
+			<-time.After(100 * time.Millisecond)
+			return Receiver{TxSink: slowTable{tables}}, nil
+		}},
+		Shard: func(uint32) (uint64, bool) { return 0, false },
+		Leads: func(uint32) bool { return true },
+	})
+	for _, shard := range []uint32{1, 2} {
+		done := make(chan struct{})
+		time.AfterFunc(50*time.Millisecond, func() { defer close(done); m.Lead(t.Context(), shard, newMemLog()) })
+		t.Cleanup(func() { <-done })
+	}
+	return NewServer(m, store, func(context.Context, string, []byte) []Answer { return nil }), store, topics
+}
+
+// managementCalls are calls that must succeed for a healthy subscription, unless they state another result.
+var managementCalls = map[string]func(context.Context, *Server) error{
+	"pause": func(ctx context.Context, s *Server) error {
+		_, err := s.PauseSubscription(ctx, &gestav1.PauseSubscriptionRequest{Name: "table", Paused: true})
+		return err
+	},
+	"resume": func(ctx context.Context, s *Server) error {
+		_, err := s.PauseSubscription(ctx, &gestav1.PauseSubscriptionRequest{Name: "table"})
+		return err
+	},
+	"wait": func(ctx context.Context, s *Server) error {
+		_, err := s.WaitForSubscription(ctx, &gestav1.WaitForSubscriptionRequest{Name: "table"})
+		return err
+	},
+	"restart": func(ctx context.Context, s *Server) error {
+		_, err := s.RestartSubscription(ctx, &gestav1.RestartSubscriptionRequest{Name: "table", From: "start"})
+		return err
+	},
+	"replay": func(ctx context.Context, s *Server) error {
+		_, err := s.ReplaySubscription(ctx, &gestav1.ReplaySubscriptionRequest{Name: "table"})
+		return err
+	},
+	"skip": func(ctx context.Context, s *Server) error {
+		_, err := s.SkipEvent(ctx, &gestav1.SkipEventRequest{Name: "table", Topic: "orders", Key: "a", Revision: 1})
+		if errs.CodeOf(err) == errs.NotFound { // no event is failing
+			return nil
+		}
+		return err
+	},
+}
+
+// TestCallsWhileLanesRestart makes each management call at various times before and after each cause of a lane's start.
+func TestCallsWhileLanesRestart(t *testing.T) {
+	causes := map[string]func(*memStore, *fakeTopics){
+		"node start": nil,
+		"new definition": func(store *memStore, _ *fakeTopics) {
+			declare(store, "table", `{"concurrency":2,`+orderTable[1:])
+		},
+		"new shard": func(_ *memStore, topics *fakeTopics) { topics.set(map[string][]uint32{"orders": {1, 2}}) },
+		"policy change": func(store *memStore, _ *fakeTopics) {
+			_ = store.HoldPolicy(context.Background(), "table", true)
+		},
+	}
+	for cause, change := range causes {
+		for name, call := range managementCalls {
+			t.Run(cause+"/"+name, func(t *testing.T) {
+				for delay := -250 * time.Millisecond; delay <= 250*time.Millisecond; delay += 25 * time.Millisecond {
+					synctest.Test(t, func(t *testing.T) {
+						s, store, topics := slowNode(t)
+						if change != nil {
+							time.AfterFunc(time.Minute, func() { change(store, topics) })
+							<-time.After(time.Minute + delay)
+						} else {
+							<-time.After(delay)
+						}
+						if err := call(t.Context(), s); err != nil {
+							t.Errorf("%v after the change: %v", delay, err)
+						}
+					})
+				}
+			})
+		}
+	}
+}
+
+// TestCallsBackToBack makes each management call immediately after a pause and a resume.
+func TestCallsBackToBack(t *testing.T) {
+	for name, call := range managementCalls {
+		synctest.Test(t, func(t *testing.T) {
+			s, _, _ := slowNode(t)
+			<-time.After(time.Minute)
+			for i, step := range []func(context.Context, *Server) error{managementCalls["pause"], managementCalls["resume"], call} {
+				if err := step(t.Context(), s); err != nil {
+					t.Errorf("%s, step %d: %v", name, i, err)
+				}
+			}
+			<-time.After(time.Minute)
+			if got := s.shards(t, "table")[1]; got != Running && name != "pause" {
+				t.Errorf("after %s, the lane is %s", name, got)
+			}
+		})
+	}
+}
+
+// TestStatusDuringReplacement checks that a lane is reported throughout its replacement.
+func TestStatusDuringReplacement(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, store, _ := slowNode(t)
+		<-time.After(time.Minute)
+		for i := range 50 {
+			_ = store.Pause(t.Context(), "", "table", i%2 == 0)
+			for range 20 {
+				stateOf(t, s.local, "table")
+				<-time.After(10 * time.Millisecond)
+			}
+		}
+	})
+}
+
+// TestOneStreamOnSeveralNodes checks that a command for one stream succeeds although the leader of the subscription's
+// other shard does not know the stream.
+func TestOneStreamOnSeveralNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		store, topics := newMemStore(), &fakeTopics{}
+		topics.set(map[string][]uint32{"orders": {1, 2}})
+		declare(store, "mails", mails)
+		s, _ := placed(t, store, topics)
+		s.others = func(context.Context, string, []byte) []Answer {
+			return []Answer{{Body: appendShards(nil, []uint32{1})}, {Err: errs.New(errs.NotFound, "no failing event")}}
+		}
+		q := &gestav1.SkipEventRequest{Name: "mails", Topic: "orders", Key: "a", Revision: 1}
+		if _, err := s.SkipEvent(t.Context(), q); err != nil {
+			t.Error(err)
+		}
+	})
+}
