@@ -92,8 +92,8 @@ func upgradeSQL(t *testing.T, r release, db *sql.DB, connector, address, placeho
 	exec("insert into items values (3, 0)")
 	awaitEvents(t, old.grpc, "items", 3)
 	placeOrders(t, old.grpc, "1", "2")
-	gesta(t, old.grpc, "", "subscriptions", "wait", "counter")
-	gesta(t, old.grpc, "", "subscriptions", "wait", "mirror")
+	awaitDelivery(t, old.grpc, "counter")
+	awaitDelivery(t, old.grpc, "mirror")
 	placeOrders(t, old.grpc, "3") // may or may not be delivered before the kill
 	old.kill(t)
 	exec("update items set n = 1 where id = 1")
@@ -147,7 +147,7 @@ func upgradeKafka(t *testing.T, r release, broker string) {
 		return execute(t, inProcess, env, fmt.Sprintf(kafkaResources, broker), "apply", "-").exit == 0
 	})
 	placeOrders(t, old.grpc, "1", "2")
-	gesta(t, old.grpc, "", "subscriptions", "wait", "out")
+	awaitDelivery(t, old.grpc, "out")
 	gesta(t, old.grpc, fmt.Sprintf(kafkaSource, broker), "apply", "-")
 	awaitEvents(t, old.grpc, "back", 2)
 	gesta(t, old.grpc, "", "append", "backed/a", "First", "{}", "--id", "1", "--expect", "none")
