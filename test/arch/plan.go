@@ -28,15 +28,16 @@ const (
 
 // foundation lists the packages that every higher layer may import. They may import each other only as listed.
 var foundation = map[string]rule{
-	"internal/errs":    {layer: layerFoundation},
-	"internal/clock":   {layer: layerFoundation},
-	"internal/limits":  {layer: layerFoundation, imports: []string{"internal/errs"}},
-	"internal/cost":    {layer: layerFoundation, imports: []string{"internal/errs", "internal/limits"}},
-	"internal/vfs":     {layer: layerFoundation, imports: []string{"internal/errs"}},
-	"internal/ports":   {layer: layerFoundation},
-	"internal/retry":   {layer: layerFoundation},
-	"internal/suggest": {layer: layerFoundation},
-	"internal/tlsmux":  {layer: layerFoundation}, // serves TLS and plaintext on one address
+	"internal/errs":       {layer: layerFoundation},
+	"internal/clock":      {layer: layerFoundation},
+	"internal/limits":     {layer: layerFoundation, imports: []string{"internal/errs"}},
+	"internal/cost":       {layer: layerFoundation, imports: []string{"internal/errs", "internal/limits"}},
+	"internal/vfs":        {layer: layerFoundation, imports: []string{"internal/errs"}},
+	"internal/ports":      {layer: layerFoundation},
+	"internal/retry":      {layer: layerFoundation},
+	"internal/supervisor": {layer: layerFoundation, imports: []string{"internal/errs", "internal/retry"}},
+	"internal/suggest":    {layer: layerFoundation},
+	"internal/tlsmux":     {layer: layerFoundation}, // serves TLS and plaintext on one address
 }
 
 // public lists the packages that any package may import. They import nothing internal, so that other programs can use
