@@ -117,7 +117,7 @@ func TestManyConsumers(t *testing.T) {
 		defer leave()
 		for i := range consumers {
 			go func() {
-				c := m.newConsumer(ctx, id, time.Minute)
+				c := m.groups.newConsumer(ctx, id, time.Minute)
 				for ctx.Err() == nil {
 					got := c.take(1)
 					if len(got) == 0 {
@@ -134,7 +134,7 @@ func TestManyConsumers(t *testing.T) {
 						handled.Add(1)
 					}
 					<-time.After(100 * time.Millisecond)
-					if _, err := m.settle(ctx, id, []verdict{v}); err != nil && ctx.Err() == nil {
+					if _, err := m.groups.settle(ctx, id, []verdict{v}); err != nil && ctx.Err() == nil {
 						t.Error(i, err)
 					}
 				}
@@ -162,7 +162,7 @@ func TestEventThatCrashesConsumer(t *testing.T) {
 		killed := 0
 		for i := range 600 {
 			ctx, end := context.WithCancel(t.Context())
-			c := m.newConsumer(ctx, "mails_1", time.Minute)
+			c := m.groups.newConsumer(ctx, "mails_1", time.Minute)
 			<-time.After(time.Second) // all events become available again
 			got := c.take(10)
 			lost := slices.ContainsFunc(got, func(e *gestav1.Delivery) bool { return e.GetEvent().GetKey() == "7" })
@@ -171,7 +171,7 @@ func TestEventThatCrashesConsumer(t *testing.T) {
 					killed++
 					break
 				}
-				if late, err := m.settle(ctx, "mails_1", []verdict{{Attempt: e.GetAttempt()}}); err != nil || len(late) > 0 {
+				if late, err := m.groups.settle(ctx, "mails_1", []verdict{{Attempt: e.GetAttempt()}}); err != nil || len(late) > 0 {
 					t.Fatal(late, err)
 				}
 				handled[e.GetEvent().GetKey()] = true
@@ -225,8 +225,8 @@ func TestDeletedWithConsumers(t *testing.T) {
 		ended := make(chan error)
 		go func() { ended <- s.ServeConsumer(frames) }()
 		synctest.Wait()
-		if len(s.local.hubs) != 1 {
-			t.Fatalf("%d hubs", len(s.local.hubs))
+		if len(s.local.groups.hubs) != 1 {
+			t.Fatalf("%d hubs", len(s.local.groups.hubs))
 		}
 		if err := store.Withdraw(t.Context(), "subscription", "mails", nil); err != nil {
 			t.Fatal(err)
@@ -235,7 +235,7 @@ func TestDeletedWithConsumers(t *testing.T) {
 			t.Errorf("the consumer got %v", err)
 		}
 		<-time.After(time.Minute)
-		if hubs, totals := len(s.local.hubs), len(s.local.totals); hubs+totals != 0 {
+		if hubs, totals := len(s.local.groups.hubs), len(s.local.totals); hubs+totals != 0 {
 			t.Errorf("%d hubs and %d totals are left", hubs, totals)
 		}
 	})
@@ -340,7 +340,7 @@ func TestConsumerThatLeaves(t *testing.T) {
 		}
 		synctest.Wait()
 		for range 2 {
-			c := m.newConsumer(t.Context(), "mails_1", time.Minute)
+			c := m.groups.newConsumer(t.Context(), "mails_1", time.Minute)
 			if taken := c.take(20); len(taken) != 20 {
 				t.Fatalf("took %d events", len(taken))
 			}

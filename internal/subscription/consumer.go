@@ -16,7 +16,7 @@ import (
 // consumer is a member of a consumer group. It fetches events from every node that leads one of the subscription's
 // shards.
 type consumer struct {
-	manager        *Subscriptions
+	groups         *consumerGroups
 	subscriptionID string // the subscription's ID
 	name           string
 	lease          time.Duration // how long the consumer holds an event unless it extends the lease
@@ -36,8 +36,8 @@ const (
 	peerTimeout = 3 * time.Second
 )
 
-func (m *Subscriptions) newConsumer(ctx context.Context, of string, lease time.Duration) *consumer {
-	c := &consumer{manager: m, subscriptionID: of, name: rand.Text(), lease: lease, ctx: ctx, nodes: map[uint64]bool{}, available: make(chan struct{}, 1)}
+func (g *consumerGroups) newConsumer(ctx context.Context, of string, lease time.Duration) *consumer {
+	c := &consumer{groups: g, subscriptionID: of, name: rand.Text(), lease: lease, ctx: ctx, nodes: map[uint64]bool{}, available: make(chan struct{}, 1)}
 	c.discoverNodes()
 	return c
 }
@@ -46,7 +46,7 @@ func (m *Subscriptions) newConsumer(ctx context.Context, of string, lease time.D
 func (c *consumer) discoverNodes() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, node := range c.manager.nodes() {
+	for _, node := range c.groups.nodes() {
 		if _, known := c.nodes[node]; !known {
 			c.nodes[node] = true
 		}
@@ -59,7 +59,7 @@ func (c *consumer) take(limit int) (taken []*gestav1.Delivery) {
 	for _, node := range c.readyNodes() {
 		ctx, cancel := context.WithTimeout(c.ctx, peerTimeout)
 		q := consumerRequest{Do: doTake, Subscription: c.subscriptionID, Consumer: c.name, Most: limit - len(taken), Lease: c.lease}
-		a, err := c.manager.callNode(ctx, node, &q)
+		a, err := c.groups.callNode(ctx, node, &q)
 		cancel()
 		taken, size = append(taken, a.GetDeliveries()...), size+proto.Size(a)
 		if len(taken) >= limit || size >= frameBytes {
@@ -94,7 +94,7 @@ func (c *consumer) await(node uint64, err error) {
 		if err != nil && retry.Sleep(c.ctx, peerRetryInterval) != nil {
 			return
 		}
-		_, err = c.manager.callNode(c.ctx, node, &consumerRequest{Do: doWait, Subscription: c.subscriptionID, Consumer: c.name, Wait: longPollTimeout})
+		_, err = c.groups.callNode(c.ctx, node, &consumerRequest{Do: doWait, Subscription: c.subscriptionID, Consumer: c.name, Wait: longPollTimeout})
 		if c.ctx.Err() != nil {
 			return
 		}
@@ -108,12 +108,12 @@ func (c *consumer) await(node uint64, err error) {
 
 // leave releases the consumer's unacknowledged events on all nodes.
 func (c *consumer) leave(lost bool) {
-	for _, node := range c.manager.nodes() {
+	for _, node := range c.groups.nodes() {
 		go func() {
 			ctx, cancel := context.WithTimeout(context.Background(), peerTimeout)
 			defer cancel()
 			// If a node misses this request, the leases expire there.
-			_, _ = c.manager.callNode(ctx, node, &consumerRequest{Do: doLeave, Subscription: c.subscriptionID, Consumer: c.name, Lost: lost})
+			_, _ = c.groups.callNode(ctx, node, &consumerRequest{Do: doLeave, Subscription: c.subscriptionID, Consumer: c.name, Lost: lost})
 		}()
 	}
 }
@@ -132,8 +132,8 @@ func (v *verdict) err() error {
 }
 
 // settle forwards verdicts to the nodes that own the attempts. It returns the attempts that had already ended.
-func (m *Subscriptions) settle(ctx context.Context, of string, all []verdict) (late []string, err error) {
-	return m.callOwners(ctx, len(all), func(i int) string { return all[i].Attempt }, func(here []int) consumerRequest {
+func (g *consumerGroups) settle(ctx context.Context, of string, all []verdict) (late []string, err error) {
+	return g.callOwners(ctx, len(all), func(i int) string { return all[i].Attempt }, func(here []int) consumerRequest {
 		q := consumerRequest{Do: doSettle, Subscription: of}
 		for _, i := range here {
 			q.Verdicts = append(q.Verdicts, all[i])
@@ -143,8 +143,8 @@ func (m *Subscriptions) settle(ctx context.Context, of string, all []verdict) (l
 }
 
 // extend renews the leases of attempts. It returns the attempts that had already ended.
-func (m *Subscriptions) extend(ctx context.Context, of string, all []string, lease time.Duration) (late []string, err error) {
-	return m.callOwners(ctx, len(all), func(i int) string { return all[i] }, func(here []int) consumerRequest {
+func (g *consumerGroups) extend(ctx context.Context, of string, all []string, lease time.Duration) (late []string, err error) {
+	return g.callOwners(ctx, len(all), func(i int) string { return all[i] }, func(here []int) consumerRequest {
 		q := consumerRequest{Do: doExtend, Subscription: of, Lease: lease}
 		for _, i := range here {
 			q.Attempts = append(q.Attempts, all[i])
@@ -155,11 +155,11 @@ func (m *Subscriptions) extend(ctx context.Context, of string, all []string, lea
 
 // callOwners groups n attempts by the node that owns them and calls those nodes concurrently. An attempt name that no
 // node has issued is reported as late.
-func (m *Subscriptions) callOwners(ctx context.Context, n int, name func(int) string, ask func([]int) consumerRequest) (late []string, err error) {
+func (g *consumerGroups) callOwners(ctx context.Context, n int, name func(int) string, ask func([]int) consumerRequest) (late []string, err error) {
 	owners := map[uint64][]int{}
 	for i := range n {
 		owner, ok := attemptOwner(name(i))
-		if !ok || !slices.Contains(m.nodes(), owner) {
+		if !ok || !slices.Contains(g.nodes(), owner) {
 			late = append(late, name(i))
 			continue
 		}
@@ -170,7 +170,7 @@ func (m *Subscriptions) callOwners(ctx context.Context, n int, name func(int) st
 	for owner, here := range owners {
 		asked.Go(func() {
 			q := ask(here)
-			a, failed := m.callNode(ctx, owner, &q)
+			a, failed := g.callNode(ctx, owner, &q)
 			mu.Lock()
 			defer mu.Unlock()
 			if late = append(late, a.GetLate()...); failed != nil {

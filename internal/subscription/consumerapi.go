@@ -52,7 +52,7 @@ func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.Pul
 	}
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := s.local.newConsumer(waiting, id, lease)
+	c := s.local.groups.newConsumer(waiting, id, lease)
 	late := time.NewTimer(wait)
 	defer late.Stop()
 	for {
@@ -82,7 +82,7 @@ func (s *Server) Settle(ctx context.Context, q *gestav1.SettleRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
-	late, err := s.local.settle(ctx, id, verdicts)
+	late, err := s.local.groups.settle(ctx, id, verdicts)
 	return &gestav1.SettleResponse{Late: late}, err
 }
 
@@ -92,7 +92,7 @@ func (s *Server) Extend(ctx context.Context, q *gestav1.ExtendRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
-	late, err := s.local.extend(ctx, id, q.GetAttempts(), lease)
+	late, err := s.local.groups.extend(ctx, id, q.GetAttempts(), lease)
 	return &gestav1.ExtendResponse{Late: late}, err
 }
 

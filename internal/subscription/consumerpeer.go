@@ -2,10 +2,7 @@ package subscription
 
 import (
 	"context"
-	"crypto/rand"
 	"encoding/json"
-	"fmt"
-	"maps"
 	"strconv"
 	"strings"
 	"time"
@@ -14,7 +11,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // Nodes provides calls to the other nodes of the cluster.
@@ -49,30 +45,16 @@ const (
 	doLeave  = "leave"
 )
 
-func (m *Subscriptions) self() uint64 {
-	if m.o.Nodes == nil {
-		return 0
-	}
-	return m.o.Nodes.Self()
-}
-
-// nodes returns the IDs of all nodes, starting with this one.
-func (m *Subscriptions) nodes() []uint64 {
-	if m.o.Nodes == nil {
-		return []uint64{0}
-	}
-	return append([]uint64{m.o.Nodes.Self()}, m.o.Nodes.Others()...)
-}
-
-func (m *Subscriptions) callNode(ctx context.Context, node uint64, q *consumerRequest) (*gestav1.ConsumeResponse, error) {
-	if node == m.self() {
-		return m.serveConsumerRequest(ctx, q)
+// callNode sends a request to a node, or serves it directly if that is this node.
+func (g *consumerGroups) callNode(ctx context.Context, node uint64, q *consumerRequest) (*gestav1.ConsumeResponse, error) {
+	if node == g.self() {
+		return g.serveConsumerRequest(ctx, q)
 	}
 	body, err := json.Marshal(q)
 	if err != nil {
 		return nil, err
 	}
-	got, err := m.o.Nodes.Call(ctx, node, consumersMethod, body)
+	got, err := g.peers.Call(ctx, node, consumersMethod, body)
 	if err != nil {
 		return nil, err
 	}
@@ -81,23 +63,23 @@ func (m *Subscriptions) callNode(ctx context.Context, node uint64, q *consumerRe
 }
 
 // handleConsumers serves a consumerRequest from another node.
-func (m *Subscriptions) handleConsumers(ctx context.Context, body []byte) ([]byte, error) {
+func (g *consumerGroups) handleConsumers(ctx context.Context, body []byte) ([]byte, error) {
 	var q consumerRequest
 	if err := json.Unmarshal(body, &q); err != nil {
 		return nil, errs.New(errs.Invalid, "malformed peer request for a consumer group: %w", err)
 	}
-	a, err := m.serveConsumerRequest(ctx, &q)
+	a, err := g.serveConsumerRequest(ctx, &q)
 	if err != nil {
 		return nil, err
 	}
 	return proto.Marshal(a)
 }
 
-func (m *Subscriptions) serveConsumerRequest(ctx context.Context, q *consumerRequest) (*gestav1.ConsumeResponse, error) {
-	if !m.isDeclared(q.Subscription) {
+func (g *consumerGroups) serveConsumerRequest(ctx context.Context, q *consumerRequest) (*gestav1.ConsumeResponse, error) {
+	if !g.isDeclared(q.Subscription) {
 		return nil, errs.New(errs.NotFound, "subscription not found on this node; check the name with `gesta get subscription`, or retry if it was just created")
 	}
-	h, a := m.hubOf(q.Subscription), &gestav1.ConsumeResponse{}
+	h, a := g.hubOf(q.Subscription), &gestav1.ConsumeResponse{}
 	if q.Do != doLeave {
 		defer h.trackRequest()()
 	}
@@ -129,42 +111,6 @@ func (m *Subscriptions) serveConsumerRequest(ctx context.Context, q *consumerReq
 		return nil, errs.New(errs.Unsupported, "this node does not support consumer operation %s; it may run an older version", q.Do)
 	}
 	return a, nil
-}
-
-// hubOf returns the hub of the subscription with the given ID, creating it if necessary.
-func (m *Subscriptions) hubOf(id string) *hub {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	h := m.hubs[id]
-	if h == nil {
-		h = &hub{attempts: newAttempts(fmt.Sprintf("%x-%s-", m.self(), rand.Text()))}
-		m.hubs[id] = h
-	}
-	return h
-}
-
-func (m *Subscriptions) isDeclared(id string) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.declared[id]
-}
-
-// pruneDeleted drops the hubs and totals of deleted subscriptions. all lists the resources that exist at the resource
-// version change. Shards observe versions at different times, so calls with an older version are ignored.
-func (m *Subscriptions) pruneDeleted(all []resource.Resource, change uint64) {
-	ids := make(map[string]bool, len(all))
-	for i := range all {
-		ids[all[i].ID] = true
-	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if change < m.declaredVersion {
-		return
-	}
-	m.declared, m.declaredVersion = ids, change
-	gone := func(id string) bool { return !ids[id] }
-	maps.DeleteFunc(m.hubs, func(id string, _ *hub) bool { return gone(id) })
-	maps.DeleteFunc(m.totals, func(id string, _ *totals) bool { return gone(id) })
 }
 
 // attemptOwner returns the node that issued an attempt name.

@@ -69,7 +69,7 @@ func (s *Server) ServeConsumer(frames Frames) error {
 			}
 			return err
 		},
-		consumer: s.local.newConsumer(ctx, id, streamLease), frames: frames, inFlight: map[string]bool{},
+		consumer: s.local.groups.newConsumer(ctx, id, streamLease), frames: frames, inFlight: map[string]bool{},
 		requests: make(chan *gestav1.ConsumeRequest, requestsAhead), recvDone: make(chan struct{}),
 	}
 	go c.receive(ctx)
@@ -183,7 +183,7 @@ func (c *streamConsumer) accept(q *gestav1.ConsumeRequest) error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, peerTimeout)
 	defer cancel()
-	late, err := c.manager.settle(ctx, c.subscriptionID, all)
+	late, err := c.groups.settle(ctx, c.subscriptionID, all)
 	for _, v := range all {
 		delete(c.inFlight, v.Attempt)
 	}
@@ -206,7 +206,7 @@ func (c *streamConsumer) renewLeases() error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, peerTimeout)
 	defer cancel()
-	late, err := c.manager.extend(ctx, c.subscriptionID, slices.Collect(maps.Keys(c.inFlight)), c.lease)
+	late, err := c.groups.extend(ctx, c.subscriptionID, slices.Collect(maps.Keys(c.inFlight)), c.lease)
 	return c.reportLate(late, err)
 }
 

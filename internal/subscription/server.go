@@ -110,7 +110,7 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 	case methodCheckpoint:
 		answer, err = s.local.handleCheckpoint(ctx, body)
 	case consumersMethod:
-		answer, err = s.local.handleConsumers(ctx, body)
+		answer, err = s.local.groups.handleConsumers(ctx, body)
 	default:
 		return nil, false, nil
 	}

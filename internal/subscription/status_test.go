@@ -330,7 +330,7 @@ func TestNoConsumer(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		ctx, leave := context.WithCancel(t.Context())
-		c := m.newConsumer(ctx, "mails_1", time.Minute)
+		c := m.groups.newConsumer(ctx, "mails_1", time.Minute)
 		taken := c.take(2)
 		<-time.After(30 * time.Second)
 		if s := one(t, m); len(taken) != 1 || s.Reason != "" {
@@ -338,7 +338,7 @@ func TestNoConsumer(t *testing.T) {
 		}
 		for range 4 {
 			<-time.After(20 * time.Second)
-			if _, err := m.extend(ctx, "mails_1", []string{taken[0].GetAttempt()}, time.Minute); err != nil {
+			if _, err := m.groups.extend(ctx, "mails_1", []string{taken[0].GetAttempt()}, time.Minute); err != nil {
 				t.Fatal(err)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -75,28 +76,26 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// Subscriptions runs the subscriptions of the shards that this node leads.
+// Subscriptions runs the subscriptions of the shards that this node leads, and executes management commands on their
+// lanes. It is safe for concurrent use.
 type Subscriptions struct {
-	o      Options
-	memory *memory
-
-	lanes supervisor.Group[laneKey, subscription, *laneRunner]
-
-	mu   sync.Mutex
-	hubs map[string]*hub // consumer groups, by subscription ID
-	// totals holds the counters of every subscription that has had a worker on this node, by ID.
-	totals map[string]*totals
-	// declared is the set of subscription IDs as of declaredVersion, the newest resource version seen.
-	declared        map[string]bool
-	declaredVersion uint64
-
+	o            Options
+	memory       *memory
+	lanes        supervisor.Group[laneKey, subscription, *laneRunner]
+	groups       *consumerGroups
 	flushLimiter flushLimiter
+
+	mu sync.Mutex // acquired before groups.mu
+	// totals holds the counters of every subscription that has had a worker on this node, by ID.
+	totals        map[string]*totals
+	prunedVersion uint64 // the newest resource version passed to pruneDeleted
 }
 
 // NewSubscriptions returns a Subscriptions with no lanes. Call Lead and Follow to run them.
 func NewSubscriptions(o Options) *Subscriptions {
 	return &Subscriptions{
-		o: o, memory: newMemory(o.Memory), hubs: map[string]*hub{}, totals: map[string]*totals{},
+		o: o, memory: newMemory(o.Memory), totals: map[string]*totals{},
+		groups: &consumerGroups{peers: o.Nodes, hubs: map[string]*hub{}},
 	}
 }
 
@@ -155,6 +154,23 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 			return r
 		},
 	})
+}
+
+// pruneDeleted drops the hubs and counters of deleted subscriptions. existing lists all subscriptions as of the given
+// resource version. Shards observe versions at different times, so a call with an older version is ignored.
+func (m *Subscriptions) pruneDeleted(existing []resource.Resource, version uint64) {
+	ids := make(map[string]bool, len(existing))
+	for i := range existing {
+		ids[existing[i].ID] = true
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if version < m.prunedVersion {
+		return
+	}
+	m.prunedVersion = version
+	m.groups.setDeclared(ids)
+	maps.DeleteFunc(m.totals, func(id string, _ *totals) bool { return !ids[id] })
 }
 
 // currentResources returns the subscription resources and a schema view of the same resource version.
@@ -252,7 +268,7 @@ func (m *Subscriptions) source(s *subscription, lane Lane) (src Source, set Sett
 		return src, s.settings(), err
 	}
 	if s.spec.To.Kind() == "" {
-		src.Sink = &groupSink{hub: m.hubOf(s.id), ending: make(chan struct{})}
+		src.Sink = &groupSink{hub: m.groups.hubOf(s.id), ending: make(chan struct{})}
 		return src, s.settings(), nil
 	}
 	receiver, err := m.open(s)
