@@ -89,6 +89,9 @@ var plan = map[string]rule{
 	// imports.
 	"internal/gateway": {layer: layerServices, imports: []string{"internal/authz", "internal/router", "internal/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
 
+	// clusteradmin serves the cluster calls of the admin API.
+	"internal/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/meta", "internal/replica"}},
+
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
 	"internal/entity": {layer: layerServices, imports: []string{"internal/event", "internal/schema"}},
 
@@ -183,7 +186,7 @@ var plan = map[string]rule{
 	"internal/discovery/kubernetes": {layer: layerServers},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
+	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/clusteradmin", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
 		"internal/apply", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
 	"internal/cli/bench": {layer: layerTop, imports: []string{".", "client"}},
 	"internal/cli/demo":  {layer: layerTop, imports: []string{"client"}},
