@@ -135,6 +135,15 @@ func (r *rig) removed(name string) {
 		l := r.s.removed.load()
 		return len(l.hidden) == 0 && log.First() == l.Entry
 	})
+	until(r.t, name+": the tables of trimmed segments are deleted", func() bool {
+		names, err := r.mem.List(r.o.Dir)
+		return err == nil && !slices.ContainsFunc(names, func(name string) bool {
+			number, is := strings.CutSuffix(name, tableExt)
+			first, _ := seglog.ParseName(number + ".seg")
+			return is && first < log.First()
+		})
+	})
+	// Lock only now: the goroutine that deletes the tables takes this mutex first.
 	r.s.maint.compactMu.Lock()
 	defer r.s.maint.compactMu.Unlock()
 	until(r.t, name+": all tables are taken in", func() bool { return len(r.s.ix.Ingested()) == len(r.s.Pieces()) })
@@ -145,14 +154,6 @@ func (r *rig) removed(name string) {
 			r.t.Fatalf("%s: file %+v, table %+v, index %+v: %v", name, p, attached, marks[i], err)
 		}
 	}
-	until(r.t, name+": the tables of trimmed segments are deleted", func() bool {
-		names, err := r.mem.List(r.o.Dir)
-		return err == nil && !slices.ContainsFunc(names, func(name string) bool {
-			number, is := strings.CutSuffix(name, tableExt)
-			first, _ := seglog.ParseName(number + ".seg")
-			return is && first < log.First()
-		})
-	})
 	if left, err := r.disk.List(filepath.Join(r.o.Dir, compactDir)); err == nil && len(left) > 0 {
 		r.t.Fatalf("%s: %v is left", name, left)
 	}
