@@ -18,7 +18,7 @@ export CGO_ENABLED := 0
 TEST = go run -trimpath ./internal/testrun -trimpath -vet=off -count=1 -timeout 30m
 
 # Packages that kill, freeze and partition real processes. They depend on timing, so they run one at a time.
-CHAOS := /cmd/gesta$$|/test/chaos
+CHAOS := /test/chaos
 
 # Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
 # minutes to compile for it.

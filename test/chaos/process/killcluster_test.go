@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"context"
@@ -22,6 +22,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -86,7 +87,7 @@ type killNode struct {
 }
 
 func newKillCluster(t *testing.T) *killCluster {
-	w := &killCluster{killFixture: killFixture{t: t, bin: binary(t), answers: map[string]commandReply{}, foreign: map[string]bool{}}, nodes: make([]killNode, 3)}
+	w := &killCluster{killFixture: killFixture{t: t, bin: testbin.Gesta(t), answers: map[string]commandReply{}, foreign: map[string]bool{}}, nodes: make([]killNode, 3)}
 	var members []string
 	for i := range w.nodes {
 		members = append(members, fmt.Sprintf("n%d=%s", i+1, testkit.FreeAddr(t)))

@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -31,7 +32,7 @@ func TestRebuildOnAKilledServer(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
-	bin, data, tables := binary(t), filepath.Join(t.TempDir(), "data"), t.TempDir()
+	bin, data, tables := testbin.Gesta(t), filepath.Join(t.TempDir(), "data"), t.TempDir()
 	file := filepath.Join(tables, "orders.db")
 	makeSums(t, file)
 	more := []string{"--sqlite", tables, "--grpc", "127.0.0.1:0"}

@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"context"
@@ -13,6 +13,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/servers"
 )
@@ -44,7 +45,7 @@ func TestSourceOfAKilledServer(t *testing.T) {
 	defer db.Close(context.Background())
 	change(t, db, "create table orders (id int primary key, changes int)")
 	change(t, db, "insert into orders select i, 1 from generate_series(0, 99) i")
-	bin, data := binary(t), filepath.Join(t.TempDir(), "data")
+	bin, data := testbin.Gesta(t), filepath.Join(t.TempDir(), "data")
 	for round := range sourceRounds {
 		s := serve(t, bin, data)
 		if round == 0 {

@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"bufio"
@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -32,7 +33,7 @@ func TestKilledServerKeepsWhatItAcknowledged(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
-	bin := binary(t)
+	bin := testbin.Gesta(t)
 	data := filepath.Join(t.TempDir(), "data")
 	acked := map[string]ack{}
 	rng := testkit.Random
@@ -52,16 +53,6 @@ func TestKilledServerKeepsWhatItAcknowledged(t *testing.T) {
 type ack struct {
 	key              string
 	revision, offset uint64
-}
-
-// binary returns the path of the test binary, which acts as gesta (see TestMain).
-func binary(t *testing.T) string {
-	t.Helper()
-	bin, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	return bin
 }
 
 // server is a running gesta serve process.

@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"context"
@@ -11,6 +11,7 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
@@ -35,7 +36,7 @@ func newSourceFixture(t *testing.T) *sourceFixture {
 	t.Cleanup(func() { _ = db.Close(context.Background()) })
 	change(t, db, "create table orders (id int primary key, changes int)")
 	change(t, db, "insert into orders values (1, 1)")
-	bin := binary(t)
+	bin := testbin.Gesta(t)
 	s := serve(t, bin, filepath.Join(t.TempDir(), "data"))
 	apply(t, bin, s.addr, strings.Replace(shopSource, "URL", database.URL, 1))
 	c, err := client.New(client.Options{Addrs: []string{s.addr}})

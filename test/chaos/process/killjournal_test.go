@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"context"
@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/cosjournal"
 	"github.com/gesta-db/gesta/test/servers"
@@ -47,7 +48,7 @@ func TestKilledImportOfAJournal(t *testing.T) {
 	}
 	from := chiefofstate.Journal{Host: db.Config().Host, Port: int(db.Config().Port), Database: "postgres",
 		Schema: "public", User: "postgres"}
-	bin, data, addr := binary(t), filepath.Join(t.TempDir(), "data"), testkit.FreeAddr(t)
+	bin, data, addr := testbin.Gesta(t), filepath.Join(t.TempDir(), "data"), testkit.FreeAddr(t)
 	s := serve(t, bin, data, "--grpc", addr)
 	c, err := client.New(client.Options{Addrs: []string{addr}})
 	if err != nil {

@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"context"
@@ -11,12 +11,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -46,12 +46,8 @@ func accounts() *client.Entity[account, move, move] {
 	}
 }
 
-// TestMain lets the test binary act as gesta or as a handler, so that no separate build is needed.
+// TestMain lets the test binary act as an entity handler, so that no separate build is needed.
 func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
-		main()
-		return
-	}
 	if addr := os.Getenv(handlerAddr); addr != "" {
 		serveAccounts(addr)
 		return
@@ -77,7 +73,7 @@ func TestKilledHandlersAndServers(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
-	w := &killFixture{t: t, bin: binary(t), data: filepath.Join(t.TempDir(), "data"), addr: testkit.FreeAddr(t), answers: map[string]commandReply{}}
+	w := &killFixture{t: t, bin: testbin.Gesta(t), data: filepath.Join(t.TempDir(), "data"), addr: testkit.FreeAddr(t), answers: map[string]commandReply{}}
 	w.startServer()
 	w.startHandler()
 	stop := w.callers()

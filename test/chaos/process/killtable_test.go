@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"context"
@@ -17,6 +17,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -58,7 +59,7 @@ func TestTableOfAKilledServer(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
-	bin, data, tables := binary(t), filepath.Join(t.TempDir(), "data"), t.TempDir()
+	bin, data, tables := testbin.Gesta(t), filepath.Join(t.TempDir(), "data"), t.TempDir()
 	makeSums(t, filepath.Join(tables, "orders.db"))
 	more := []string{"--sqlite", tables, "--grpc", "127.0.0.1:0"}
 	for round := range killRounds {

@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"database/sql"
@@ -12,6 +12,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/gesta-db/gesta/internal/mysql"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/servers"
 )
@@ -30,7 +31,7 @@ func TestMySQLSourceOfAKilledServer(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
-	bin := binary(t)
+	bin := testbin.Gesta(t)
 	for _, kind := range []string{"mysql", "mariadb"} {
 		t.Run(kind, func(t *testing.T) {
 			database, err := servers.StartMySQL(kind)

@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"path/filepath"
@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
@@ -20,14 +21,14 @@ func TestManagedMySQLSource(t *testing.T) {
 			db := sessionOf(t, database.URL)
 			changeMySQL(t, db, "create table orders (id int primary key, changes int)")
 			changeMySQL(t, db, "insert into orders values (1, 1)")
-			s := serve(t, binary(t), filepath.Join(t.TempDir(), "data"))
-			apply(t, binary(t), s.addr, strings.Replace(mysqlSource, "URL", database.Follower, 1))
+			s := serve(t, testbin.Gesta(t), filepath.Join(t.TempDir(), "data"))
+			apply(t, testbin.Gesta(t), s.addr, strings.Replace(mysqlSource, "URL", database.Follower, 1))
 			log, err := client.New(client.Options{Addrs: []string{s.addr}})
 			if err != nil {
 				t.Fatal(err)
 			}
 			t.Cleanup(func() { _ = log.Close() })
-			c := &sourceFixture{server: s, t: t, bin: binary(t), log: log}
+			c := &sourceFixture{server: s, t: t, bin: testbin.Gesta(t), log: log}
 
 			c.until("Read")
 			changeMySQL(t, db, "insert into orders values (2, 1), (3, 1), (4, 1)")

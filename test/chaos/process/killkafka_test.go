@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/servers"
 )
@@ -42,7 +43,7 @@ func TestKafkaSourceOfAKilledServer(t *testing.T) {
 	defer broker.Stop()
 	w := newClicks(t, broker.Addr)
 	w.twice(t)
-	bin, data := binary(t), filepath.Join(t.TempDir(), "data")
+	bin, data := testbin.Gesta(t), filepath.Join(t.TempDir(), "data")
 	for round := range kafkaRounds {
 		s := serve(t, bin, data)
 		if round == 0 {

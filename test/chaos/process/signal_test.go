@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"bufio"
@@ -8,13 +8,15 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/testbin"
 )
 
 func TestServerSurvivesClosedLogPipe(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGINT")
 	}
-	cmd := exec.Command(binary(t), "serve", "--data", filepath.Join(t.TempDir(), "data"), "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0")
+	cmd := exec.Command(testbin.Gesta(t), "serve", "--data", filepath.Join(t.TempDir(), "data"), "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0")
 	log, err := cmd.StderrPipe()
 	if err != nil {
 		t.Fatal(err)

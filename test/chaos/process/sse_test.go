@@ -1,4 +1,4 @@
-package main
+package process
 
 import (
 	"bufio"
@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testbin"
 )
 
 // TestServerSentEventsResumeAfterRestarts follows a shard with Last-Event-ID, like a browser, across graceful restarts
@@ -23,7 +24,7 @@ func TestServerSentEventsResumeAfterRestarts(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
-	bin := binary(t)
+	bin := testbin.Gesta(t)
 	data := filepath.Join(t.TempDir(), "data")
 	f := &follower{}
 	acked := &tally{}
