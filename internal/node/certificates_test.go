@@ -91,14 +91,14 @@ func TestCertificatesAreRenewedWhileTheNodeRuns(t *testing.T) {
 // ignored on reload.
 func TestPeerCertificateKeyUsage(t *testing.T) {
 	by, c := newAuthority(t), testConfig(t, t.TempDir())
-	c.Cluster.PeerCA = by.file
+	c.Cluster.PeerCA = by.File
 	public := &x509.Certificate{DNSNames: []string{"n1.example"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth}}
-	c.TLSCert, c.TLSKey = by.sign(public)
+	c.TLSCert, c.TLSKey = by.Sign(public)
 	if err := c.Validate(); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "clientAuth") || !strings.Contains(err.Error(), "tls.peer_cert") {
 		t.Fatal(err)
 	}
 	both := &x509.Certificate{DNSNames: []string{"n1.example"}, ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}}
-	c.Cluster.PeerCert, c.Cluster.PeerKey = by.sign(both)
+	c.Cluster.PeerCert, c.Cluster.PeerKey = by.Sign(both)
 	if err := c.Validate(); err != nil {
 		t.Fatal(err)
 	}
@@ -108,7 +108,7 @@ func TestPeerCertificateKeyUsage(t *testing.T) {
 		t.Fatal(err)
 	}
 	was := s.peers()().Certificates[0].Leaf
-	cert, key := by.sign(public)
+	cert, key := by.Sign(public)
 	replace(t, c.Cluster.PeerCert, cert)
 	replace(t, c.Cluster.PeerKey, key)
 	at.Advance(reloadCheckInterval)
@@ -142,11 +142,11 @@ func TestPreviousCAGracePeriod(t *testing.T) {
 	}
 	checkTrust("at first", old, true)
 	checkTrust("at first", next, false)
-	replace(t, c.Cluster.PeerCA, next.file)
+	replace(t, c.Cluster.PeerCA, next.File)
 	at.Advance(reloadCheckInterval)
 	checkTrust("changed", old, true)
 	checkTrust("changed", next, true)
-	cert, key := next.sign(&x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
+	cert, key := next.Sign(&x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}})
 	replace(t, c.TLSCert, cert)
 	replace(t, c.TLSKey, key)
 	at.Advance(caGracePeriod / 2)
@@ -162,10 +162,10 @@ func TestCertificateExpiryWarnings(t *testing.T) {
 	by, c, logged := newAuthority(t), testConfig(t, t.TempDir()), &output{}
 	end := time.Now().Add(100 * 24 * time.Hour).Truncate(time.Second)
 	sign := func() (cert, key string) {
-		return by.sign(&x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: end})
+		return by.Sign(&x509.Certificate{IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, NotAfter: end})
 	}
 	c.TLSCert, c.TLSKey = sign()
-	c.Cluster.PeerListen, c.Cluster.PeerCA = testkit.FreeAddr(t), by.file
+	c.Cluster.PeerListen, c.Cluster.PeerCA = testkit.FreeAddr(t), by.File
 	at := clock.NewManual(time.Now())
 	n := start(t, c, WithClock(at), WithLogger(slog.New(slog.NewTextHandler(logged, nil))))
 	expect := func(when, wantText string) {

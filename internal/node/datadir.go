@@ -121,7 +121,7 @@ func (f *dataDir) loadOrCreateIdentity(nodeID string) error {
 		return err
 	}
 	f.identity, f.fresh = newIdentity(nodeID), true
-	if err := writeIdentity(f.fs, f.dir, f.identity); err != nil {
+	if err := WriteIdentity(f.fs, f.dir, f.identity); err != nil {
 		return fmt.Errorf("create %s: %w", filepath.Join(f.dir, identityName), err)
 	}
 	return nil
@@ -150,7 +150,7 @@ func (f *dataDir) updateIdentity(change func(*Identity)) error {
 	defer f.mu.Unlock()
 	i := f.identity
 	change(&i)
-	if err := writeIdentity(f.fs, f.dir, i); err != nil {
+	if err := WriteIdentity(f.fs, f.dir, i); err != nil {
 		return err
 	}
 	f.identity = i

@@ -164,7 +164,7 @@ func CheckIdentity(fsys vfs.FS, dir string) error {
 	return err
 }
 
-// writeIdentity replaces node.yaml atomically. See the package documentation.
-func writeIdentity(fsys vfs.FS, dir string, i Identity) error {
+// WriteIdentity replaces node.yaml atomically. See the package documentation.
+func WriteIdentity(fsys vfs.FS, dir string, i Identity) error {
 	return vfs.Replace(fsys, filepath.Join(dir, identityName), i.encode())
 }

@@ -77,8 +77,8 @@ func WithGreeting(greet func(*Node)) Option { return func(o *options) { o.onList
 // WithFS makes the node store its data on fsys instead of the operating system's file system.
 func WithFS(fsys vfs.FS) Option { return func(o *options) { o.fs = fsys } }
 
-// withFeature makes the node behave like an older release that supports only the given feature level.
-func withFeature(level uint32) Option { return func(o *options) { o.feature = level } }
+// WithFeatureLevel makes the node behave like an older release that supports only the given feature level.
+func WithFeatureLevel(level uint32) Option { return func(o *options) { o.feature = level } }
 
 // WithClock replaces the node's wall clock. Timers still use the system clock.
 func WithClock(c clock.Clock) Option { return func(o *options) { o.clock = c } }

@@ -33,19 +33,10 @@ func TestReferencePages(t *testing.T) {
 	}
 }
 
-// The reference page lists exactly the metrics that /metrics exports. Per-peer metrics are checked in a cluster.
+// The reference page lists exactly the metrics that /metrics exports. test/integration checks the per-peer metrics.
 func TestMetricsPageIsComplete(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
-	c := newTestCluster(t, "n1", "n2")
-	c.start("n1", "n2")
-	c.puts("n1", "a", 1)
-	c.puts("n2", "a", 1)
-	for _, name := range documentedMetrics(c.nodes["n1"], true) {
-		c.until(name, func() bool {
-			return slices.Contains(exportedMetrics(t, c.nodes["n1"]), name) || slices.Contains(exportedMetrics(t, c.nodes["n2"]), name)
-		})
-	}
-	if shown, documented := exportedMetrics(t, n), documentedMetrics(n, false); !slices.Equal(shown, documented) {
+	if shown, documented := exportedMetrics(t, n), documentedMetrics(n); !slices.Equal(shown, documented) {
 		t.Errorf("shown %v\ndescribed %v", shown, documented)
 	}
 }
@@ -64,11 +55,11 @@ func exportedMetrics(t *testing.T, n *Node) (shown []string) {
 	return shown
 }
 
-// documentedMetrics returns the metrics on the reference page. It includes per-peer metrics only if others is true.
-func documentedMetrics(n *Node, others bool) (documented []string) {
+// documentedMetrics returns the metrics on the reference page, except the per-peer metrics.
+func documentedMetrics(n *Node) (documented []string) {
 	for _, d := range n.metrics.docs {
-		ofOthers := slices.Contains(d.Labels, "node") && strings.Contains(d.Name, "_total") || slices.Contains(d.Labels, "node") && slices.Contains(d.Labels, "shard")
-		if others || !ofOthers {
+		perPeer := slices.Contains(d.Labels, "node") && strings.Contains(d.Name, "_total") || slices.Contains(d.Labels, "node") && slices.Contains(d.Labels, "shard")
+		if !perPeer {
 			documented = append(documented, d.Name)
 		}
 	}

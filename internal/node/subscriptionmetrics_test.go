@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestSubscriptionMetrics checks that /metrics exports every subscription state, and ages instead of timestamps.
@@ -45,40 +44,5 @@ func TestSubscriptionMetrics(t *testing.T) {
 		if !strings.Contains(page.Body.String(), want) {
 			t.Errorf("missing %s", want)
 		}
-	}
-}
-
-// TestLagOfPaused checks that a paused subscription reports its lag, also after a restart.
-func TestLagOfPaused(t *testing.T) {
-	c, table := testConfig(t, t.TempDir()), &fakeTable{rows: map[string]int{}}
-	n := start(t, c, table.sinks())
-	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
-	put(t, dial(t, n), "orders", "a")
-	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
-	state := func() subscription.Status {
-		lanes, err := n.subscriptions.Lanes(t.Context(), "")
-		if err != nil || len(lanes) != 1 {
-			t.Fatalf("%+v %v", lanes, err)
-		}
-		return lanes[0]
-	}
-	testkit.Eventually(t, "the worker has counted the delivery", func() bool { return state().Counts.Delivered == 1 })
-	if err := n.engine.host.Meta().Pause(testContext(t), "subscription", "", true); err != nil {
-		t.Fatal(err)
-	}
-	testkit.Eventually(t, "the subscription is paused", func() bool { return state().State == subscription.Paused })
-	began := time.Now()
-	put(t, dial(t, n), "others", "a")
-	if s := state(); !s.Oldest.IsZero() {
-		t.Errorf("nothing waits: %+v", s)
-	}
-	put(t, dial(t, n), "orders", "a")
-	for range 2 {
-		if s := state(); s.Lag() == 0 || s.Oldest.Before(began) {
-			t.Errorf("an event is pending since %v: lag %d, %+v", began, s.Lag(), s)
-		}
-		closeNode(t, n)
-		n = start(t, c, table.sinks())
-		testkit.Eventually(t, "the lag is reported", func() bool { s, err := n.subscriptions.Lanes(t.Context(), ""); return err == nil && len(s) == 1 })
 	}
 }

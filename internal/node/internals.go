@@ -1,0 +1,40 @@
+package node
+
+import (
+	"github.com/gesta-db/gesta/internal/authn"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Internals exposes the components of a started node to the tests in test/integration, which run nodes in process and
+// need to observe and disturb more than the API allows. It bypasses access control; product code must not use it.
+type Internals struct {
+	Config        Config
+	Host          *cluster.Host
+	Router        *router.Router
+	Authn         *authn.Server
+	Authorizer    *authz.Enforcer
+	Subscriptions *subscription.Subscriptions
+	Sources       *source.Sources
+	AdminToken    string   // the token in the data directory's admin token file
+	Listeners     []string // the names of the built-in listeners
+	// IsStateOutdated reports whether a handler of the entity kind writes a newer version of the state.
+	IsStateOutdated func(kind string, s *event.State) bool
+}
+
+// Internals returns the node's components, for tests.
+func (n *Node) Internals() Internals {
+	var listeners []string
+	for _, l := range builtinListeners() {
+		listeners = append(listeners, l.name)
+	}
+	return Internals{
+		Config: n.config, Host: n.engine.host, Router: n.engine.router, Authn: n.authn, Authorizer: &n.authorizer,
+		Subscriptions: n.subscriptions, Sources: n.sources, AdminToken: n.adminAuth.token, Listeners: listeners,
+		IsStateOutdated: n.isStateOutdated,
+	}
+}

@@ -1,0 +1,603 @@
+package integration
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"os"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/node"
+
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/internal/vfs"
+)
+
+// testCluster is a cluster of in-process nodes, each with its own data directory and a fixed peer port.
+type testCluster struct {
+	t     *testing.T
+	conf  map[string]node.Config
+	with  map[string]node.Option
+	nodes map[string]*node.Node
+}
+
+// newTestCluster configures nodes that bootstrap a cluster when started. It marks the test as parallel, because cluster
+// tests mostly wait.
+func newTestCluster(t *testing.T, names ...string) *testCluster {
+	t.Parallel()
+	return anotherCluster(t, names...)
+}
+
+// anotherCluster is like newTestCluster, for a test that is already parallel.
+func anotherCluster(t *testing.T, names ...string) *testCluster {
+	testkit.Slow(t, "starts a cluster")
+	return unstartedCluster(t, names...)
+}
+
+// unstartedCluster configures the nodes of a new cluster. Unlike newTestCluster, it also runs in the quick tier.
+func unstartedCluster(t *testing.T, names ...string) *testCluster {
+	c := &testCluster{t: t, conf: map[string]node.Config{}, with: map[string]node.Option{}, nodes: map[string]*node.Node{}}
+	var list []string
+	for _, name := range names {
+		conf := c.config(name)
+		list = append(list, name+"="+conf.Cluster.PeerListen)
+	}
+	for _, name := range names {
+		conf := c.conf[name]
+		conf.Cluster.Initial = strings.Join(list, ",")
+		c.conf[name] = conf
+	}
+	return c
+}
+
+// config creates and returns the configuration of an additional node.
+func (c *testCluster) config(name string) node.Config {
+	conf := testConfig(c.t, c.t.TempDir())
+	conf.Cluster.NodeID, conf.Cluster.PeerListen = name, testkit.FreeAddr(c.t)
+	c.conf[name] = conf
+	return conf
+}
+
+// start starts the named nodes concurrently.
+func (c *testCluster) start(names ...string) {
+	c.t.Helper()
+	type started struct {
+		name string
+		node *node.Node
+		err  error
+	}
+	got := make(chan started)
+	ctx := testContext(c.t)
+	for _, name := range names {
+		go func() {
+			n, err := node.Start(ctx, c.conf[name], c.options(name)...)
+			got <- started{name, n, err}
+		}()
+	}
+	for range names {
+		s := <-got
+		if s.err != nil {
+			c.t.Errorf("start %s: %v", s.name, s.err)
+			continue
+		}
+		c.nodes[s.name] = s.node
+		c.t.Cleanup(func() { _ = s.node.Close(canceledContext()) })
+	}
+	if c.t.Failed() {
+		c.t.FailNow()
+	}
+}
+
+// options returns the options with which a node is started.
+func (c *testCluster) options(name string) []node.Option {
+	if o := c.with[name]; o != nil {
+		return []node.Option{c.logger(name), o}
+	}
+	return []node.Option{c.logger(name)}
+}
+
+func (c *testCluster) logger(name string) node.Option {
+	if os.Getenv("GESTA_TEST_LOG") == "" {
+		return scannedLog()
+	}
+	return node.WithLogger(testLogger(c.t, name))
+}
+
+// canceledContext returns a canceled context. A node that is closed with it does not transfer leadership.
+func canceledContext() context.Context {
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	return ctx
+}
+
+// drop stops a node immediately, without draining it.
+func (c *testCluster) drop(name string) {
+	c.t.Helper()
+	if err := c.nodes[name].Close(canceledContext()); err != nil {
+		c.t.Fatal(err)
+	}
+	delete(c.nodes, name)
+}
+
+func (c *testCluster) host(name string) *cluster.Host { return c.nodes[name].Internals().Host }
+
+// until waits until ok returns true. On timeout, it fails the test with the description and the cluster's state.
+func (c *testCluster) until(what string, ok func() bool) {
+	c.t.Helper()
+	end, tick := time.After(testTimeout), time.NewTicker(5*time.Millisecond)
+	defer tick.Stop()
+	for !ok() {
+		select {
+		case <-end:
+			c.t.Fatalf("not within %v: %s\n%s", testTimeout, what, c.describe())
+		case <-tick.C:
+		}
+	}
+}
+
+// describe returns each running node's view of its readiness and of the Raft groups.
+func (c *testCluster) describe() string {
+	var b strings.Builder
+	for name, n := range c.nodes {
+		ready, why := n.Gate().Ready()
+		fmt.Fprintf(&b, "%s: ready %v %+v\n", name, ready, why)
+		for _, g := range n.Internals().Host.Groups() {
+			fmt.Fprintf(&b, "    group %d: leader %q, voters %v, learners %v, lost %v\n", g.Number, g.Leader, g.Voters, g.Learners, g.Lost)
+		}
+	}
+	return b.String()
+}
+
+// leader waits until all running nodes agree on the leader of a shard, and returns it.
+func (c *testCluster) leader(shard uint32) (name string) {
+	c.t.Helper()
+	c.until(fmt.Sprintf("all nodes agree on the leader of shard %d", shard), func() bool {
+		name = ""
+		for _, n := range c.nodes {
+			l := n.Internals().Host.Local(shard)
+			if l == nil {
+				continue // this node has no replica
+			}
+			leader := n.Internals().Host.Name(l.Status().Leader)
+			if leader == "" || name != "" && leader != name || c.nodes[leader] == nil {
+				return false
+			}
+			name = leader
+		}
+		return true
+	})
+	return name
+}
+
+// voters waits until the shard's voters are exactly the named nodes.
+func (c *testCluster) voters(shard uint32, names ...string) {
+	c.t.Helper()
+	c.until(fmt.Sprintf("voters of shard %d: %v", shard, names), func() bool {
+		for _, n := range c.nodes {
+			l := n.Internals().Host.Local(shard)
+			if l == nil {
+				continue // this node has no replica
+			}
+			st := l.Status()
+			if len(st.Conf.Voters) != len(names) || len(st.Conf.VotersOutgoing) > 0 {
+				return false
+			}
+			for _, name := range names {
+				m, ok := c.memberOf(n, name)
+				if !ok || !contains(st.Conf.Voters, m) {
+					return false
+				}
+			}
+		}
+		return true
+	})
+}
+
+func (c *testCluster) memberOf(n *node.Node, name string) (uint64, bool) {
+	for _, m := range n.Internals().Host.Meta().Members() {
+		if m.Node == name {
+			return m.Replica, true
+		}
+	}
+	return 0, false
+}
+
+func contains(ids []uint64, id uint64) bool {
+	for _, x := range ids {
+		if x == id {
+			return true
+		}
+	}
+	return false
+}
+
+// puts appends n events to a stream through a node, and fails the test on error.
+func (c *testCluster) puts(name, key string, n int) {
+	c.t.Helper()
+	log := dial(c.t, c.nodes[name])
+	for range n {
+		put(c.t, log, "orders", key)
+	}
+}
+
+// heads checks that every node reports the given revision for a stream.
+func (c *testCluster) heads(key string, revision uint64) {
+	c.t.Helper()
+	for name, n := range c.nodes {
+		var h event.Head
+		c.until(name+" returns the head of orders/"+key+" ends", func() bool { // fails during a leadership transfer
+			head, _, err := shardOf(n, 1).Head(testContext(c.t), []byte("orders"), []byte(key))
+			h = head
+			return err == nil
+		})
+		if h.Revision != revision {
+			c.t.Fatalf("%s: head of orders/%s is %d, want %d", name, key, h.Revision, revision)
+		}
+	}
+}
+
+// shardOf returns the router's handle for a shard.
+func shardOf(n *node.Node, number uint32) *router.Shard {
+	s, _ := n.Internals().Router.Shard(number)
+	return s
+}
+
+func TestThreeNodes(t *testing.T) {
+	t.Parallel()
+	c := unstartedCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	for _, name := range []string{"n1", "n2", "n3"} {
+		c.puts(name, "a", 3)
+	}
+	c.heads("a", 9)
+
+	old := c.leader(1)
+	c.drop(old)
+	for name := range c.nodes {
+		c.puts(name, "a", 2)
+	}
+	c.heads("a", 13)
+
+	// Without a quorum, only stale reads are served.
+	var left, other string
+	for name := range c.nodes {
+		left, other = name, left
+	}
+	c.drop(other)
+	handle := shardOf(c.nodes[left], 1)
+	r, err := handle.Read(testContext(t), event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders"), Stale: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Close()
+	if b, err := r.Next(testContext(t)); err != nil || len(b.Events) == 0 {
+		t.Errorf("a stale read without a majority: %d events, %v", len(b.Events), err)
+	}
+	soon, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
+	defer cancel()
+	if _, err := handle.Read(soon, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte("orders")}); err == nil {
+		t.Error("a consistent read succeeded without a quorum")
+	}
+	c.start(other)
+
+	c.start(old)
+	c.leader(1)
+	c.heads("a", 13)
+	c.puts(old, "a", 1)
+	c.heads("a", 14)
+}
+
+// A fourth node joins and replaces a removed one. The removed node cannot rejoin with its old data directory.
+func TestANodeIsReplaced(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 5)
+
+	conf := c.config("n4")
+	conf.Cluster.Join = c.conf["n1"].Cluster.PeerListen
+	c.conf["n4"] = conf
+	c.start("n4")
+	c.voters(1, "n1", "n2", "n3")
+
+	old := c.host("n3").Identity().Replica
+	c.drop("n3")
+	if err := c.host("n2").Remove(testContext(t), "n3", false); err != nil {
+		t.Fatal(err)
+	}
+	c.until("n2 rejects connections from the removed node", func() bool {
+		return errs.CodeOf(c.host("n2").Admit("n3", old)) == errs.Unavailable
+	})
+	c.voters(1, "n1", "n2", "n4")
+	c.puts("n4", "a", 1)
+	c.heads("a", 6)
+
+	back, err := node.Start(testContext(t), c.conf["n3"])
+	if err == nil {
+		select {
+		case err = <-back.Failed():
+		case <-time.After(testTimeout):
+			t.Error("the removed node is still running")
+		}
+		_ = back.Close(canceledContext())
+	}
+	if errs.CodeOf(err) != errs.Unavailable || !strings.Contains(fmt.Sprint(err), "removed") {
+		t.Fatalf("a removed node: %v", err)
+	}
+}
+
+// A single-node cluster grows to three nodes.
+func TestOneGrowsToThree(t *testing.T) {
+	c := newTestCluster(t)
+	c.config("n1")
+	c.start("n1")
+	c.puts("n1", "a", 5)
+	for _, name := range []string{"n2", "n3"} {
+		conf := c.config(name)
+		conf.Cluster.Join = c.conf["n1"].Cluster.PeerListen
+		c.conf[name] = conf
+		c.start(name)
+		if name == "n2" { // a two-node cluster has one voter
+			for _, shard := range []uint32{0, 1} {
+				c.until(fmt.Sprintf("transferring shard %d to n2 is rejected", shard), func() bool {
+					return errs.CodeOf(c.host("n2").TransferShard(testContext(t), shard, "n2")) == errs.Conflict
+				})
+			}
+		}
+	}
+	c.voters(1, "n1", "n2", "n3")
+	c.heads("a", 5)
+	c.drop("n1")
+	c.puts("n3", "a", 1)
+	c.heads("a", 6)
+}
+
+// A member that is started as a standalone node fails, instead of waiting forever for its peers.
+func TestAMemberNeedsItsPeers(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 1)
+	c.drop("n3")
+	conf := c.conf["n3"]
+	conf.Cluster.PeerListen, conf.Cluster.Initial = "", ""
+	_, err := node.Start(testContext(t), conf)
+	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "--peer-listen") || !strings.Contains(err.Error(), "n1, n2") {
+		t.Fatalf("a member without --peer-listen: %v", err)
+	}
+}
+
+// Invalid joins and removals are rejected with the right error codes.
+func TestForeignNodesAreRefused(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.leader(1)
+
+	twice := testConfig(t, t.TempDir())
+	twice.Cluster.NodeID, twice.Cluster.PeerListen, twice.Cluster.Join = "n2", testkit.FreeAddr(t), c.conf["n1"].Cluster.PeerListen
+	if _, err := node.Start(testContext(t), twice); errs.CodeOf(err) != errs.Exists {
+		t.Errorf("a second n2: %v", err)
+	}
+	twice.Cluster.NodeID = "n4"
+	c.conf["n4"] = twice
+	c.start("n4") // in the same directory, which has not joined a cluster yet
+	twice.Cluster.NodeID = "n5"
+	c.drop("n4")
+	if _, err := node.Start(testContext(t), twice); errs.CodeOf(err) != errs.Invalid {
+		t.Errorf("n4 under another name: %v", err)
+	}
+	if err := c.host("n1").Remove(testContext(t), "n4", false); err != nil {
+		t.Error(err)
+	}
+
+	// An empty data directory cannot take the identity of the initial member that it replaces.
+	c.drop("n3")
+	conf := c.conf["n3"]
+	conf.Data = t.TempDir()
+	if _, err := node.Start(testContext(t), conf); errs.CodeOf(err) != errs.Exists {
+		t.Errorf("n3 with an empty data directory: %v", err)
+	}
+
+	for _, name := range []string{"n1", "n2"} {
+		if err := c.host("n1").Remove(testContext(t), name, false); errs.CodeOf(err) != errs.Conflict {
+			t.Errorf("removing %s while n3 is down: %v", name, err)
+		}
+	}
+	if err := c.host("n1").Remove(testContext(t), "nope", false); errs.CodeOf(err) != errs.NotFound {
+		t.Errorf("removing an unknown node: %v", err)
+	}
+}
+
+// A node transfers leadership before it stops, so appends through the other nodes do not fail.
+func TestDrainTransfersLeadership(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 1)
+	was := c.leader(1)
+	if err := c.nodes[was].Close(testContext(t)); err != nil {
+		t.Fatal(err)
+	}
+	delete(c.nodes, was)
+	began := time.Now()
+	for name := range c.nodes {
+		c.puts(name, "a", 1)
+	}
+	if took := time.Since(began); took > 400*time.Millisecond {
+		t.Errorf("appends after a graceful stop took %v, which suggests an election", took)
+	}
+	c.heads("a", 3)
+}
+
+// testLogger returns a logger that writes to the test log.
+func testLogger(t *testing.T, name string) *slog.Logger {
+	return slog.New(slog.NewTextHandler(lineWriter{t}, &slog.HandlerOptions{Level: slog.LevelDebug})).With("at", name)
+}
+
+type lineWriter struct{ t *testing.T }
+
+func (w lineWriter) Write(p []byte) (int, error) {
+	w.t.Log(strings.TrimSuffix(string(p), "\n"))
+	return len(p), nil
+}
+
+// A node that is many segments behind catches up by fetching segment files, and then replicates normally.
+func TestFarBehindCatchesUpBySegments(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	for name, conf := range c.conf {
+		conf.Limits.SegmentBytes, conf.Limits.EntryBytes, conf.Limits.CommitBytes = 4<<20, 64<<10, 64<<10
+		conf.Limits.EventBytes, conf.Limits.StateBytes, conf.Limits.ReplyBytes = 32<<10, 32<<10, 32<<10
+		c.conf[name] = conf
+	}
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 1)
+	c.leader(1)
+	c.drop("n3")
+	log := dial(t, c.nodes["n1"])
+	payload := bytes.Repeat([]byte("x"), 30<<10)
+	for i := range 1000 { // about 7 segments
+		if _, err := log.Append(testContext(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Key: "big", Events: []*gestav1.Event{{Type: "Happened", Data: payload}}}}}); err != nil {
+			t.Fatalf("append %d: %v", i, err)
+		}
+	}
+	c.start("n3")
+	c.until("n3 has everything", func() bool {
+		l := c.host("n3").Local(1)
+		if l == nil {
+			return false
+		}
+		h, _, err := l.Head(testContext(t), []byte("orders"), []byte("big"))
+		return err == nil && h.Revision == 1000
+	})
+	sealed := 0
+	for _, s := range c.host("n3").Local(1).Segments() {
+		if s.Sealed {
+			sealed++
+		}
+	}
+	if sealed < 4 {
+		t.Errorf("n3 has %d sealed segments; too few for a meaningful test", sealed)
+	}
+	c.puts("n3", "a", 1)
+	c.heads("a", 2)
+}
+
+// fakeDisk is a file system whose free space the test controls. A value of 0 selects the real free space.
+type fakeDisk struct {
+	vfs.FS
+	free atomic.Uint64
+}
+
+func (s *fakeDisk) Free(dir string) (uint64, error) {
+	if n := s.free.Load(); n > 0 {
+		return n, nil
+	}
+	return s.FS.Free(dir)
+}
+
+// A leader with a nearly full disk transfers leadership. Appends are rejected while all disks are nearly full, and
+// resume once space is freed.
+func TestLowDiskTransfersLeadership(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	disks := map[string]*fakeDisk{}
+	for name := range c.conf {
+		disks[name] = &fakeDisk{FS: vfs.OS()}
+		c.with[name] = node.WithFS(disks[name])
+	}
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 1)
+	was := c.leader(1)
+	disks[was].free.Store(1 << 20)
+	c.until("another leads", func() bool { return c.leader(1) != was })
+	c.puts(was, "a", 1)
+
+	for _, d := range disks {
+		d.free.Store(1 << 20)
+	}
+	log := dial(t, c.nodes["n1"])
+	again := func() error {
+		_, err := log.Append(testContext(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{{Topic: "orders", Key: "b", Events: []*gestav1.Event{{Type: "Happened"}}}}})
+		return err
+	}
+	c.until("appends are rejected", func() bool { return status.Code(again()) == codes.ResourceExhausted })
+	for _, d := range disks {
+		d.free.Store(0)
+	}
+	c.until("appends succeed", func() bool { return again() == nil })
+}
+
+// Any node can report the status of the whole cluster and accept changes to it.
+func TestAnyNodeShowsAndChangesTheCluster(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 3)
+	for name := range c.nodes {
+		c.until(name+" sees all nodes", func() bool {
+			s, err := clusterOf(c.nodes[name]).Status(testContext(t), &gestav1.ClusterStatusRequest{})
+			if err != nil || len(s.Nodes) != 3 {
+				return false
+			}
+			leaders := 0
+			for _, n := range s.Nodes {
+				if n.State != gateway.NodeReady || n.DiskFreeBytes == 0 || len(n.Replicas) != 2 || n.GrpcAddress != c.nodes[n.NodeId].Addr() || n.Started == nil {
+					return false
+				}
+				for _, r := range n.Replicas {
+					if r.Role == "leader" {
+						leaders++
+					}
+				}
+			}
+			return leaders == 2
+		})
+	}
+	c.until("n2 sees n1's load", func() bool {
+		n, err := clusterOf(c.nodes["n2"]).GetNode(testContext(t), &gestav1.GetNodeRequest{NodeId: "n1"})
+		return err == nil && n.GetNode().GetProcessors() > 0
+	})
+	leader := c.leader(1)
+	other := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]
+	if _, err := clusterOf(c.nodes[other]).Transfer(testContext(t), &gestav1.ClusterTransferRequest{Shard: 1, NodeId: other}); err != nil {
+		t.Fatal(err)
+	}
+	c.until("shard 1 is led by "+other, func() bool { return c.leader(1) == other })
+	if _, err := clusterOf(c.nodes[leader]).Drain(testContext(t), &gestav1.ClusterDrainRequest{NodeId: other, Draining: true}); err != nil {
+		t.Fatal(err)
+	}
+	c.until(other+" leads nothing", func() bool {
+		list, err := clusterOf(c.nodes[leader]).ListShards(testContext(t), &gestav1.ListShardsRequest{})
+		shards := list.GetShards()
+		return err == nil && len(shards) == 1 && shards[0].Leader != other && shards[0].Leader != "" && len(shards[0].NodeIds) == 3
+	})
+	c.mayNotLead(leader, other, "gesta cluster undrain "+other)
+	if _, err := clusterOf(c.nodes[other]).Drain(testContext(t), &gestav1.ClusterDrainRequest{NodeId: other, Draining: false}); err != nil {
+		t.Fatal(err)
+	}
+	gone := map[string]string{"n1": "n3", "n2": "n1", "n3": "n2"}[leader]
+	c.drop(gone)
+	c.until(gone+" is silent", func() bool {
+		n, err := clusterOf(c.nodes[other]).GetNode(testContext(t), &gestav1.GetNodeRequest{NodeId: gone})
+		return err == nil && n.GetNode().GetState() == gateway.NodeSilent
+	})
+	c.mayNotLead(other, gone, gone+" is unreachable")
+}
+
+// mayNotLead checks that transferring the leadership of any group to the named node is rejected.
+func (c *testCluster) mayNotLead(asked, name, why string) {
+	c.t.Helper()
+	for _, shard := range []uint32{0, 1} {
+		if err := c.host(asked).TransferShard(testContext(c.t), shard, name); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), why) {
+			c.t.Errorf("%s leads shard %d: %v", name, shard, err)
+		}
+	}
+}

@@ -1,0 +1,60 @@
+package integration
+
+import (
+	"fmt"
+	"sync"
+	"testing"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
+	"github.com/gesta-db/gesta/internal/meta"
+)
+
+// A topic is deleted through one node while its first event is appended through another. In either order, an
+// acknowledged event must end up in a topic that every node knows.
+func TestTopicDeletionRacesWithAppend(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.until("the feature level is raised", func() bool { return c.host("n1").Level() == meta.FeatureAutomatic })
+	deleted, kept := 0, 0
+	for i := range 20 {
+		name := fmt.Sprintf("topic-%d", i)
+		if _, err := topicsOf(c.nodes["n1"]).CreateTopic(testContext(t), &gestav1.CreateTopicRequest{Name: name}); err != nil {
+			t.Fatal(err)
+		}
+		c.until("n2 knows it", func() bool { _, ok := c.host("n2").Meta().Topic(name); return ok })
+		var both sync.WaitGroup
+		var removed, appended error
+		both.Go(func() {
+			_, removed = topicsOf(c.nodes["n1"]).DeleteTopic(testContext(t), &gestav1.DeleteTopicRequest{Name: name})
+		})
+		both.Go(func() {
+			commit := gatewaytest.Commit(event.Expect{}, [2]string{name, "k"})
+			commit.NoCreate = true
+			_, _, appended = c.nodes["n2"].Gate().Append(testContext(t), gateway.Caller{}, commit)
+		})
+		both.Wait()
+		if (removed == nil) == (appended == nil) {
+			t.Fatalf("%s: deleted %v, appended %v", name, removed, appended)
+		}
+		if removed == nil {
+			deleted++
+			continue
+		}
+		if kept++; errs.CodeOf(removed) != errs.Conflict {
+			t.Errorf("%s has an event, and its deletion: %v", name, removed)
+		}
+		c.until("every node knows "+name+", which has an event", func() bool {
+			for _, n := range c.nodes {
+				if _, ok := n.Internals().Host.Meta().Topic(name); !ok {
+					return false
+				}
+			}
+			return true
+		})
+	}
+	t.Logf("%d were deleted, %d kept", deleted, kept)
+}

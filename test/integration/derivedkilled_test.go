@@ -1,0 +1,51 @@
+//go:build unix
+
+package integration
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// TestDerivedTopicOfAKilledNode repeatedly kills a node that is appending and deriving events. The derived topic must
+// end up with each expected event exactly once, in order.
+func TestDerivedTopicOfAKilledNode(t *testing.T) {
+	testkit.Chaos(t)
+	if dir := os.Getenv(killedDir); dir != "" {
+		n := start(t, testConfig(t, dir))
+		if err := applyText(t, n, largeItems); err != nil {
+			t.Fatal(err)
+		}
+		fmt.Print(appending)
+		for worker := range 3 {
+			go placeOrders(t.Context(), clientOf(t, n), worker)
+		}
+		select {} // wait to be killed
+	}
+	dir := t.TempDir()
+	for range 3 {
+		child := exec.Command(os.Args[0], "-test.run=^TestDerivedTopicOfAKilledNode$", "-test.timeout=2m")
+		child.Env = append(os.Environ(), killedDir+"="+dir)
+		out, err := child.StdoutPipe()
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := child.Start(); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := io.ReadFull(out, make([]byte, len(appending))); err != nil {
+			t.Fatal(err)
+		}
+		<-time.After(time.Duration(200+testkit.Random.IntN(500)) * time.Millisecond)
+		_ = child.Process.Kill()
+		_, _ = io.Copy(io.Discard, out)
+		_ = child.Wait()
+	}
+	compareItems(t, clientOf(t, start(t, testConfig(t, dir))))
+}

@@ -1,0 +1,174 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/servers"
+)
+
+// TestTableOfStates projects entity states into a table. The rows must match the handler's states, and a deleted entity
+// must have no row. The commits include ones with snapshots, with several events, and from direct appends.
+func TestTableOfStates(t *testing.T) {
+	server, err := servers.StartPostgres("fsync=off")
+	servers.Need(t, err)
+	defer server.Stop()
+	n := start(t, testConfig(t, t.TempDir()), databaseSinks())
+	conn := connect(t, n)
+	attach(t, conn, counterHello())
+	entities := gestav1.NewEntitiesClient(conn)
+	applySubscription(t, n, "counters", fmt.Sprintf(`{"topic":"counter","with_state":true,"to":{"postgres":{
+		"url":%q,"table":"counters","upsert":{"id":"key"},"delete":"state == null",
+		"columns":{"n":"state.N","events":"state.Events"}}}}`, server.URL))
+	for i := range 40 {
+		if _, err := entities.Execute(testContext(t), plus(fmt.Sprint("k", i%5), "", i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	end := &gestav1.ExecuteRequest{Kind: "counter", Key: "k0", Command: "end"}
+	if _, err := entities.Execute(testContext(t), end); err != nil {
+		t.Fatal(err)
+	}
+	added := &gestav1.Event{Type: "added", Data: []byte(`{"By":1000}`)}
+	both := []*gestav1.StreamAppend{{Topic: "counter", Key: "k1", Events: []*gestav1.Event{added, added}}}
+	if _, err := dial(t, n).Append(testContext(t), &gestav1.AppendRequest{Streams: both}); err != nil {
+		t.Fatal(err)
+	}
+	all := gestav1.NewSubscriptionsClient(n.Connect())
+	if _, err := all.WaitForSubscription(testContext(t), &gestav1.WaitForSubscriptionRequest{Name: "counters"}); err != nil {
+		t.Fatal(err)
+	}
+	db, err := pgx.Connect(testContext(t), server.URL)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close(context.Background())
+	rows, err := db.Query(testContext(t), `select id, format('{"N":%s,"Events":%s}', n, events) from counters`)
+	if err != nil {
+		t.Fatal(err)
+	}
+	table := map[string]string{}
+	for rows.Next() {
+		var id, state string
+		if err := rows.Scan(&id, &state); err != nil {
+			t.Fatal(err)
+		}
+		table[id] = state
+	}
+	if rows.Err() != nil || len(table) != 4 {
+		t.Fatalf("the table has %v, want four entities (%v)", table, rows.Err())
+	}
+	for id, row := range table {
+		r, err := entities.State(testContext(t), &gestav1.StateRequest{Kind: "counter", Key: id})
+		if err != nil || string(r.State.Data) != row {
+			t.Errorf("%s is %s, and in the table %s: %v", id, r.GetState().GetData(), row, err)
+		}
+	}
+}
+
+// TestEventsCommandEntities has two subscriptions send commands to a counter entity. A rejected command parks only its
+// own stream.
+func TestEventsCommandEntities(t *testing.T) {
+	n := start(t, testConfig(t, t.TempDir()))
+	conn := connect(t, n)
+	attach(t, conn, counterHello())
+	log := gestav1.NewLogClient(conn)
+	pay := func(key, id string, by int) {
+		t.Helper()
+		e := &gestav1.Event{Id: id, Type: "Paid", Data: fmt.Appendf(nil, `{"sum":%d}`, by)}
+		e.Metadata = map[string]string{"correlation_id": "c7"}
+		one := []*gestav1.StreamAppend{{Topic: "orders", Key: key, Events: []*gestav1.Event{e}}}
+		if _, err := log.Append(testContext(t), &gestav1.AppendRequest{Streams: one}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	const to = `{"topic":"orders","from":"start","retry":{"attempts":1,"at_least":"1ms"},"to":{"entity":{
+		"kind":"counter","key":"\"all-\" + type","command":"add","data":%q}}}`
+	applySubscription(t, n, "sums", fmt.Sprintf(to, `{"By": data.sum}`))
+	applySubscription(t, n, "numbers", fmt.Sprintf(to, `{"By": 1000}`))
+	for i := range 10 {
+		pay(fmt.Sprint("o", i), fmt.Sprint("e", i), i)
+	}
+	pay("bad", "bad", -1e6)
+	pay("o1", "last", 1)
+	state := func() string {
+		q := &gestav1.StateRequest{Kind: "counter", Key: "all-Paid"}
+		r, err := gestav1.NewEntitiesClient(conn).State(testContext(t), q)
+		if err != nil {
+			return err.Error()
+		}
+		return string(r.State.Data)
+	}
+	const want = `{"N":12046,"Events":23}`
+	testkit.Eventually(t, "the counter is "+want, func() bool { return state() == want })
+	var held []subscription.Held
+	testkit.Eventually(t, "the rejected event is parked", func() bool {
+		lanes, err := n.Internals().Subscriptions.Lanes(t.Context(), "sums")
+		if err != nil || len(lanes) != 1 {
+			t.Fatal(lanes, err)
+		}
+		held = lanes[0].Held
+		return len(held) == 1 && held[0].Parked()
+	})
+	if held[0].Key != "bad" || !strings.Contains(held[0].Reason, "negative") {
+		t.Errorf("%+v is parked", held[0])
+	}
+	r, err := log.Read(testContext(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "counter"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	first, err := r.Recv()
+	if err != nil {
+		t.Fatal(err)
+	}
+	m := first.GetEvents()[0].GetEvent().GetMetadata()
+	if m["correlation_id"] != "c7" || m["causation_id"] == "" || len(m["causation_id"]) > 4 {
+		t.Errorf("unexpected causation metadata: %v", m)
+	}
+}
+
+// TestConsumersGetStates checks that a consumer receives each event together with the state after it.
+func TestConsumersGetStates(t *testing.T) {
+	n := start(t, testConfig(t, t.TempDir()))
+	conn := connect(t, n)
+	attach(t, conn, counterHello())
+	applySubscription(t, n, "counters", `{"topic":"counter","with_state":true}`)
+	entities := gestav1.NewEntitiesClient(conn)
+	for i := 1; i <= 4; i++ {
+		if _, err := entities.Execute(testContext(t), plus("a", "", i)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := entities.Execute(testContext(t), &gestav1.ExecuteRequest{Kind: "counter", Key: "a", Command: "end"}); err != nil {
+		t.Fatal(err)
+	}
+	c, err := client.New(client.Options{Addrs: []string{n.Addr()}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer c.Close()
+	ctx, stop := context.WithCancel(testContext(t))
+	defer stop()
+	var states []string
+	_ = c.Subscribe(ctx, "counters", func(_ context.Context, d *client.Delivery) error {
+		if d.State == nil {
+			stop()
+			return nil
+		}
+		states = append(states, string(d.State.Data))
+		return nil
+	}, client.SubscribeOptions{})
+	want := []string{`{"N":1,"Events":1}`, `{"N":3,"Events":2}`, `{"N":6,"Events":3}`, `{"N":10,"Events":4}`}
+	if !slices.Equal(states, want) {
+		t.Errorf("%s", states)
+	}
+}

@@ -1,0 +1,113 @@
+//go:build unix
+
+package integration
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/node"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// Environment variables that make the test binary run as a killable node.
+const (
+	killedDir   = "GESTA_TEST_FOLDER"
+	killedSink  = "GESTA_TEST_RECEIVER"
+	killedTable = "GESTA_TEST_DATABASE"
+)
+
+// TestTableOfAKilledNode repeatedly kills a node, and sometimes its sink's database, during appends. The table must end
+// up with each event of the log exactly once.
+func TestTableOfAKilledNode(t *testing.T) {
+	testkit.Chaos(t)
+	if dir := os.Getenv(killedDir); dir != "" {
+		appendUntilKilled(t, dir, os.Getenv(killedSink), os.Getenv(killedTable))
+		return
+	}
+	for _, kind := range []string{"postgres", "mysql", "mariadb"} {
+		t.Run(kind, func(t *testing.T) {
+			db, dir := startDatabase(t, kind), t.TempDir()
+			for round := range 4 {
+				killAppending(t, db, dir, round%2 == 1)
+			}
+			compareTable(t, start(t, testConfig(t, dir), databaseSinks()), db)
+		})
+	}
+}
+
+// killAppending runs a node that appends briefly, and kills it. If both is true, it kills the database first.
+func killAppending(t *testing.T, db *killable, dir string, both bool) {
+	child := exec.Command(os.Args[0], "-test.run=^TestTableOfAKilledNode$", "-test.timeout=2m")
+	child.Env = append(os.Environ(), killedDir+"="+dir, killedSink+"="+db.sinkName(), killedTable+"="+db.url)
+	out, err := child.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := child.Start(); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := io.ReadFull(out, make([]byte, len(appending))); err != nil {
+		t.Fatal(err)
+	}
+	<-time.After(time.Duration(300+testkit.Random.IntN(700)) * time.Millisecond)
+	if both {
+		db.Kill()
+	}
+	_ = child.Process.Kill()
+	_, _ = io.Copy(io.Discard, out)
+	_ = child.Wait()
+	if both {
+		if err := db.Start(); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+const appending = "appending"
+
+func appendUntilKilled(t *testing.T, dir, receiver, url string) {
+	n := start(t, testConfig(t, dir), databaseSinks())
+	applySubscription(t, n, "order-table", fmt.Sprintf(`{"topic":"orders","from":"start","to":{%q:{"url":%q,"table":"orders"}}}`, receiver, url))
+	log := dial(t, n)
+	put(t, log, "orders", "first")
+	fmt.Print(appending)
+	for i := 0; ; i++ {
+		put(t, log, "orders", fmt.Sprint("k", i%7))
+	}
+}
+
+// compareTable checks the table against the log.
+func compareTable(t *testing.T, n *node.Node, in *killable) {
+	t.Helper()
+	stream, err := dial(t, n).Read(testContext(t), &gestav1.ReadRequest{Scope: &gestav1.ReadRequest_Topic{Topic: "orders"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	var events []string
+	for {
+		r, err := stream.Recv()
+		if err == io.EOF {
+			break
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range r.GetEvents() {
+			events = append(events, fmt.Sprint(e.GetEvent().GetId(), " ", e.GetKey(), " ", e.GetRevision()))
+		}
+	}
+	db, rows := in.open(t), []string(nil)
+	testkit.Eventually(t, "the table has all events", func() bool {
+		rows = rowsOf(t, db, "select o.id, o.key, revision from orders o")
+		return len(rows) >= len(events)
+	})
+	compare(t, "the table", rows, events)
+	t.Logf("%d events, each once", len(events))
+}

@@ -1,0 +1,66 @@
+package integration
+
+import (
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/node"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// flipBit flips one bit in a file, at offset at or, if at is negative, near the end of its data.
+func flipBit(t *testing.T, name string, at int) {
+	t.Helper()
+	b, err := os.ReadFile(name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if at < 0 {
+		for at = len(b) - 1; b[at] == 0; at-- {
+		}
+		at -= 200 // before the part that would look like a torn write
+	}
+	b[at] ^= 4
+	if err := os.WriteFile(name, b, 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// A node with a corrupt meta log recovers automatically, finding its peers through the intact part of the log or
+// through its settings. A standalone node explains the remedy instead.
+func TestCorruptMetaGroupRecovers(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 3)
+	log := filepath.Join(c.conf["n3"].Data, "meta", "00000000000000000001.seg")
+	seeds := c.conf["n3"].Cluster.Initial
+	revision := uint64(3)
+	for _, damage := range []struct {
+		at    int
+		seeds string
+	}{{-1, ""}, {20, seeds}} {
+		c.drop("n3")
+		flipBit(t, log, damage.at)
+		conf := c.conf["n3"]
+		conf.Cluster.Initial = damage.seeds
+		c.conf["n3"] = conf
+		c.start("n3")
+		c.until("n3 has recovered the membership", func() bool { return c.host("n3").Meta().Size() == 3 })
+		c.until("n3 is ready", func() bool { ready, _ := c.nodes["n3"].Gate().Ready(); return ready })
+		c.leader(1)
+		c.puts("n3", "a", 1)
+		revision++
+		c.heads("a", revision)
+	}
+
+	alone := anotherCluster(t, "n1")
+	alone.start("n1")
+	alone.puts("n1", "a", 1)
+	alone.drop("n1")
+	flipBit(t, filepath.Join(alone.conf["n1"].Data, "meta", "00000000000000000001.seg"), 20)
+	if _, err := node.Start(testContext(t), alone.conf["n1"]); errs.CodeOf(err) != errs.Corrupt {
+		t.Fatalf("a corrupt meta group on a standalone node: %v", err)
+	}
+}

@@ -1,0 +1,61 @@
+package integration
+
+import (
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/node"
+
+	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/vfs/faultfs"
+)
+
+// A node that cannot write its meta log gives up leadership, reports the failure, and keeps serving through the other
+// nodes.
+func TestAMetaGroupThatStops(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	disks := map[string]*faultfs.FS{}
+	for name := range c.conf {
+		disks[name] = faultfs.New(vfs.OS())
+		c.with[name] = node.WithFS(disks[name])
+	}
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 1)
+	for _, leads := range []string{"the meta group too", "not the meta group"} {
+		broken := c.leader(1)
+		other := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[broken]
+		metaLeader := broken
+		if leads == "not the meta group" {
+			metaLeader = other
+		}
+		c.until(metaLeader+" leads the meta group", func() bool {
+			_ = c.host(other).TransferShard(testContext(t), 0, metaLeader)
+			return c.host(other).Name(c.host(other).Meta().Status().Leader) == metaLeader
+		})
+		disks[broken].Fail(faultfs.Rule{Op: faultfs.SyncData, Path: filepath.Join(c.conf[broken].Data, "meta", "*")})
+		topic := strings.ReplaceAll(leads, " ", "-")
+		// triggers a write, whose outcome is unknown if the meta leader fails
+		_ = c.host(other).DrainNode(testContext(t), other, false)
+
+		c.until(broken+" is not ready and reports why", func() bool {
+			ready, checks := c.nodes[broken].Gate().Ready()
+			return !ready && strings.Contains(checks[0].Reason, "the meta group stopped on this node")
+		})
+		c.until("another leads", func() bool { return c.leader(1) != broken })
+		c.until(other+" sees the stopped replica", func() bool { return c.seesStopped(other, broken) })
+		if !hasMetrics(t, c.nodes[broken], `gesta_shard_stopped{shard="0"} 1`) {
+			t.Error("gesta_shard_stopped is not 1 for the meta group")
+		}
+		put(t, dial(t, c.nodes[broken]), topic, "a")
+		put(t, dial(t, c.nodes[broken]), topic+"-again", "a")
+		if err := c.host(broken).DrainNode(testContext(t), other, false); err != nil {
+			t.Errorf("a change through %s: %v", broken, err)
+		}
+
+		disks[broken].Heal()
+		c.drop(broken)
+		c.start(broken)
+		c.until(broken+" is ready again", func() bool { return c.isReady(broken) })
+	}
+}

@@ -1,0 +1,76 @@
+package integration
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// moveTo assigns new peer addresses to stopped nodes, and sets their seed addresses.
+func (c *testCluster) moveTo(seeds func(addrs map[string]string) (initial, join string), names ...string) {
+	addrs := map[string]string{}
+	for _, name := range names {
+		addrs[name] = testkit.FreeAddr(c.t)
+	}
+	initial, join := seeds(addrs)
+	for _, name := range names {
+		conf := c.conf[name]
+		conf.Cluster.PeerListen, conf.Cluster.Initial, conf.Cluster.Join = addrs[name], initial, join
+		c.conf[name] = conf
+	}
+}
+
+// A node registers its new address with a leader, but none can be elected until the moved nodes have found each other.
+func TestMovedNodesFindEachOther(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	all := []string{"n1", "n2", "n3"}
+	c.start(all...)
+	c.puts("n1", "a", 1)
+	revision := uint64(1)
+	serve := func(names ...string) {
+		t.Helper()
+		c.start(names...)
+		c.leader(1)
+		for name := range c.nodes {
+			c.puts(name, "a", 1)
+			revision++
+		}
+		c.heads("a", revision)
+		c.until("every node has the new addresses", func() bool {
+			for _, n := range c.nodes {
+				for _, m := range n.Internals().Host.Meta().Members() {
+					if c.nodes[m.Node] != nil && m.Peer != c.conf[m.Node].Cluster.PeerListen {
+						return false
+					}
+				}
+			}
+			return true
+		})
+	}
+
+	for _, name := range all {
+		c.drop(name)
+	}
+	c.moveTo(func(addrs map[string]string) (initial, join string) {
+		var list []string
+		for name, addr := range addrs {
+			list = append(list, name+"="+addr)
+		}
+		return strings.Join(list, ","), ""
+	}, all...)
+	serve(all...)
+
+	for _, name := range all {
+		c.drop(name)
+	}
+	c.moveTo(func(addrs map[string]string) (initial, join string) { return "", addrs["n2"] }, all...)
+	serve(all...)
+
+	// A node that moves while another is down contacts the third at its last known address.
+	c.drop("n3")
+	c.drop("n2")
+	c.moveTo(func(map[string]string) (initial, join string) { return "", "" }, "n2")
+	serve("n2")
+	serve("n3")
+}

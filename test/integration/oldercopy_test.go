@@ -1,0 +1,136 @@
+package integration
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/node"
+)
+
+// copyOf copies a node's data directory, or a part of it, and returns the paths of the original and the copy.
+func (c *testCluster) copyOf(name, part string) (from, to string) {
+	c.t.Helper()
+	from, to = filepath.Join(c.conf[name].Data, part), filepath.Join(c.t.TempDir(), "copy")
+	if err := os.CopyFS(to, os.DirFS(from)); err != nil {
+		c.t.Fatal(err)
+	}
+	return from, to
+}
+
+func (c *testCluster) putBack(from, to string) {
+	c.t.Helper()
+	if err := os.RemoveAll(from); err != nil {
+		c.t.Fatal(err)
+	}
+	if err := os.Rename(to, from); err != nil {
+		c.t.Fatal(err)
+	}
+}
+
+// An older copy of n1's data directory, or of a part of it, is restored while n2, the only node with all events, is
+// down. n3 remembers that n1 has run since the copy was taken, so the cluster waits for n2 and loses nothing.
+func TestOlderCopyIsDetected(t *testing.T) {
+	for _, part := range []string{".", filepath.Join("shards", "0001"), "meta"} {
+		t.Run(part, func(t *testing.T) {
+			c := newTestCluster(t, "n1", "n2", "n3")
+			c.start("n1", "n2", "n3")
+			c.puts("n1", "a", 1)
+			c.drop("n1")
+			dir, older := c.copyOf("n1", part)
+			c.start("n1")
+			c.leader(1)
+			c.puts("n3", "a", 1)
+			c.drop("n3")
+			c.puts("n1", "a", 5)
+			c.drop("n1")
+			c.drop("n2")
+			c.putBack(dir, older)
+			c.start("n1", "n3")
+			c.until("n1 reports that its data directory is an older copy", func() bool {
+				return reports(c.nodes["n1"], "stale copy")
+			})
+			c.start("n2")
+			c.leader(1)
+			c.heads("a", 7)
+			c.puts("n1", "a", 1)
+			c.until("n1 has caught up", func() bool {
+				return !reports(c.nodes["n1"], "stale copy")
+			})
+			c.drop("n2")
+			c.puts("n3", "a", 1)
+			c.heads("a", 9)
+		})
+	}
+}
+
+// If no running node can detect the older copy, the group continues without the events that only n2 has. The divergence
+// is detected when n2 returns: its replica stops and counts toward no quorum.
+func TestDivergedLogsAreDetected(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 1)
+	c.drop("n1")
+	dir, older := c.copyOf("n1", ".")
+	c.drop("n3")
+	c.start("n1")
+	c.puts("n1", "a", 5)
+	c.drop("n1")
+	c.drop("n2")
+	c.putBack(dir, older)
+	c.start("n1", "n3")
+	c.puts("n1", "b", 2)
+	c.start("n2")
+	c.until("n2 reports that its log has diverged", func() bool {
+		why := c.host("n2").Stopped(1)
+		return why != nil && strings.Contains(why.Error(), "diverged")
+	})
+	c.until("n1 and n3 see the stopped replica", func() bool { return c.seesStopped("n1", "n2") && c.seesStopped("n3", "n2") })
+	c.puts("n3", "b", 1)
+	c.heads("b", 3)
+	c.heads("a", 1)
+}
+
+// reports reports whether the health of the node or of its shards contains the given text.
+func reports(n *node.Node, what string) bool {
+	for _, one := range n.Internals().Host.Nodes() {
+		if one.Self {
+			return strings.Contains(fmt.Sprint(one.Health.Reasons, one.Health.Shards), what)
+		}
+	}
+	return false
+}
+
+// Two processes run with copies of one data directory. The one that is not at the node's registered address is
+// rejected, and the cluster keeps working.
+func TestAClonedNode(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 1)
+	c.drop("n1")
+	_, copied := c.copyOf("n1", ".")
+	c.start("n1")
+	c.leader(1)
+	conf := c.config("clone")
+	conf.Cluster.NodeID, conf.Cluster.Initial, conf.Data = "n1", c.conf["n1"].Cluster.Initial, copied
+	c.conf["clone"] = conf
+	c.start("clone")
+	clone := c.nodes["clone"]
+	delete(c.nodes, "clone") // not a member of the cluster
+	for range 5 {
+		c.puts("n1", "a", 1)
+		c.puts("n2", "a", 1)
+	}
+	c.heads("a", 11)
+	if ready, why := clone.Gate().Ready(); ready {
+		t.Errorf("the clone is ready: %v", why)
+	}
+	if err := clone.Close(canceledContext()); err != nil {
+		t.Fatal(err)
+	}
+	c.leader(1)
+	c.puts("n3", "a", 1)
+	c.heads("a", 12)
+}

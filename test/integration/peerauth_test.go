@@ -1,0 +1,225 @@
+package integration
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"log/slog"
+	"net"
+	"net/http"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/node"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/credentials"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// authority issues certificates for test nodes.
+type authority struct{ *testkit.CA }
+
+func newAuthority(t *testing.T) *authority { return &authority{testkit.NewCA(t)} }
+
+// node configures a node with a certificate for its peer host.
+func (a *authority) node(c *node.Config) {
+	host, _, _ := net.SplitHostPort(c.Cluster.PeerListen)
+	a.issueFor(c, host)
+}
+
+func (a *authority) issueFor(c *node.Config, host string) {
+	c.TLSCert, c.TLSKey = a.Sign(&x509.Certificate{IPAddresses: []net.IP{net.ParseIP(host)}})
+	c.Cluster.PeerCA = a.File
+}
+
+// enforce enables access control, overriding every safety check that can be overridden.
+func enforce(t *testing.T, n *node.Node) error {
+	caller := admin.WithCaller(testContext(t), gateway.Caller{Local: true, Identity: authz.Server()})
+	_, err := n.Internals().Authn.CloseAccess(caller, &gestav1.CloseAccessRequest{Force: true})
+	return err
+}
+
+// appendLocally appends an event as the embedding program, which is never denied.
+func appendLocally(t *testing.T, n *node.Node) error {
+	_, err := gestav1.NewLogClient(n.Connect()).Append(testContext(t), &gestav1.AppendRequest{Streams: []*gestav1.StreamAppend{
+		{Topic: "orders", Key: "a", Events: []*gestav1.Event{{Type: "Placed"}}},
+	}})
+	return err
+}
+
+// Enforcing access control without mutual TLS would stop the cluster, so it is refused even with force.
+func TestPlaintextClusterCannotEnforce(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.awaitMembers("n1", 3)
+	err := enforce(t, c.nodes["n1"])
+	if errs.CodeOf(err) != errs.Conflict {
+		t.Fatal(err)
+	}
+	for _, wantText := range []string{"node n1 ", "node n2 ", "node n3 ", "tls.peer_ca"} {
+		if !strings.Contains(err.Error(), wantText) {
+			t.Errorf("%q is missing: %v", wantText, err)
+		}
+	}
+	if c.host("n1").AccessEnforced() {
+		t.Error("access control was enabled")
+	}
+}
+
+func TestSingleNodeEnforcesWithoutCertificate(t *testing.T) {
+	c := testConfig(t, t.TempDir())
+	c.Cluster.PeerListen = testkit.FreeAddr(t)
+	n := start(t, c)
+	if err := enforce(t, n); err != nil {
+		t.Fatal(err)
+	}
+	if err := appendLocally(t, n); err != nil {
+		t.Error(err)
+	}
+}
+
+// In enforced mode, the cluster admits only nodes whose certificate matches the host of a member or of an added node.
+func TestEnforcedClusterAuthenticatesPeers(t *testing.T) {
+	c, by := newTestCluster(t, "n1", "n2", "n3"), newAuthority(t)
+	for name, conf := range c.conf {
+		by.node(&conf)
+		c.conf[name] = conf
+	}
+	c.start("n1", "n2", "n3")
+	c.awaitMembers("n1", 3)
+	if err := enforce(t, c.nodes["n1"]); err != nil {
+		t.Fatal(err)
+	}
+	c.until("all nodes are in enforced mode", func() bool {
+		return c.host("n1").AccessEnforced() && c.host("n2").AccessEnforced() && c.host("n3").AccessEnforced()
+	})
+	c.drop("n3")
+	c.start("n3")
+	c.until("appends succeed", func() bool { return appendLocally(t, c.nodes["n3"]) == nil })
+
+	c.checkRejectedWithoutCert("n3")
+
+	conf := c.config("n4")
+	conf.Cluster.Join, conf.Cluster.JoinWait = c.conf["n1"].Cluster.PeerListen, true
+	by.issueFor(&conf, "192.0.2.7") // like a client's certificate
+	for _, plain := range []bool{false, true} {
+		outsider, wantText := conf, "does not match the host of any cluster member"
+		if plain {
+			outsider.TLSCert, outsider.TLSKey, outsider.Cluster.PeerCA, wantText = "", "", "", "waiting to join a cluster"
+		}
+		outsider.Data = t.TempDir()
+		c.checkNotAdmitted(outsider, wantText)
+	}
+	if _, err := gestav1.NewClusterClient(c.nodes["n2"].Gate().As(gateway.Caller{Identity: authz.Server()})).Add(testContext(t), &gestav1.ClusterAddRequest{NodeId: "n4", PeerAddress: conf.Cluster.PeerListen}); err != nil {
+		t.Fatal(err)
+	}
+	by.node(&conf)
+	c.conf["n4"] = conf
+	c.start("n4")
+	c.until("n4 appends", func() bool { return appendLocally(t, c.nodes["n4"]) == nil })
+}
+
+// awaitMembers waits until a node knows the given number of members.
+func (c *testCluster) awaitMembers(name string, members int) {
+	c.t.Helper()
+	c.until(name+" knows all members", func() bool { return len(c.host(name).Meta().Members()) == members })
+}
+
+// checkRejectedWithoutCert restarts a member without its certificate, checks that it reports why it is rejected, and
+// then restores it.
+func (c *testCluster) checkRejectedWithoutCert(name string) {
+	c.t.Helper()
+	was := c.conf[name]
+	plain := was
+	plain.TLSCert, plain.TLSKey, plain.Cluster.PeerCA = "", "", ""
+	c.drop(name)
+	c.conf[name] = plain
+	c.start(name)
+	c.until(name+" reports why it is rejected", func() bool {
+		ready, checks := c.nodes[name].Gate().Ready()
+		return !ready && strings.Contains(checks[0].Reason, "has no peer certificate")
+	})
+	c.drop(name)
+	c.conf[name] = was
+	c.start(name)
+	c.until(name+" is back", func() bool { return isReady(c.nodes[name]) })
+}
+
+// checkNotAdmitted starts a node that must not be admitted, and waits until its log gives the expected reason.
+func (c *testCluster) checkNotAdmitted(conf node.Config, wantText string) {
+	c.t.Helper()
+	ctx, cancel := context.WithCancel(testContext(c.t))
+	defer cancel()
+	logged, ended := &output{}, make(chan error, 1)
+	go func() {
+		n, err := node.Start(ctx, conf, node.WithLogger(slog.New(slog.NewTextHandler(logged, nil))))
+		if err == nil {
+			_ = n.Close(canceledContext())
+		}
+		ended <- err
+	}()
+	c.until("the log has "+wantText, func() bool { return logged.has(wantText) })
+	cancel()
+	if err := <-ended; err == nil {
+		c.t.Error("the node was admitted")
+	}
+}
+
+// A plaintext cluster migrates to TLS one node at a time, and serves both TLS and plaintext clients throughout.
+func TestRollingMigrationToTLS(t *testing.T) {
+	c, by := newTestCluster(t, "n1", "n2", "n3"), newAuthority(t)
+	c.start("n1", "n2", "n3")
+	c.awaitMembers("n1", 3)
+	names := []string{"n1", "n2", "n3"}
+	for i, name := range names {
+		conf := c.conf[name]
+		by.node(&conf)
+		conf.TLSMode = "prefer"
+		c.conf[name] = conf
+		c.drop(name)
+		c.start(name)
+		for j, asked := range names {
+			c.until(fmt.Sprintf("%s answers after %s has changed", asked, name), func() bool { return isReady(c.nodes[asked]) })
+			put(t, dial(t, c.nodes[asked]), "orders", "plain")
+			if j <= i {
+				put(t, dialTLS(t, c.nodes[asked]), "orders", "secured")
+			}
+		}
+	}
+	if err := enforce(t, c.nodes["n1"]); err != nil {
+		t.Fatal(err)
+	}
+	for _, name := range names {
+		conf := c.conf[name]
+		conf.TLSMode = "require"
+		c.conf[name] = conf
+		c.drop(name)
+		c.start(name)
+		c.until(name+" appends", func() bool { return isReady(c.nodes[name]) && appendLocally(t, c.nodes[name]) == nil })
+	}
+	if status, _ := get(t, c.nodes["n1"], "/health"); status == http.StatusOK {
+		t.Error("a plaintext connection was accepted")
+	}
+}
+
+func isReady(n *node.Node) bool { ready, _ := n.Gate().Ready(); return ready }
+
+// dialTLS connects to a node over TLS.
+func dialTLS(t *testing.T, n *node.Node) gestav1.LogClient {
+	t.Helper()
+	// the certificate is for the peer host
+	conn, err := grpc.NewClient(n.Addr(), grpc.WithTransportCredentials(credentials.NewTLS(&tls.Config{InsecureSkipVerify: true})))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = conn.Close() })
+	return gestav1.NewLogClient(conn)
+}

@@ -1,0 +1,104 @@
+package integration
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"sync/atomic"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/node"
+
+	"github.com/gesta-db/gesta/client"
+)
+
+// poison is the deposit that crashes a handler process.
+const poison = -99
+
+// attachCrashingHandler attaches a handler that disconnects abruptly when it receives the poison command. If the client
+// attaches to another node, as it does after a temporary rejection, it is replaced.
+func attachCrashingHandler(t *testing.T, n *node.Node, ended *atomic.Int32) {
+	t.Helper()
+	c := clientOf(t, n)
+	a := account()
+	decide := a.Decide
+	over := make(chan struct{})
+	t.Cleanup(func() { close(over) })
+	a.Decide = func(s balance, d deposit, about *client.About) (client.Decision[deposited], error) {
+		if d.N == poison {
+			ended.Add(1)
+			go func() { _ = c.Close() }()
+			<-over
+		}
+		return decide(s, d, about)
+	}
+	taken := make(chan string, 64)
+	s := client.Service{Name: "accounts", Kinds: []client.Kind{a}, OnAttach: func(node string) { taken <- node }}
+	go func() { _ = c.Serve(context.Background(), s) }()
+	select {
+	case node := <-taken:
+		if node != n.ID() {
+			_ = c.Close()
+			attachCrashingHandler(t, n, ended)
+		}
+	case <-testContext(t).Done():
+		t.Fatal("the handler does not attach")
+	}
+}
+
+// TestPoisonAcrossNodes repeatedly sends a command that crashes its handler, through every node. Only two handlers may
+// crash in the whole cluster, and the others must keep serving.
+func TestPoisonAcrossNodes(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.leader(1)
+	var ended atomic.Int32
+	for _, name := range []string{"n1", "n2", "n3"} {
+		attachCrashingHandler(t, c.nodes[name], &ended)
+	}
+	attachCrashingHandler(t, c.nodes["n3"], &ended)
+	c.awaitServed("account", 3)
+	a := account()
+	for i := range 9 {
+		from := clientOf(t, c.nodes[fmt.Sprint("n", i%3+1)])
+		_, err := a.Send(testContext(t), from, "ann", deposit{poison}, "the-same-id")
+		if e := wantCode(t, err, client.CodeInternal); e.Details["reason"] != "handler_failed" {
+			t.Errorf("%+v", e)
+		}
+		if _, err := a.Send(testContext(t), from, fmt.Sprint("bob", i), deposit{1}, ""); err != nil {
+			t.Errorf("others are not served: %v", err)
+		}
+	}
+	if n := ended.Load(); n != 2 {
+		t.Errorf("%d handlers crashed", n)
+	}
+}
+
+// TestPoisonedWebhook checks that a webhook that aborts the connection is retried only once, like a crashing handler.
+func TestPoisonedWebhook(t *testing.T) {
+	var asked atomic.Int32
+	s := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {
+		asked.Add(1)
+		panic(http.ErrAbortHandler)
+	}))
+	defer s.Close()
+	file := filepath.Join(t.TempDir(), "webhooks.json")
+	if err := os.WriteFile(file, fmt.Appendf(nil, `{"handlers":[{"url":%q,"service":"s","kinds":[{"name":"account"}]}]}`, s.URL), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	config := testConfig(t, t.TempDir())
+	config.Webhooks = file
+	c := clientOf(t, start(t, config))
+	for range 5 {
+		_, err := c.Execute(testContext(t), client.Command{Kind: "account", Key: "ann", Name: "Deposit"})
+		if e := wantCode(t, err, client.CodeInternal); e.Details["reason"] != "handler_failed" {
+			t.Errorf("%+v", e)
+		}
+	}
+	if n := asked.Load(); n != 2 {
+		t.Errorf("the webhook was called %d times", n)
+	}
+}

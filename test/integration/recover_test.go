@@ -1,0 +1,193 @@
+package integration
+
+import (
+	"fmt"
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/node"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/replica"
+	"github.com/gesta-db/gesta/internal/vfs"
+)
+
+// After two of three nodes are lost permanently, the third continues alone in a new history, and new nodes can join it.
+func TestRecoveryFromALostMajority(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 3)
+	c.heads("a", 3)
+	early := c.position("n1")
+	c.drop("n3") // n3 never receives the following events
+	c.puts("n1", "a", 2)
+	late := c.position("n1")
+	c.drop("n1")
+	c.drop("n2")
+
+	if _, err := node.Recover(vfs.OS(), c.conf["n3"].Data, node.Recovery{}); err != nil {
+		t.Fatal(err)
+	}
+	c.start("n3")
+	c.puts("n3", "a", 4)
+	c.heads("a", 7)
+
+	handle := shardOf(c.nodes["n3"], 1)
+	read := func(p position.Position) (int, error) {
+		r, err := handle.Read(testContext(t), event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.AtPosition, Position: p}})
+		if err != nil {
+			return 0, err
+		}
+		defer r.Close()
+		b, err := r.Next(testContext(t))
+		return len(b.Events), err
+	}
+	if n, err := read(early); err != nil || n != 4 {
+		t.Errorf("from before the fork: %d events, %v", n, err)
+	}
+	if _, err := read(late); errs.CodeOf(err) != errs.Invalid {
+		t.Errorf("from beyond the fork: %v", err)
+	}
+	if n, err := read(c.position("n3")); err != io.EOF || n != 0 {
+		t.Errorf("from the end: %d events, %v", n, err)
+	}
+
+	conf := c.config("n4")
+	conf.Cluster.Join = c.conf["n3"].Cluster.PeerListen
+	c.conf["n4"] = conf
+	c.start("n4")
+	c.until("n4 has everything", func() bool {
+		l := c.host("n4").Local(1)
+		return l != nil && l.Status().LastOffset == 7 && l.Status().History == c.position("n3").History
+	})
+	back, err := node.Start(testContext(t), c.conf["n1"])
+	if err == nil {
+		_ = back.Close(canceledContext())
+		c.until("n1 is not admitted", func() bool { _, member := c.memberOf(c.nodes["n3"], "n1"); return !member })
+	}
+}
+
+// position returns the position at the end of shard 1.
+func (c *testCluster) position(name string) position.Position {
+	c.t.Helper()
+	_, p, err := shardOf(c.nodes[name], 1).Head(testContext(c.t), []byte("orders"), []byte("a"))
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	return p
+}
+
+// Recovery is refused while other nodes are reachable, unless that is explicitly allowed. It then results in two
+// independent clusters.
+func TestRecoveryWithReachableNodes(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 3)
+	c.heads("a", 3)
+	c.drop("n3")
+	data := c.conf["n3"].Data
+	if _, err := node.Recover(vfs.OS(), data, node.Recovery{}); errs.CodeOf(err) != errs.Conflict {
+		t.Fatalf("recovered while other nodes are reachable: %v", err)
+	}
+	c.start("n3") // the failed recovery changed nothing
+	c.puts("n3", "a", 1)
+	for _, name := range []string{"n1", "n2", "n3"} {
+		c.drop(name)
+	}
+
+	if _, err := node.Recover(vfs.OS(), data, node.Recovery{}); err != nil {
+		t.Fatal(err)
+	}
+	c.start("n1", "n2")
+	if _, err := node.Start(testContext(t), c.conf["n3"]); errs.CodeOf(err) != errs.Conflict {
+		t.Fatalf("started after a recovery while other nodes are reachable: %v", err)
+	}
+
+	if _, err := node.Recover(vfs.OS(), data, node.Recovery{AllowReachableNodes: true}); err != nil {
+		t.Fatal(err)
+	}
+	c.start("n3")
+	c.puts("n1", "a", 1)
+	c.puts("n3", "b", 1)
+	old, made := c.host("n1").Identity().Cluster, c.host("n3").Identity().Cluster
+	if old == made || event.FoundedCluster(made) != old {
+		t.Errorf("the recovered node is in cluster %s, the others in %s", made, old)
+	}
+	if _, _, err := shardOf(c.nodes["n3"], 1).Head(testContext(t), []byte("orders"), []byte("a")); err != nil {
+		t.Error(err)
+	}
+	for _, name := range []string{"n1", "n2"} {
+		c.until(name+" reports that n3 was recovered from its data", func() bool {
+			s, err := gestav1.NewNodeClient(c.nodes[name].Gate().As(gateway.Caller{})).Status(testContext(t), &gestav1.StatusRequest{})
+			return err == nil && !s.Ready && strings.Contains(fmt.Sprint(s.Reasons), "node n3 was split into a new cluster")
+		})
+	}
+	c.until("n3 is ready", func() bool { ready, _ := c.nodes["n3"].Gate().Ready(); return ready })
+	c.drop("n3")
+	c.until("the other nodes remove n3", func() bool { return c.host("n1").Remove(testContext(t), "n3", false) == nil })
+	c.until("n2 is ready again", func() bool { ready, _ := c.nodes["n2"].Gate().Ready(); return ready })
+	c.start("n3") // an ordinary restart
+	if again := c.host("n3").Identity().Cluster; again != made {
+		t.Errorf("after a restart the cluster ID is %s, want %s", again, made)
+	}
+}
+
+// A recovered node grows to a three-node cluster, which then tolerates the loss of the recovered node itself.
+func TestRecoveredGrows(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 3)
+	c.heads("a", 3)
+	for _, name := range []string{"n1", "n2", "n3"} {
+		c.drop(name)
+	}
+	if _, err := node.Recover(vfs.OS(), c.conf["n3"].Data, node.Recovery{}); err != nil {
+		t.Fatal(err)
+	}
+	c.start("n3")
+	for _, name := range []string{"n4", "n5"} {
+		conf := c.config(name)
+		conf.Cluster.Join = c.conf["n3"].Cluster.PeerListen
+		c.conf[name] = conf
+		c.start(name)
+	}
+	c.until("all three nodes are voters and the joint configuration has ended", func() bool {
+		votes := func(c replica.Conf) bool { return len(c.Voters) == 3 && len(c.VotersOutgoing) == 0 }
+		for _, name := range []string{"n3", "n4", "n5"} {
+			l := c.host(name).Local(1)
+			if l == nil || !votes(l.Status().Conf) || !votes(c.host(name).Meta().Status().Conf) {
+				return false
+			}
+		}
+		return true
+	})
+	c.drop("n3")
+	c.puts("n4", "a", 1)
+	c.heads("a", 4)
+}
+
+// A recovered node that never had a replica of a shard recreates it empty, and serves it.
+func TestRecoveredWithoutAShard(t *testing.T) {
+	names := []string{"n1", "n2", "n3", "n4"}
+	c := newTestCluster(t, names...)
+	c.start(names...)
+	c.awaitSettled("n1", 1, 1, c.holders("n1", 1)...)
+	left := c.nodesWithout(1)[0]
+	for _, name := range names {
+		c.drop(name)
+	}
+	if _, err := node.Recover(vfs.OS(), c.conf[left].Data, node.Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "no replica of shard 1") {
+		t.Fatalf("recovered a directory that lacks a shard: %v", err)
+	}
+	if _, err := node.Recover(vfs.OS(), c.conf[left].Data, node.Recovery{AllowMissingShards: true}); err != nil {
+		t.Fatal(err)
+	}
+	c.start(left)
+	c.puts(left, "a", 2)
+	c.heads("a", 2)
+}

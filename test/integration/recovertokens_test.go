@@ -1,0 +1,45 @@
+package integration
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/node"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/vfs"
+)
+
+// The tokens in an older copy may have been revoked since, so recovery requires a token policy. Enforced mode is
+// preserved.
+func TestRecoveryRequiresTokenPolicy(t *testing.T) {
+	c := testConfig(t, t.TempDir())
+	local := admin.WithCaller(t.Context(), serverCaller)
+	n := start(t, c)
+	if _, err := n.Internals().Authn.CreateToken(local, &gestav1.CreateTokenRequest{Name: "billing"}); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := n.Internals().Authn.CloseAccess(local, &gestav1.CloseAccessRequest{Force: true}); err != nil {
+		t.Fatal(err)
+	}
+	closeNode(t, n)
+	if _, err := node.Recover(vfs.OS(), c.Data, node.Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "billing") {
+		t.Fatalf("recovery without a token policy: %v", err)
+	}
+	for _, message := range []node.Tokens{node.KeepTokens, node.DropTokens} {
+		if _, err := node.Recover(vfs.OS(), c.Data, node.Recovery{Tokens: message}); err != nil {
+			t.Fatal(err)
+		}
+		n = start(t, c)
+		if s := n.Internals().Host.Meta().Access(); !s.Closed || (len(s.Tokens) == 1) != (message == node.KeepTokens) {
+			t.Errorf("%v: %+v", message, s)
+		}
+		if err := n.Internals().Authorizer.Allow(nil, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {
+			t.Errorf("access control is disabled after a recovery: %v", err)
+		}
+		closeNode(t, n)
+	}
+}

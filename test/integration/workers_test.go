@@ -1,0 +1,176 @@
+package integration
+
+import (
+	"context"
+	"crypto/rand"
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/router"
+)
+
+// watchedLead records the lifetime of one worker on a shard's leader.
+type watchedLead struct {
+	router.Lead
+	node  string
+	ended bool
+	last  error // result of the write made after its context was canceled
+}
+
+// leadWatch runs a worker on every node, and records their leadership terms of shard 1.
+type leadWatch struct {
+	t     *testing.T
+	mu    sync.Mutex
+	leads []*watchedLead
+}
+
+func (w *leadWatch) at(c *testCluster, name string) {
+	c.nodes[name].Internals().Router.Leads(func(ctx context.Context, lead router.Lead) {
+		l := &watchedLead{Lead: lead, node: name}
+		w.mu.Lock()
+		w.leads = append(w.leads, l)
+		w.mu.Unlock()
+		<-ctx.Done()
+		last := write(lead, name)
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		l.ended, l.last = true, last
+	})
+}
+
+// write appends an event through a worker's leadership handle.
+func write(l router.Lead, node string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	_, err := l.Append(ctx, leaderCommit(node))
+	return err
+}
+
+func leaderCommit(node string) *event.Commit {
+	var s event.Stamper
+	all := limits.Default()
+	id := rand.Text()
+	led, err := proto.Marshal(&gestav1.Event{Type: "Led", Data: []byte(node)})
+	if err != nil {
+		panic(err)
+	}
+	stamp := &event.Stamp{ID: id, Time: time.Now(), Cause: id}
+	events, size, err := s.Prepare(stamp, [][]byte{led}, false, nil, &all)
+	if err != nil {
+		panic(err)
+	}
+	to := event.Append{Topic: []byte("orders"), Key: []byte("leaders"), Events: events}
+	return &event.Commit{Streams: []event.Append{to}, Bytes: size}
+}
+
+// begun waits until a worker is running on the given node, checks that it can write, and returns it.
+func (w *leadWatch) begun(c *testCluster, node string) (l *watchedLead) {
+	w.t.Helper()
+	c.until("a worker at "+node, func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		i := slices.IndexFunc(w.leads, func(l *watchedLead) bool { return l.node == node && !l.ended })
+		if i >= 0 {
+			l = w.leads[i]
+		}
+		return i >= 0
+	})
+	if err := write(l.Lead, node); err != nil {
+		w.t.Errorf("the worker at %s cannot write in term %d: %v", node, l.Term, err)
+	}
+	return l
+}
+
+// ended waits until a worker has stopped, and checks that it can no longer write. After a planned transfer, its final
+// write must have succeeded.
+func (w *leadWatch) ended(c *testCluster, l *watchedLead, planned bool) {
+	w.t.Helper()
+	c.until(fmt.Sprintf("the worker of term %d stops", l.Term), func() bool {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		return l.ended
+	})
+	if planned && l.last != nil {
+		w.t.Errorf("the worker of term %d could not write before the transfer: %v", l.Term, l.last)
+	}
+	if err := write(l.Lead, l.node); errs.CodeOf(err) != errs.NoLeader {
+		w.t.Errorf("the worker of term %d wrote after it stopped: %v", l.Term, err)
+	}
+}
+
+// once checks that no term had two workers.
+func (w *leadWatch) once() {
+	w.t.Helper()
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	terms := map[uint64]string{}
+	for _, l := range w.leads {
+		if other, twice := terms[l.Term]; twice {
+			w.t.Errorf("term %d had a worker at %s and at %s", l.Term, other, l.node)
+		}
+		terms[l.Term] = l.node
+	}
+}
+
+func TestWorkersFollowLeadership(t *testing.T) {
+	c := newTestCluster(t, "n1", "n2", "n3")
+	c.start("n1", "n2", "n3")
+	c.puts("n1", "a", 1)
+	w := &leadWatch{t: t}
+	for name := range c.nodes {
+		w.at(c, name)
+	}
+	killed := c.leader(1)
+	l := w.begun(c, killed)
+	c.drop(killed)
+	w.ended(c, l, false)
+
+	moved := c.leader(1)
+	l = w.begun(c, moved)
+	c.start(killed)
+	w.at(c, killed)
+	c.until("leadership is transferred to the restarted node", func() bool {
+		return c.host(moved).TransferShard(testContext(t), 1, killed) == nil
+	})
+	w.ended(c, l, true)
+	l = w.begun(c, killed)
+
+	if err := c.host(moved).DrainNode(testContext(t), killed, true); err != nil {
+		t.Fatal(err)
+	}
+	w.ended(c, l, true)
+	last := c.leader(1)
+	for last == killed {
+		last = c.leader(1)
+	}
+	l = w.begun(c, last)
+	closeNode(t, c.nodes[last])
+	delete(c.nodes, last)
+	w.ended(c, l, true)
+	w.once()
+}
+
+func TestWorkersOfOneNode(t *testing.T) {
+	c := newTestCluster(t)
+	c.config("n1")
+	conf := c.conf["n1"]
+	conf.Cluster.PeerListen = ""
+	c.conf["n1"] = conf
+	c.start("n1")
+	c.puts("n1", "a", 1)
+	w := &leadWatch{t: t}
+	w.at(c, "n1")
+	l := w.begun(c, "n1")
+	closeNode(t, c.nodes["n1"])
+	w.ended(c, l, true)
+	w.once()
+}
