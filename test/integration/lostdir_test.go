@@ -101,7 +101,7 @@ func TestCorruptShardDoesNotAffectOthers(t *testing.T) {
 	}
 	defer n.Close(testContext(t))
 	put(t, dial(t, n), "orders", "a")
-	if why := n.Internals().Host.Stopped(2); why == nil || !strings.Contains(why.Error(), "both copies are corrupt") {
+	if why := n.Internals().Host.Stopped(2); why == nil || errs.CodeOf(why) != errs.Corrupt {
 		t.Fatalf("the corrupt shard: %v", why)
 	}
 }
