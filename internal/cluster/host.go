@@ -206,7 +206,7 @@ func (h *Host) Close() error {
 }
 
 // Drain transfers the leadership of every locally led group to another node. It returns when no such group has an
-// eligible successor, or when ctx is done.
+// eligible successor, or when ctx is done. It waits up to successorWait for a lagging follower to become eligible.
 func (h *Host) Drain(ctx context.Context) error {
 	h.life.stopping.Store(true)
 	if h.roster.meta == nil || h.roster.Alone() {
@@ -217,12 +217,12 @@ func (h *Host) Drain(ctx context.Context) error {
 	logFailure(h.o.Logger, "announce shutdown to the cluster", h.reconciler.registerWithin(ctx))
 	tick := time.NewTicker(reconcileInterval / 10)
 	defer tick.Stop()
-	for {
-		led := 0
+	for began := time.Now(); ; {
+		led, mayWait := 0, time.Since(began) < successorWait
 		for _, g := range h.groupTracker.local() {
 			next := h.leaderManager.successor(&g)
 			// A newly elected leader does not know its followers' progress yet.
-			if next != 0 || g.leads() && g.Members == nil {
+			if next != 0 || g.leads() && g.Members == nil || mayWait && h.leaderManager.expectsSuccessor(&g) {
 				led++
 			}
 			if next != 0 && h.leaderManager.prepareTransfer(&g) {

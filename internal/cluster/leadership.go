@@ -1,10 +1,12 @@
 package cluster
 
 import (
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/replica"
 )
 
 // leaderManager decides when a locally led group should get another leader, and which one. It transfers leadership to
@@ -71,4 +73,16 @@ func (lm *leaderManager) successor(g *group) uint64 {
 		return 0
 	}
 	return g.Successor(lm.unfitLeaders(true))
+}
+
+// successorWait limits how long a stopping node waits for a follower to become eligible as its successor.
+const successorWait = 2 * time.Second
+
+// expectsSuccessor reports whether this node leads a group with another voter that is fit and in contact. Such a voter
+// can be ineligible for a moment: it lags under load, and Raft marks every follower inactive at each quorum check.
+func (lm *leaderManager) expectsSuccessor(g *group) bool {
+	unfit := lm.unfitLeaders(true)
+	return g.leads() && slices.ContainsFunc(g.Members, func(m replica.Member) bool {
+		return m.ID != g.Self && !m.Learner && !unfit[m.ID] && lm.health.inContact(m.ID)
+	})
 }
