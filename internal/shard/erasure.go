@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"errors"
 	"io/fs"
 	"path/filepath"
@@ -21,7 +22,7 @@ func erasingAfter(before []event.Listed, entry uint64, r *event.Removal) []event
 	after := slices.DeleteFunc(slices.Clone(before), func(l event.Listed) bool { return l.Segment < r.Entry })
 	for i := range r.Lists {
 		segment := r.Lists[i].Segment
-		at, waits := slices.BinarySearchFunc(after, segment, func(l event.Listed, segment uint64) int { return compare(l.Segment, segment) })
+		at, waits := slices.BinarySearchFunc(after, segment, func(l event.Listed, segment uint64) int { return cmp.Compare(l.Segment, segment) })
 		if r.Lists[i].Erase && !r.Lists[i].Again && !waits {
 			after = slices.Insert(after, at, event.Listed{Segment: segment, Removal: entry})
 		}
@@ -31,7 +32,7 @@ func erasingAfter(before []event.Listed, entry uint64, r *event.Removal) []event
 
 // awaitsErasure reports whether a segment's file still contains events that must be erased.
 func (l *removalView) awaitsErasure(segment uint64) bool {
-	_, waits := slices.BinarySearchFunc(l.erasing, segment, func(l event.Listed, segment uint64) int { return compare(l.Segment, segment) })
+	_, waits := slices.BinarySearchFunc(l.erasing, segment, func(l event.Listed, segment uint64) int { return cmp.Compare(l.Segment, segment) })
 	return waits
 }
 

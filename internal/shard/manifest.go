@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"encoding/binary"
 	"hash/crc32"
 	"slices"
@@ -142,7 +143,7 @@ func (m *Manifest) isContiguous() bool {
 
 // piece returns the segment that starts at an entry, or nil if it is not listed.
 func (m *Manifest) piece(first uint64) *Piece {
-	i, ok := slices.BinarySearchFunc(m.Segments, first, func(p Piece, first uint64) int { return compare(p.First, first) })
+	i, ok := slices.BinarySearchFunc(m.Segments, first, func(p Piece, first uint64) int { return cmp.Compare(p.First, first) })
 	if !ok {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package shard
 
 import (
+	"cmp"
 	"slices"
 	"sort"
 	"strings"
@@ -54,7 +55,7 @@ func (l *removalState) apply(entry uint64, r *event.Removal) {
 		return old.Segment < r.Entry || slices.ContainsFunc(r.Lists, func(l event.List) bool { return l.Segment == old.Segment })
 	})
 	next.hidden = append(next.hidden, r.Lists...)
-	slices.SortFunc(next.hidden, func(a, b event.List) int { return compare(a.Segment, b.Segment) })
+	slices.SortFunc(next.hidden, func(a, b event.List) int { return cmp.Compare(a.Segment, b.Segment) })
 	l.now.Store(next)
 }
 
@@ -80,18 +81,8 @@ func newestLists(entry uint64, r *event.Removal) []event.Listed {
 	for i := range r.Lists {
 		all = append(all, event.Listed{Segment: r.Lists[i].Segment, Removal: entry})
 	}
-	slices.SortFunc(all, func(a, b event.Listed) int { return compare(a.Segment, b.Segment) })
+	slices.SortFunc(all, func(a, b event.Listed) int { return cmp.Compare(a.Segment, b.Segment) })
 	return all
-}
-
-func compare(a, b uint64) int {
-	switch {
-	case a < b:
-		return -1
-	case a > b:
-		return 1
-	}
-	return 0
 }
 
 // markCompacted records that a segment's file reflects all removals up to the given one.
@@ -118,7 +109,7 @@ func (l *removalState) restoreHidden(removal uint64, list event.List) {
 	}
 	list.Again = false
 	next.hidden = append(slices.Clone(next.hidden), list)
-	slices.SortFunc(next.hidden, func(a, b event.List) int { return compare(a.Segment, b.Segment) })
+	slices.SortFunc(next.hidden, func(a, b event.List) int { return cmp.Compare(a.Segment, b.Segment) })
 	// the oldest outstanding removal is no longer known
 	next.erasing = erasingAfter(next.erasing, 1, &event.Removal{Lists: []event.List{list}})
 	l.now.Store(&next)
@@ -126,7 +117,7 @@ func (l *removalState) restoreHidden(removal uint64, list event.List) {
 
 // newestFor returns the newest removal record that lists events of a segment, or 0 if there is none.
 func (l *removalView) newestFor(segment uint64) uint64 {
-	i, ok := slices.BinarySearchFunc(l.Listed, segment, func(l event.Listed, segment uint64) int { return compare(l.Segment, segment) })
+	i, ok := slices.BinarySearchFunc(l.Listed, segment, func(l event.Listed, segment uint64) int { return cmp.Compare(l.Segment, segment) })
 	if !ok {
 		return 0
 	}
@@ -135,7 +126,7 @@ func (l *removalView) newestFor(segment uint64) uint64 {
 
 // hiddenIn returns the removed events that are still in a segment's file, or nil if there are none.
 func (l *removalView) hiddenIn(segment uint64) *event.List {
-	i, ok := slices.BinarySearchFunc(l.hidden, segment, func(l event.List, segment uint64) int { return compare(l.Segment, segment) })
+	i, ok := slices.BinarySearchFunc(l.hidden, segment, func(l event.List, segment uint64) int { return cmp.Compare(l.Segment, segment) })
 	if !ok {
 		return nil
 	}

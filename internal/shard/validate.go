@@ -151,21 +151,12 @@ func (a *appliedState) idsChecked(t *task) bool {
 	var room [4]uint64
 	for _, h := range t.ids {
 		for _, offset := range a.ix.ActiveIDs(h, room[:0]) {
-			if !contains(t.checked, offset) {
+			if !slices.Contains(t.checked, offset) {
 				return false
 			}
 		}
 	}
 	return true
-}
-
-func contains(s []uint64, x uint64) bool {
-	for _, v := range s {
-		if v == x {
-			return true
-		}
-	}
-	return false
 }
 
 // inWindow reports whether an ID written at the given offset and time is still in the deduplication window. Its age is
@@ -327,7 +318,7 @@ func (a *appliedState) isBaseAt(t *task, offset uint64, inMemory bool) bool {
 		return t.baseSealed
 	}
 	var room [4]uint64
-	return contains(a.ix.ActiveIDs(t.baseID, room[:0]), offset)
+	return slices.Contains(a.ix.ActiveIDs(t.baseID, room[:0]), offset)
 }
 
 // isPermanent reports whether an unmet expectation can never be met again, given that revisions only grow. In a topic
