@@ -23,7 +23,7 @@ type ReadSides struct {
 	mu      sync.Mutex
 	servers int // number of open servers
 	stop    context.CancelFunc
-	tasks   sync.WaitGroup
+	applied chan struct{} // closed when the background goroutine has applied the subscriptions or was stopped
 }
 
 // New loads the read side definitions. An error has code errs.Invalid and includes the location of the problem.
@@ -49,15 +49,21 @@ func (r *ReadSides) Register(d Registrar) {
 	}
 }
 
-// open registers an open server. The first call starts applying the read side subscriptions.
-func (r *ReadSides) open(g *gateway.Gateway) {
+// open registers an open server. The first call starts applying the read side subscriptions. The returned
+// channel is closed when that has finished.
+func (r *ReadSides) open(g *gateway.Gateway) <-chan struct{} {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.servers++; r.servers == 1 {
 		ctx, stop := context.WithCancel(context.Background())
-		r.stop = stop
-		r.tasks.Go(func() { r.applyWithRetry(ctx, g) })
+		applied := make(chan struct{})
+		r.stop, r.applied = stop, applied
+		go func() {
+			defer close(applied)
+			r.applyWithRetry(ctx, g)
+		}()
 	}
+	return r.applied
 }
 
 // close unregisters an open server. The last call stops the background goroutine.
@@ -66,6 +72,6 @@ func (r *ReadSides) close() {
 	defer r.mu.Unlock()
 	if r.servers--; r.servers == 0 {
 		r.stop()
-		r.tasks.Wait()
+		<-r.applied
 	}
 }

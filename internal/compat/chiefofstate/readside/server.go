@@ -4,6 +4,7 @@ import (
 	"context"
 	"net"
 	"sync/atomic"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -25,10 +26,17 @@ type wrappedServer struct {
 // Wrap returns a server that starts the read sides when it opens. By then all of their events have been imported.
 func (r *ReadSides) Wrap(d Server) Server { return &wrappedServer{Server: d, all: r} }
 
-// Open starts the read sides and opens the wrapped server.
+// applyTimeout is how long a server waits for the read side subscriptions before it opens without them.
+const applyTimeout = 3 * time.Second
+
+// Open starts the read sides and opens the wrapped server. It first waits briefly for their subscriptions, so that a
+// client that has sent a command can expect them to exist. A failure to apply them does not block commands.
 func (b *wrappedServer) Open(g *gateway.Gateway) {
 	b.opened.Store(true)
-	b.all.open(g)
+	select {
+	case <-b.all.open(g):
+	case <-time.After(applyTimeout):
+	}
 	b.Server.Open(g)
 }
 
