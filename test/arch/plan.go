@@ -220,9 +220,16 @@ var plan = map[string]rule{
 
 	"test/projection": {layer: layerTop},
 
+	// Applications that use another product's protocol, for the documentation and compatibility tests.
+	"test/apps/cosbank":    {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb", "internal/cli"}},
+	"test/apps/goethecall": {layer: layerTop, imports: []string{"internal/compat/goethe/goethepb"}},
+	// cosjournal creates Chief of State journals for tests.
+	"test/cosjournal": {layer: layerServers, imports: []string{"internal/compat/chiefofstate/cospb"}},
+
 	"cmd/gesta": {layer: layerTop, imports: []string{"internal/cli"}},
 
-	"bench/compare": {layer: layerTop, imports: []string{"client", "internal/cli/localcluster"}}, // compares the performance of two builds
+	"bench/compare":  {layer: layerTop, imports: []string{"client", "internal/cli/localcluster"}}, // compares the performance of two builds
+	"bench/cosbench": {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb"}},  // load generator for Chief of State servers
 
 	// The root package embeds a node in a Go program. It combines the node and the client.
 	".": {layer: layerTop, imports: []string{"internal/node", "client"}},
@@ -249,7 +256,7 @@ var connectors = []string{"internal/subscription/sink", "internal/source/postgre
 var restrictedImports = map[string][]string{
 	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/meta", "internal/cluster", "internal/inspect", "internal/sim", "internal/transport", "internal/node"},
 	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "internal/sim", "internal/sim/whole"},
-	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/transport", "internal/compat/...", "internal/node"},
+	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/transport", "internal/compat/...", "internal/node", "test/apps/...", "bench/cosbench"},
 	"github.com/prometheus":         {"internal/node", "internal/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
@@ -266,7 +273,7 @@ var restrictedImports = map[string][]string{
 	"github.com/golang-jwt/jwt":       {"internal/authn/oidc"},
 	"github.com/go-sql-driver/mysql":  {"internal/mysql", "internal/subscription/sink/mysql", "internal/source/mysql"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
-	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/..."},
+	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"internal/sim"},
 	"testing":                         {"internal/gateway/gatewaytest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest"},
@@ -294,9 +301,7 @@ var upwardTestImports = map[string][]string{
 	// tests use a real node and client
 	"internal/source/backed/writer": {"internal/node", "internal/source/kafka", "client"},
 
-	"internal/compat/chiefofstate/cosbank":   {"internal/cli"},          // runs an application with the binary
-	"internal/compat/chiefofstate/opening":   {"internal/node"},         // tests servers that start late
-	"internal/compat/chiefofstate/probes":    {"internal/node"},         // tests probes on a real node
+	"internal/compat/chiefofstate/readiness": {"internal/node"},         // tests the probes and delayed servers on a real node
 	"internal/compat/chiefofstate/readside":  {"internal/node"},         // tests read sides on a real node
 	"internal/compat/chiefofstate/writeside": {"internal/node"},         // tests the server on a real node
 	"internal/cli/scripts":                   {"examples/bank/account"}, // a handler to receive commands
