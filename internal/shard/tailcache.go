@@ -75,7 +75,7 @@ func (t *tail) set(last uint64) {
 	t.mu.Unlock()
 }
 
-// close wakes all waiting readers for good, when the shard stops.
+// close wakes all waiting readers and reports to them that the shard has stopped.
 func (t *tail) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
