@@ -9,10 +9,14 @@ import (
 
 // Ready reports whether the core can accept an operator command: the checkpoint is loaded, and no transaction that
 // would move it is in flight.
-func (c *Core) Ready() bool { return c.load == ioDone && !(c.set.Exact && len(c.inFlight) > 0) }
+func (c *Core) Ready() bool {
+	return c.load == ioDone && !(c.set.Exact && len(c.deliveries.inFlight) > 0)
+}
 
 // Settled reports whether the effects of all operator commands have been stored in the checkpoint.
-func (c *Core) Settled() bool { return c.load == ioDone && len(c.skipping) == 0 && c.writes.settled() }
+func (c *Core) Settled() bool {
+	return c.load == ioDone && len(c.deliveries.skipping) == 0 && c.writes.settled()
+}
 
 // Loads returns how often the checkpoint has been loaded. A command that is not settled before the next load may be
 // lost.
@@ -22,13 +26,13 @@ func (c *Core) Loads() int { return c.loads }
 // marked as repeated.
 func (c *Core) Restart(now time.Time, at position.Position) {
 	c.now = now
-	next := Cursor{Position: at, Restart: c.restartNumber(), Repeated: max(c.cursor.Repeated, c.cursor.Position.Offset, c.sent),
+	next := Cursor{Position: at, Restart: c.cursor.nextRestart(c.now), Repeated: max(c.cursor.Repeated, c.cursor.Position.Offset, c.sent),
 		Reached: c.cursor.Reached}
 	if !c.set.Exact {
 		next.Reached = at.Offset
 	}
 	c.reset(next)
-	c.resume()
+	c.health.resume()
 	c.health.revision = 0
 	c.writes.must = true
 }
@@ -49,8 +53,8 @@ func (c *Core) Replay(now time.Time, p HoldKey) error {
 	if !found && p != (HoldKey{}) {
 		return errs.New(errs.NotFound, "no parked event at %s; see `gesta subscriptions describe`", p)
 	}
-	c.scheduleRetry(now)
-	c.resume()
+	c.retries.scheduleRetry(now)
+	c.health.resume()
 	c.writes.must = c.writes.must || found
 	return nil
 }
@@ -76,7 +80,7 @@ func (c *Core) Skip(now time.Time, p HoldKey, revision uint64) error {
 		return errs.New(errs.NotFound, "no failing event at revision %d of %s; see `gesta subscriptions describe`",
 			revision, p.Stream())
 	}
-	c.resume()
+	c.health.resume()
 	c.writes.must = true
 	return nil
 }
@@ -86,12 +90,12 @@ func (c *Core) skipWaiting(p HoldKey, revision uint64) bool {
 	if c.health.at != p || c.health.revision != revision {
 		return false
 	}
-	for _, it := range c.window {
+	for _, it := range c.window.items {
 		if it.stream.key != p || it.event.View.Revision != revision || it.state == done {
 			continue
 		}
 		if it.state == inFlight {
-			c.skipInFlight(it)
+			c.deliveries.skipInFlight(it)
 		} else {
 			c.skipItem(it)
 		}
@@ -115,22 +119,17 @@ func (c *Core) Resume(now time.Time) {
 		c.reload()
 	}
 	c.writes.must = c.writes.must || c.known.Lost
-	c.resume()
-}
-
-func (c *Core) resume() {
-	h := &c.health
-	h.stopped, h.until, h.backoffs, h.tries = "", time.Time{}, 0, 0
+	c.health.resume()
 }
 
 // Stop halts delivery until an operator resumes the lane.
 func (c *Core) Stop(f *Failure) {
 	c.health.last = f
-	c.stop(f.Error())
+	c.health.stop(f.Error())
 }
 
 // Busy reports whether a delivery or a checkpoint write is in flight.
-func (c *Core) Busy() bool { return len(c.inFlight) > 0 || c.writes.inFlight != 0 }
+func (c *Core) Busy() bool { return len(c.deliveries.inFlight) > 0 || c.writes.inFlight != 0 }
 
 // Last returns the checkpoint to write at shutdown. It returns nil if the checkpoint is unchanged or a write is in
 // flight.

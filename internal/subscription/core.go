@@ -51,31 +51,25 @@ type Core struct {
 	set Settings
 	now time.Time
 
-	cursor     Cursor
-	known      Row // with Exact, the row as of the last transaction
+	cursor     Cursor // the checkpoint, including changes that have not been stored yet
+	known      Row    // with Exact, the row as of the last transaction
 	inDoubt    *inDoubt
-	read       uint64
 	epoch      uint64  // incremented to invalidate earlier reads and deliveries
 	load       ioState // progress of loading the checkpoint
-	loads      int
-	loadFailed bool // the last attempt to load the checkpoint failed
-	window     []*item
-	bytes      int
-	streams    map[HoldKey]*stream
-	replays    []*replay
-	nextTry    time.Time // when to check the holds for due retries
-	inFlight   map[uint64]*Delivery
-	sent       uint64 // the highest offset that has been sent
+	loads      int     // number of times that the checkpoint was replaced by the stored one
+	loadFailed bool    // the last attempt to load the checkpoint failed
 
+	window     window
+	retries    retries
+	deliveries deliveries
+	health     health
+	writes     writes
+
+	sent   uint64 // the highest offset that has been sent
 	seq    uint64 // sequence number for deliveries and failures
-	health health
-	writes writes
-	scan   uint64
-	turn   bool // alternates between replays and the window
+	turn   bool   // alternates between replays and the window
 	counts Counts
 	rate   rateMeter
-	// skipping contains the in-flight deliveries that an operator has skipped.
-	skipping []*Delivery
 }
 
 // ioState is the progress of an operation that the worker performs for the core.
@@ -86,49 +80,6 @@ const (
 	ioPending
 	ioDone
 )
-
-// item is an event that has been read from the log.
-type item struct {
-	event  Event
-	stream *stream
-	state  state
-}
-
-type state uint8
-
-const (
-	waiting state = iota
-	inFlight
-	done
-)
-
-func (it *item) offset() uint64 { return it.event.View.Offset }
-
-// stream is the state of a stream that has a hold or has events in the window.
-type stream struct {
-	key      HoldKey
-	held     bool
-	items    int    // number of events in the window
-	inFlight int    // number of events in flight
-	failed   uint64 // sequence number of the last failure of a single event
-	scanned  uint64 // the last scan that found an event that blocks the stream's later events
-}
-
-// Delivery is a batch of events for the sink. With Settings.Exact, Known and Next are the arguments of TxSink.Commit,
-// and Events may be empty.
-type Delivery struct {
-	ID     uint64
-	Events []Event
-	Known  Row
-	Next   []byte
-
-	items    []*item
-	replay   *replay
-	failures int // the lane's failure count when the delivery was sent
-	at       time.Time
-	skipped  bool   // an operator has skipped the delivery
-	cancel   func() // cancels the call to the sink
-}
 
 // Work lists the actions that the worker must perform for the core.
 type Work struct {
@@ -163,16 +114,10 @@ func (c *Core) reset(at Cursor) {
 	if at.Holds == nil {
 		at.Holds = map[HoldKey]Hold{}
 	}
-	c.cursor, c.read = at, at.Position.Offset
+	c.cursor = at
 	c.epoch++
-	c.window, c.bytes = nil, 0
-	c.streams, c.replays, c.inFlight = map[HoldKey]*stream{}, nil, map[uint64]*Delivery{}
-	c.nextTry, c.health.suspect, c.skipping = time.Time{}, nil, nil
-	for p := range at.Holds {
-		if p.Alone == 0 {
-			c.stream(p).held = true
-		}
-	}
+	c.window, c.retries = newWindow(&at), retries{holds: at.Holds}
+	c.deliveries, c.health.suspect = deliveries{inFlight: map[uint64]*Delivery{}}, nil
 }
 
 // Loaded initializes the core from the stored checkpoint. history is the log's current history. If it differs from the
@@ -185,7 +130,7 @@ func (c *Core) Loaded(now time.Time, at Cursor, row Row, history uint64) {
 	}
 	inDoubt := c.inDoubt
 	if c.load, c.inDoubt = ioDone, nil; row.Paused {
-		c.stop("paused by an operator in the sink; resume it with `gesta subscriptions resume`")
+		c.health.stop("paused by an operator in the sink; resume it with `gesta subscriptions resume`")
 	}
 	if inDoubt != nil && c.known.same(&row) {
 		c.settle(inDoubt.delivery, inDoubt.failure())
@@ -195,12 +140,10 @@ func (c *Core) Loaded(now time.Time, at Cursor, row Row, history uint64) {
 	c.known, c.writes = row, writes{at: at.Position.Offset}
 	c.loads++
 	if h := at.Position.History; h != 0 && h != history {
-		c.cursor.Restart = c.restartNumber()
+		c.cursor.Restart = c.cursor.nextRestart(c.now)
 		c.writes.must = true
 	}
 }
-
-func (c *Core) restartNumber() int64 { return max(c.now.UnixMilli(), c.cursor.Restart+1) }
 
 // reload requests that the checkpoint be read again, because another worker may have moved it.
 func (c *Core) reload() {
@@ -211,7 +154,7 @@ func (c *Core) reload() {
 // LoadFailed records a failure to read the checkpoint.
 func (c *Core) LoadFailed(now time.Time, err error) {
 	c.now, c.load, c.loadFailed = now, ioNeeded, true
-	c.sinkFailed(asFailure(err))
+	c.health.sinkFailed(c.now, asFailure(err), c.cursor.Holds)
 }
 
 // From returns the position from which to read the log, and the epoch to pass to Read. ok is false until the checkpoint
@@ -222,7 +165,7 @@ func (c *Core) From() (at position.Position, epoch uint64, ok bool) {
 
 // Wants reports whether the window has room for more events. It is false while the lane is stopped.
 func (c *Core) Wants() bool {
-	return c.load == ioDone && c.health.stopped == "" && c.bytes < c.set.WindowBytes && len(c.window) < c.set.Window
+	return c.load == ioDone && c.health.stopped == "" && c.window.bytes < c.set.WindowBytes && len(c.window.items) < c.set.Window
 }
 
 // Read adds the next matching events to the window. upTo is the position up to which the log has been scanned.
@@ -231,9 +174,9 @@ func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.P
 		return
 	}
 	for _, e := range events {
-		s := c.stream(HoldKey{Topic: string(e.View.Topic), Key: string(e.View.Key)})
+		s := c.window.stream(HoldKey{Topic: string(e.View.Topic), Key: string(e.View.Key)})
 		s.items++
-		c.bytes += len(e.Recorded)
+		c.window.bytes += len(e.Recorded)
 		it := &item{event: e, stream: s}
 		if slices.Contains(c.cursor.Ahead, e.View.Offset) {
 			it.state = done
@@ -241,52 +184,19 @@ func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.P
 		if e.Removes() {
 			c.unparkDeleted(s.key)
 		}
-		c.window = append(c.window, it)
+		c.window.items = append(c.window.items, it)
 	}
-	if c.read = max(c.read, upTo.Offset); upTo.History != 0 {
+	if c.window.read = max(c.window.read, upTo.Offset); upTo.History != 0 {
 		c.cursor.Position.History, c.cursor.Position.Shard = upTo.History, upTo.Shard
 	}
 	c.advancePosition()
 }
 
-func (c *Core) stream(p HoldKey) *stream {
-	s := c.streams[p]
-	if s == nil {
-		s = &stream{key: p}
-		c.streams[p] = s
-	}
-	return s
-}
-
-// forget drops the state of a stream that has no buffered events and no hold.
-func (c *Core) forget(s *stream) {
-	if s.items == 0 && !s.held && s.inFlight == 0 {
-		delete(c.streams, s.key)
-	}
-}
-
-// edge returns the highest offset to which the checkpoint may advance, and the number of window items up to it. No
-// other function computes this. The checkpoint stops before the first incomplete event of a stream without a hold. If
-// sent is true, in-flight events count as complete.
-func (c *Core) edge(sent bool) (passed int, offset uint64) {
-	for i, it := range c.window {
-		if it.state != done && !it.stream.held && (!sent || it.state != inFlight) {
-			return i, max(it.offset()-1, c.cursor.Position.Offset)
-		}
-	}
-	return len(c.window), max(c.read, c.cursor.Position.Offset)
-}
-
 // advancePosition moves the checkpoint position to the edge and drops the window items before it.
 func (c *Core) advancePosition() {
-	n, offset := c.edge(false)
-	for _, it := range c.window[:n] {
-		it.stream.items--
-		c.bytes -= len(it.event.Recorded)
-		c.forget(it.stream)
-	}
-	clear(c.window[:n])
-	c.window, c.cursor.Position.Offset = c.window[n:], offset
+	n, offset := c.window.edge(c.cursor.Position.Offset, false)
+	c.window.drop(n)
+	c.cursor.Position.Offset = offset
 }
 
 // Next returns the actions to perform now. Call it after every input, and at the time given in Work.Wake.
@@ -299,14 +209,14 @@ func (c *Core) Next(now time.Time) Work {
 		w.Load = c.load == ioNeeded
 		c.load = ioPending
 	case c.load == ioDone && !blocked:
-		c.widen()
-		w.Streams = c.replaysDue()
+		c.health.widen(c.now, c.set.Concurrency)
+		w.Streams = c.retries.replaysDue(c.now, c.cursor.Position.Offset, c.epoch)
 		w.Deliver = c.deliver()
 	}
 	if c.load == ioDone {
 		w.Write = c.write()
 	}
-	w.End, w.Wake = c.skipping, c.wake()
+	w.End, w.Wake = c.deliveries.skipping, c.wake()
 	return w
 }
 
@@ -325,11 +235,11 @@ func (c *Core) deliver() (all []*Delivery) {
 func (c *Core) mayDeliver() bool {
 	switch {
 	case c.set.Exact:
-		return len(c.inFlight) == 0
+		return len(c.deliveries.inFlight) == 0
 	case c.set.Strict:
-		return len(c.inFlight) == 0 && c.writes.settled()
+		return len(c.deliveries.inFlight) == 0 && c.writes.settled()
 	}
-	return len(c.inFlight) < c.health.concurrency && c.writes.settled()
+	return len(c.deliveries.inFlight) < c.health.concurrency && c.writes.settled()
 }
 
 // wake returns the next time at which the core has work without new input, or zero if there is none.
@@ -343,7 +253,7 @@ func (c *Core) wake() (at time.Time) {
 	if s := c.health.suspect; s != nil {
 		consider(s.until, true)
 	}
-	consider(c.nextTry, c.load == ioDone)
+	consider(c.retries.nextTry, c.load == ioDone)
 	consider(c.writes.since.Add(writeAfter), c.writes.dirty)
 	consider(c.writes.retry, c.load == ioDone)
 	return at
@@ -354,13 +264,13 @@ func (c *Core) next() *Delivery {
 	c.turn = !c.turn
 	d := &Delivery{failures: c.health.failures}
 	if c.turn {
-		d.items, d.replay = c.pickReplay()
+		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.set.Strict)
 	}
 	if d.items == nil {
-		d.items = c.pick()
+		d.items = c.window.pick(&c.set, &c.health)
 	}
 	if d.items == nil && !c.turn {
-		d.items, d.replay = c.pickReplay()
+		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.set.Strict)
 	}
 	if d.items == nil && !(c.set.Exact && c.writes.due(c.now, c.cursor.Position.Offset)) {
 		return nil
@@ -373,7 +283,7 @@ func (c *Core) next() *Delivery {
 func (c *Core) send(d *Delivery) {
 	c.seq++
 	d.ID, d.at = c.seq, c.now
-	c.inFlight[d.ID] = d
+	c.deliveries.inFlight[d.ID] = d
 	for _, it := range d.items {
 		it.state = inFlight
 		it.stream.inFlight++
@@ -397,8 +307,8 @@ func (c *Core) send(d *Delivery) {
 // cursorAfter returns the encoded checkpoint that results if d succeeds.
 func (c *Core) cursorAfter(d *Delivery) []byte {
 	next := c.cursor
-	n, offset := c.edge(true)
-	next.Position.Offset, next.Ahead, next.Reached = offset, c.ahead(n), c.reached(d)
+	n, offset := c.window.edge(c.cursor.Position.Offset, true)
+	next.Position.Offset, next.Ahead, next.Reached = offset, c.window.ahead(n, c.cursor.Ahead), c.cursor.reachedAfter(d)
 	if d.replay != nil {
 		next = next.clone()
 		next.advance(d.replay.key, d.items[len(d.items)-1])
@@ -406,42 +316,14 @@ func (c *Core) cursorAfter(d *Delivery) []byte {
 	return next.Encode()
 }
 
-// reached returns the offset of the newest delivered event, assuming that d succeeds.
-func (c *Core) reached(d *Delivery) uint64 {
-	newest := c.cursor.Reached
-	for _, it := range d.items {
-		newest = max(newest, it.offset())
-	}
-	return newest
-}
-
-// ahead returns the offsets beyond the edge that are complete or in flight: those in the window from index n, and those
-// of the loaded checkpoint that have not been read again yet.
-func (c *Core) ahead(n int) (offsets []uint64) {
-	if n == len(c.window) && len(c.cursor.Ahead) == 0 {
-		return nil
-	}
-	for _, it := range c.window[n:] {
-		if it.state != waiting {
-			offsets = append(offsets, it.offset())
-		}
-	}
-	for _, o := range c.cursor.Ahead {
-		if o > c.read {
-			offsets = append(offsets, o)
-		}
-	}
-	return offsets
-}
-
 // Delivered records the result of a delivery.
 func (c *Core) Delivered(now time.Time, id uint64, err error) {
 	c.now = now
-	d := c.inFlight[id]
+	d := c.deliveries.inFlight[id]
 	if d == nil {
 		return // the delivery belongs to an earlier epoch
 	}
-	delete(c.inFlight, id)
+	delete(c.deliveries.inFlight, id)
 	switch {
 	case errors.Is(err, ErrMoved):
 		c.reload()
@@ -473,7 +355,7 @@ func (c *Core) settle(d *Delivery, err error) {
 		return
 	}
 	if c.set.Exact {
-		c.known, c.cursor.Reached = Row{Counter: c.known.Counter + 1, Cursor: d.Next}, c.reached(d)
+		c.known, c.cursor.Reached = Row{Counter: c.known.Counter + 1, Cursor: d.Next}, c.cursor.reachedAfter(d)
 	}
 	c.succeeded(d)
 }
@@ -491,19 +373,13 @@ func (c *Core) succeeded(d *Delivery) {
 		c.replayed(d)
 	}
 	if n := len(d.items); n > 0 {
-		c.cursor.Reached = c.reached(d)
+		c.cursor.Reached = c.cursor.reachedAfter(d)
 		c.counts.Delivered += uint64(n)
 		c.rate.add(c.now, n)
-		c.handled(n)
+		if !c.set.Exact { // a TxSink has already stored its checkpoint with the events
+			c.writes.handle(c.now, n)
+		}
 		c.markHealthy(d)
 	}
 	c.advancePosition()
-}
-
-// handled records n completed events that the next checkpoint write must cover. A TxSink has already stored its
-// checkpoint with them.
-func (c *Core) handled(n int) {
-	if !c.set.Exact {
-		c.writes.handle(c.now, n)
-	}
 }

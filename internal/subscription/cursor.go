@@ -3,6 +3,7 @@ package subscription
 import (
 	"fmt"
 	"maps"
+	"time"
 
 	"github.com/gesta-db/gesta/api/position"
 )
@@ -80,4 +81,25 @@ func (p HoldKey) String() string {
 		return fmt.Sprintf("%s/%s at revision %d", p.Topic, p.Key, p.Alone)
 	}
 	return p.Topic + "/" + p.Key
+}
+
+// canHold reports whether the checkpoint has room for another hold.
+func (c *Cursor) canHold(p HoldKey) bool {
+	bytes := p.size(Hold{}) + maxReason
+	for q, h := range c.Holds {
+		bytes += q.size(h)
+	}
+	return len(c.Holds) < maxHolds && bytes <= maxHoldBytes
+}
+
+// nextRestart returns a value for Restart that is higher than the current one.
+func (c *Cursor) nextRestart(now time.Time) int64 { return max(now.UnixMilli(), c.Restart+1) }
+
+// reachedAfter returns the offset of the newest delivered event, assuming that d succeeds.
+func (c *Cursor) reachedAfter(d *Delivery) uint64 {
+	newest := c.Reached
+	for _, it := range d.items {
+		newest = max(newest, it.offset())
+	}
+	return newest
 }

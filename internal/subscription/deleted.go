@@ -77,7 +77,7 @@ func (c *Core) unparkDeleted(stream HoldKey) {
 		if p.Stream() == stream && h.Parked() {
 			h.Tries, h.Since, h.Next = 0, 0, c.now.Add(removalDelay).UnixMilli()
 			c.cursor.Holds[p] = h
-			c.scheduleRetry(c.now.Add(removalDelay))
+			c.retries.scheduleRetry(c.now.Add(removalDelay))
 			c.writes.changed(c.now)
 			c.health.redactLast()
 		}

@@ -137,7 +137,7 @@ func (f *follower) forwardBatch(ctx context.Context, b *event.Batch) error {
 func (f *follower) postEvents(events []Event, size int, upTo position.Position, live bool) {
 	taken := f.w.post(func() {
 		f.w.onRead(f.epoch, events, upTo, live)
-		f.w.account.count(f.w.core.bytes)
+		f.w.account.count(f.w.core.window.bytes)
 		f.w.account.add(-size)
 	})
 	if !taken {

@@ -90,7 +90,7 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	}
 	switch {
 	case f.Fault == FaultStop:
-		c.stop(f.Error())
+		c.health.stop(f.Error())
 	case f.Fault == FaultTransient && f.Lost: // a consumer disconnected, which is routine
 	case f.Fault == FaultTransient:
 		if h.transient == 0 {
@@ -99,8 +99,8 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 		h.until = c.now.Add(min(shortWait<<min(h.transient, 10), firstWait))
 		h.transient++
 	case f.Fault == FaultSink || len(d.items) == 0:
-		c.sinkFailed(f)
-		c.postponeReplay(d)
+		c.health.sinkFailed(c.now, f, c.cursor.Holds)
+		c.retries.postponeReplay(c.now, d, c.health.until)
 	case f.Fault == FaultPark && len(d.items) == 1:
 		c.parkAt(d, f)
 	case f.Fault == FaultSize && len(d.items) > 1:
@@ -113,31 +113,25 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	}
 }
 
-// sinkFailed marks the sink as down and backs off exponentially.
-func (c *Core) sinkFailed(f *Failure) {
-	h := &c.health
-	c.clearSuspect()
+// sinkFailed marks the sink as down and backs off exponentially. It corrects the failure count of the suspect in
+// holds.
+func (h *health) sinkFailed(now time.Time, f *Failure, holds map[HoldKey]Hold) {
+	h.clearSuspect(holds)
 	h.last, h.sinkDown = f, true
 	h.batchSize, h.concurrency = 1, 1
 	wait := min(firstWait<<min(h.backoffs, 10), maxWait)
 	h.backoffs++
-	h.until = c.now.Add(max(wait, f.RetryAfter))
+	h.until = now.Add(max(wait, f.RetryAfter))
 }
 
 // clearSuspect discounts the suspect's last failure, because the sink is failing other events too.
-func (c *Core) clearSuspect() {
-	if s := c.health.suspect; s != nil {
-		c.health.suspect = nil
-		if h, ok := c.cursor.Holds[s.key]; ok {
-			h.Tries = max(h.Tries-1, 0)
-			c.cursor.Holds[s.key] = h
+func (h *health) clearSuspect(holds map[HoldKey]Hold) {
+	if s := h.suspect; s != nil {
+		h.suspect = nil
+		if hold, ok := holds[s.key]; ok {
+			hold.Tries = max(hold.Tries-1, 0)
+			holds[s.key] = hold
 		}
-	}
-}
-
-func (c *Core) postponeReplay(d *Delivery) {
-	if d.replay != nil {
-		c.postpone(d.replay.key, c.health.until.Sub(c.now))
 	}
 }
 
@@ -151,9 +145,9 @@ func (c *Core) eventFailed(d *Delivery, f *Failure) {
 		c.failedStrict(d, f)
 		return
 	}
-	if !certain && (c.health.sinkDown || before == 0 && c.isWitness(d)) {
-		c.sinkFailed(f)
-		c.postponeReplay(d)
+	if !certain && (c.health.sinkDown || before == 0 && c.health.isWitness(d)) {
+		c.health.sinkFailed(c.now, f, c.cursor.Holds)
+		c.retries.postponeReplay(c.now, d, c.health.until)
 		return
 	}
 	p := d.holdKey()
@@ -162,7 +156,7 @@ func (c *Core) eventFailed(d *Delivery, f *Failure) {
 	}
 	if certain {
 		c.blame(p)
-		c.honorRetryAfter(p, f.RetryAfter)
+		c.retries.honorRetryAfter(c.now, p, f.RetryAfter)
 		return
 	}
 	if before == 0 {
@@ -170,7 +164,7 @@ func (c *Core) eventFailed(d *Delivery, f *Failure) {
 	}
 	if c.health.suspect != nil { // two concurrent failures provide no evidence about either
 		c.health.unproven = true
-		c.postpone(p, 2*witnessWait)
+		c.retries.postpone(c.now, p, 2*witnessWait)
 		return
 	}
 	proven := c.health.lastSuccess > before || c.now.Sub(c.health.lastSuccessAt) < recentSuccess
@@ -179,16 +173,16 @@ func (c *Core) eventFailed(d *Delivery, f *Failure) {
 
 // isWitness reports whether d started after the suspect failed and belongs to another stream. If so, its result
 // attributes the suspect's failure.
-func (c *Core) isWitness(d *Delivery) bool {
-	s := c.health.suspect
+func (h *health) isWitness(d *Delivery) bool {
+	s := h.suspect
 	return s != nil && d.ID > s.at && d.items[0].stream.key != s.key.Stream()
 }
 
 // holdAt creates or updates the hold for a failed event. It returns false if the limit on holds has been reached.
 func (c *Core) holdAt(p HoldKey, it *item, f *Failure) bool {
 	h, known := c.cursor.Holds[p]
-	if !known && !c.canHold(p) {
-		c.tooManyHolds(f)
+	if !known && !c.cursor.canHold(p) {
+		c.health.tooManyHolds(c.now, f, c.cursor.Holds)
 		return false
 	}
 	h.Revision, h.Offset, h.Recorded = it.event.View.Revision, it.offset(), it.event.View.Recorded
@@ -201,27 +195,18 @@ func (c *Core) holdAt(p HoldKey, it *item, f *Failure) bool {
 		it.stream.held = true
 	}
 	if f.Lost && h.Tries == 1 {
-		c.postpone(p, 0)
+		c.retries.postpone(c.now, p, 0)
 	} else {
-		c.postpone(p, c.set.retryDelay(h.Tries))
+		c.retries.postpone(c.now, p, c.set.retryDelay(h.Tries))
 	}
 	return true
 }
 
 // tooManyHolds backs off as for an unavailable sink, because so many failures are unlikely to be caused by individual
 // events.
-func (c *Core) tooManyHolds(f *Failure) {
-	c.sinkFailed(&Failure{Fault: FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
-		Words: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(c.cursor.Holds))})
-}
-
-// canHold reports whether the checkpoint has room for another hold.
-func (c *Core) canHold(p HoldKey) bool {
-	bytes := p.size(Hold{}) + maxReason
-	for q, h := range c.cursor.Holds {
-		bytes += q.size(h)
-	}
-	return len(c.cursor.Holds) < maxHolds && bytes <= maxHoldBytes
+func (h *health) tooManyHolds(now time.Time, f *Failure, holds map[HoldKey]Hold) {
+	h.sinkFailed(now, &Failure{Fault: FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
+		Words: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(holds))}, holds)
 }
 
 // retryDelay returns the delay after the given number of failures. Unless Every is set, it doubles each time, so that
@@ -249,33 +234,21 @@ func (c *Core) markHealthy(d *Delivery) {
 		h.batchSize = min(max(h.batchSize*2, 1), c.set.Batch)
 	}
 	h.lastSuccess, h.lastSuccessAt = max(h.lastSuccess, d.ID), c.now
-	if c.isWitness(d) {
+	if c.health.isWitness(d) {
 		s := h.suspect
 		h.suspect = nil
 		c.resolve(s)
 	}
 	if h.unproven {
 		h.unproven = false
-		c.retryOverdue()
-	}
-}
-
-// retryOverdue immediately retries the events that have been failing for AtLeast. Another stream has just succeeded, so
-// their next failure can be attributed to them.
-func (c *Core) retryOverdue() {
-	for p, h := range c.cursor.Holds {
-		if !h.Parked() && c.isOverdue(h) {
-			h.Next = c.now.UnixMilli()
-			c.cursor.Holds[p] = h
-			c.scheduleRetry(c.now)
-		}
+		c.retries.retryOverdue(c.now, &c.set)
 	}
 }
 
 // expireSuspect resolves the suspect if no other stream has provided evidence in time, and reports whether it did.
 func (c *Core) expireSuspect() bool {
 	s := c.health.suspect
-	if s == nil || len(c.inFlight) > 0 || s.until.After(c.now) {
+	if s == nil || len(c.deliveries.inFlight) > 0 || s.until.After(c.now) {
 		return false
 	}
 	c.health.suspect = nil
@@ -294,8 +267,8 @@ func (c *Core) resolve(s *suspect) {
 }
 
 // isOverdue reports whether an event has been failing for at least Settings.AtLeast.
-func (c *Core) isOverdue(h Hold) bool {
-	return c.now.UnixMilli()-h.Since >= c.set.AtLeast.Milliseconds()
+func (s *Settings) isOverdue(now time.Time, h Hold) bool {
+	return now.UnixMilli()-h.Since >= s.AtLeast.Milliseconds()
 }
 
 // blame attributes a failure to the event, and applies the error policy once its attempts are exhausted.
@@ -306,27 +279,27 @@ func (c *Core) blame(p HoldKey) {
 	}
 	h.Proven++
 	c.cursor.Holds[p] = h
-	switch old := c.isOverdue(h); {
+	switch old := c.set.isOverdue(c.now, h); {
 	case old && h.Proven >= c.set.Attempts:
 		c.giveUp(p, h)
 	case old:
-		c.postpone(p, max(overdueRetryDelay, c.set.Every))
+		c.retries.postpone(c.now, p, max(overdueRetryDelay, c.set.Every))
 	}
 }
 
 // giveUp applies the error policy to a hold.
 func (c *Core) giveUp(p HoldKey, h Hold) {
-	c.endReplay(p)
+	c.retries.endReplay(p)
 	switch {
 	case c.set.OnError == StopAll:
-		c.stop(fmt.Sprintf("%s failed at revision %d (attempts: %d): %s%s", p, h.Revision, h.Tries, h.Reason, thenResume))
+		c.health.stop(fmt.Sprintf("%s failed at revision %d (attempts: %d): %s%s", p, h.Revision, h.Tries, h.Reason, thenResume))
 	case c.set.OnError == SkipEvent:
 		c.counts.Skipped++
 		c.skipHeld(p)
 	case c.set.OnError == ParkEvent && p.Alone == 0:
 		alone := HoldKey{Topic: p.Topic, Key: p.Key, Alone: h.Revision}
-		if !c.canHold(alone) {
-			c.tooManyHolds(c.health.last)
+		if !c.cursor.canHold(alone) {
+			c.health.tooManyHolds(c.now, c.health.last, c.cursor.Holds)
 			return
 		}
 		h.Next = 0
@@ -361,15 +334,8 @@ func (c *Core) parkAt(d *Delivery, f *Failure) {
 		c.giveUp(p, c.cursor.Holds[p])
 		return
 	}
-	c.endReplay(p)
+	c.retries.endReplay(p)
 	c.park(p, c.cursor.Holds[p])
-}
-
-// honorRetryAfter delays the next retry of an event for as long as the sink requested.
-func (c *Core) honorRetryAfter(p HoldKey, after time.Duration) {
-	if h, held := c.cursor.Holds[p]; held && !h.Parked() && after > 0 {
-		c.postpone(p, after)
-	}
 }
 
 // holdKey returns the key of the hold to use if the delivery's first event fails.
@@ -382,27 +348,31 @@ func (d *Delivery) holdKey() HoldKey {
 
 // skipHeld lets a held stream continue after the event that blocks it.
 func (c *Core) skipHeld(p HoldKey) {
-	c.endReplay(p)
+	c.retries.endReplay(p)
 	h := c.cursor.Holds[p]
 	if c.writes.changed(c.now); p.Alone != 0 {
 		c.free(p)
 		return
 	}
 	c.cursor.Holds[p] = Hold{Revision: h.Revision + 1, Offset: h.Offset, Recorded: h.Recorded, Next: c.now.UnixMilli()}
-	c.scheduleRetry(c.now)
+	c.retries.scheduleRetry(c.now)
 }
 
 // stop halts delivery until an operator resumes the lane. The reason must state the remedy.
-func (c *Core) stop(why string) { c.health.stopped = why }
+func (h *health) stop(why string) { h.stopped = why }
 
 const thenResume = "; fix the cause, then run `gesta subscriptions resume`"
 
-// widen increases concurrency after a period without failures.
-func (c *Core) widen() {
-	h := &c.health
-	if h.sinkDown || h.concurrency >= c.set.Concurrency || h.widenAt.After(c.now) {
+// widen doubles the concurrency, up to limit, after a period without failures.
+func (h *health) widen(now time.Time, limit int) {
+	if h.sinkDown || h.concurrency >= limit || h.widenAt.After(now) {
 		return
 	}
-	h.concurrency = min(h.concurrency*2, c.set.Concurrency)
-	h.widenAt = c.now.Add(widenAfter)
+	h.concurrency = min(h.concurrency*2, limit)
+	h.widenAt = now.Add(widenAfter)
+}
+
+// resume clears a stop and any backoff, so that delivery continues immediately.
+func (h *health) resume() {
+	h.stopped, h.until, h.backoffs, h.tries = "", time.Time{}, 0, 0
 }

@@ -92,20 +92,20 @@ func (c *Core) Status(now time.Time) Status {
 	case h.stopped != "":
 		s.State, s.Reason = Stopped, h.stopped
 	case h.sinkDown, h.tries > 0, h.stuck(now):
-		s.State, s.Reason = Retrying, c.stallReason()
+		s.State, s.Reason = Retrying, c.health.stallReason(c.set.Name)
 	case c.load != ioDone:
 		s.State, s.Reason = Starting, s.LastError
 	case h.unproven:
-		s.State, s.Reason = Retrying, c.unprovenReason()
+		s.State, s.Reason = Retrying, c.health.unprovenReason(c.set.Name)
 	default:
 		if stale := c.writes.stale(now); stale != "" {
 			s.State, s.Reason = Retrying, stale
-		} else if since := c.oldestInFlight(); !since.IsZero() && now.Sub(since) >= slowResponse && !c.set.Shared { // slow consumers are normal
+		} else if since := c.deliveries.oldestInFlight(); !since.IsZero() && now.Sub(since) >= slowResponse && !c.set.Shared { // slow consumers are normal
 			s.Reason = "waiting for the sink to respond since " + since.UTC().Format(time.RFC3339)
 		}
 	}
-	if len(c.window) > 0 {
-		s.Oldest = time.Unix(0, c.window[0].event.View.Recorded)
+	if len(c.window.items) > 0 {
+		s.Oldest = time.Unix(0, c.window.items[0].event.View.Recorded)
 	}
 	return s
 }
@@ -118,37 +118,30 @@ func (s *Status) setProgress(at *Cursor) {
 	}
 }
 
-// oldestInFlight returns the start time of the oldest in-flight delivery, or zero if there is none.
-func (c *Core) oldestInFlight() (at time.Time) {
-	for _, d := range c.inFlight {
-		at = earliest(at, d.at)
-	}
-	return at
-}
-
-func (c *Core) stallReason() string {
-	h := &c.health
+// stallReason describes the failure that is being retried. name is the name of the subscription.
+func (h *health) stallReason(name string) string {
 	text := fmt.Sprintf("delivery is stalled: %s", h.last)
 	if h.revision > 0 && h.last.Fault != FaultSink && h.last.Fault != FaultTransient {
-		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.revision, h.at, c.skipCommand(h.at, h.revision))
+		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.revision, h.at, skipCommand(name, h.at, h.revision))
 	}
 	return text
 }
 
-func (c *Core) unprovenReason() string {
+// unprovenReason describes a failure that cannot be attributed yet. name is the name of the subscription.
+func (h *health) unprovenReason(name string) string {
 	return fmt.Sprintf("revision %d of %s is failing, and no other stream has events to show whether the event or the sink is the cause; retrying; skip it with %s",
-		c.health.revision, c.health.at, c.skipCommand(c.health.at, c.health.revision))
+		h.revision, h.at, skipCommand(name, h.at, h.revision))
 }
 
 // skipCommand returns the CLI command that skips an event.
-func (c *Core) skipCommand(at HoldKey, revision uint64) string {
+func skipCommand(name string, at HoldKey, revision uint64) string {
 	stream := at.Stream().String()
 	if strings.ContainsFunc(stream, func(r rune) bool {
 		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-:@", r)
 	}) {
 		stream = "'" + strings.ReplaceAll(stream, "'", `'\''`) + "'" // shell quoting
 	}
-	return fmt.Sprintf("`gesta subscriptions skip %s %s %d`", c.set.Name, stream, revision)
+	return fmt.Sprintf("`gesta subscriptions skip %s %s %d`", name, stream, revision)
 }
 
 // Lanes returns the status of the subscription's lanes on this node. An empty name selects all subscriptions.

@@ -14,7 +14,7 @@ import (
 // failedStrict handles a rejected event in strict order. The lane retries it until the error policy applies.
 func (c *Core) failedStrict(d *Delivery, f *Failure) {
 	if d.isLate() {
-		c.parkAgain(d, f)
+		c.parkFailedReplay(d, f)
 		return
 	}
 	h := &c.health
@@ -42,7 +42,7 @@ func (c *Core) giveUpStrict(it *item, f *Failure) bool {
 	case ParkEvent:
 		return c.parkSingle(it, f)
 	case StopAll:
-		c.stop(fmt.Sprintf("revision %d of %s failed (attempts: %d): %s%s", it.event.View.Revision, it.stream.key, c.health.tries, f, thenResume))
+		c.health.stop(fmt.Sprintf("revision %d of %s failed (attempts: %d): %s%s", it.event.View.Revision, it.stream.key, c.health.tries, f, thenResume))
 	}
 	return false
 }
@@ -50,8 +50,8 @@ func (c *Core) giveUpStrict(it *item, f *Failure) bool {
 // parkSingle parks one event, so that an operator can inspect and replay it, and continues past it.
 func (c *Core) parkSingle(it *item, f *Failure) bool {
 	at := HoldKey{Topic: it.stream.key.Topic, Key: it.stream.key.Key, Alone: it.event.View.Revision}
-	if !c.canHold(at) {
-		c.tooManyHolds(f)
+	if !c.cursor.canHold(at) {
+		c.health.tooManyHolds(c.now, f, c.cursor.Holds)
 		return false
 	}
 	tries := max(c.health.tries, 1)
@@ -71,15 +71,15 @@ func (c *Core) parkSingle(it *item, f *Failure) bool {
 // isLate reports whether d replays an individually parked event.
 func (d *Delivery) isLate() bool { return d.replay != nil && d.replay.key.Alone != 0 }
 
-// parkAgain parks an event whose replay failed. Other events do not wait for it.
-func (c *Core) parkAgain(d *Delivery, f *Failure) {
+// parkFailedReplay parks an event whose replay failed. Other events do not wait for it.
+func (c *Core) parkFailedReplay(d *Delivery, f *Failure) {
 	p := d.replay.key
 	h := c.cursor.Holds[p]
 	h.Tries, h.Next, h.Reason = h.Tries+1, 0, truncateReason(f.StoredReason())
 	if h.Since == 0 {
 		h.Since = c.now.UnixMilli()
 	}
-	c.endReplay(p)
+	c.retries.endReplay(p)
 	c.cursor.Holds[p] = h
 	c.writes.changed(c.now)
 }
@@ -90,12 +90,12 @@ func (c *Core) parkStrict(d *Delivery, f *Failure) {
 	it := d.items[0]
 	switch {
 	case d.isLate():
-		c.parkAgain(d, f)
+		c.parkFailedReplay(d, f)
 	case c.set.OnError == SkipEvent || c.set.OnError == ParkEvent:
 		c.giveUpStrict(it, f)
 	default:
-		c.stop(fmt.Sprintf("revision %d of %s failed permanently (%s) and blocks later events because the order is strict; "+
-			"skip it with %s", it.event.View.Revision, it.stream.key, f.StoredReason(), c.skipCommand(it.stream.key, it.event.View.Revision)))
+		c.health.stop(fmt.Sprintf("revision %d of %s failed permanently (%s) and blocks later events because the order is strict; "+
+			"skip it with %s", it.event.View.Revision, it.stream.key, f.StoredReason(), skipCommand(c.set.Name, it.stream.key, it.event.View.Revision)))
 	}
 }
 
@@ -124,7 +124,7 @@ func (c *Core) SkipFailing(now time.Time) error {
 	it := c.failing()
 	switch {
 	case it != nil && it.state == inFlight:
-		c.skipInFlight(it)
+		c.deliveries.skipInFlight(it)
 	case it != nil:
 		c.skipItem(it)
 	case len(c.cursor.Holds) == 1 && !c.set.Strict:
@@ -137,7 +137,7 @@ func (c *Core) SkipFailing(now time.Time) error {
 	default:
 		return errs.New(errs.NotFound, "no failing event to skip")
 	}
-	c.resume()
+	c.health.resume()
 	c.writes.must = true
 	return nil
 }
@@ -148,11 +148,11 @@ const slowResponse = 10 * time.Second
 
 // failing returns the event that blocks the lane because it failed or has had no response for too long, or nil.
 func (c *Core) failing() *item {
-	for _, it := range c.window {
+	for _, it := range c.window.items {
 		if it.state == done || it.stream.held {
 			continue
 		}
-		if c.health.isLastFailure(it) || it.state == inFlight && c.set.Strict && c.inFlightFor(it) >= slowResponse {
+		if c.health.isLastFailure(it) || it.state == inFlight && c.set.Strict && c.deliveries.inFlightFor(c.now, it) >= slowResponse {
 			return it
 		}
 		if c.set.Strict {
@@ -167,28 +167,8 @@ func (h *health) isLastFailure(it *item) bool {
 	return h.revision != 0 && it.event.View.Revision == h.revision && it.stream.key == h.at
 }
 
-// inFlightFor returns how long an event has been in flight.
-func (c *Core) inFlightFor(it *item) time.Duration {
-	for _, d := range c.inFlight {
-		if slices.Contains(d.items, it) {
-			return c.now.Sub(d.at)
-		}
-	}
-	return 0
-}
-
-// skipInFlight cancels an event's delivery. The event then counts as complete regardless of the result.
-func (c *Core) skipInFlight(it *item) {
-	for _, d := range c.inFlight {
-		if len(d.items) == 1 && d.items[0] == it && !d.skipped {
-			d.skipped = true
-			c.skipping = append(c.skipping, d)
-		}
-	}
-}
-
 // endSkipped records the end of a delivery that was skipped while in flight.
 func (c *Core) endSkipped(d *Delivery) {
-	c.skipping = slices.DeleteFunc(c.skipping, func(one *Delivery) bool { return one == d })
+	c.deliveries.skipping = slices.DeleteFunc(c.deliveries.skipping, func(one *Delivery) bool { return one == d })
 	c.writes.must = true
 }

@@ -17,10 +17,10 @@ const trimCheckInterval = time.Minute
 // not deliver them, and later events may have been deleted too. It returns the time at which to call it again.
 func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 	c := w.core
-	if w.checkingTrim || len(c.window) == 0 || c.load != ioDone || c.health.stopped != "" {
+	if w.checkingTrim || len(c.window.items) == 0 || c.load != ioDone || c.health.stopped != "" {
 		return time.Time{}
 	}
-	now, since := time.Now(), c.window[0].event.readAt
+	now, since := time.Now(), c.window.items[0].event.readAt
 	if w.trimCheckedAt.After(since) {
 		since = w.trimCheckedAt
 	}

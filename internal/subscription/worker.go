@@ -283,7 +283,7 @@ func (w *worker) write(ctx context.Context, k *Write) {
 
 // read starts a new follower when the epoch changes, and signals it when the window has room.
 func (w *worker) read(ctx context.Context) {
-	w.account.count(w.core.bytes)
+	w.account.count(w.core.window.bytes)
 	at, epoch, ok := w.core.From()
 	if ok && epoch != w.epoch {
 		w.stopReading()

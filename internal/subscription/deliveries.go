@@ -1,0 +1,56 @@
+package subscription
+
+import (
+	"slices"
+	"time"
+)
+
+// Delivery is a batch of events for the sink. With Settings.Exact, Known and Next are the arguments of TxSink.Commit,
+// and Events may be empty.
+type Delivery struct {
+	ID     uint64
+	Events []Event
+	Known  Row
+	Next   []byte
+
+	items    []*item
+	replay   *replay
+	failures int // the lane's failure count when the delivery was sent
+	at       time.Time
+	skipped  bool   // an operator has skipped the delivery
+	cancel   func() // cancels the call to the sink
+}
+
+// deliveries tracks the calls to the sink that have not returned. It belongs to a Core, for one epoch.
+type deliveries struct {
+	inFlight map[uint64]*Delivery // by ID
+	skipping []*Delivery          // the deliveries in flight that an operator has skipped
+}
+
+// oldestInFlight returns the start time of the oldest in-flight delivery, or zero if there is none.
+func (s *deliveries) oldestInFlight() (at time.Time) {
+	for _, d := range s.inFlight {
+		at = earliest(at, d.at)
+	}
+	return at
+}
+
+// inFlightFor returns how long an event has been in flight.
+func (s *deliveries) inFlightFor(now time.Time, it *item) time.Duration {
+	for _, d := range s.inFlight {
+		if slices.Contains(d.items, it) {
+			return now.Sub(d.at)
+		}
+	}
+	return 0
+}
+
+// skipInFlight cancels an event's delivery. The event then counts as complete regardless of the result.
+func (s *deliveries) skipInFlight(it *item) {
+	for _, d := range s.inFlight {
+		if len(d.items) == 1 && d.items[0] == it && !d.skipped {
+			d.skipped = true
+			s.skipping = append(s.skipping, d)
+		}
+	}
+}

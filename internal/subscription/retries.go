@@ -1,0 +1,134 @@
+package subscription
+
+import (
+	"maps"
+	"slices"
+	"time"
+)
+
+// retries schedules the retries of a lane's holds, and tracks the replays that perform them. It belongs to a Core, for
+// one epoch.
+type retries struct {
+	holds   map[HoldKey]Hold // the same map as in the Core's checkpoint
+	replays []*replay        // in progress
+	nextTry time.Time        // when to check the holds for due retries
+}
+
+// maxReplays limits concurrent replays, because each buffers events in memory.
+const maxReplays = 8
+
+// replay is a retry in progress. It reads the events of one hold from the log again and queues them for delivery.
+type replay struct {
+	key   HoldKey
+	queue []*item
+	read  ioState
+	upTo  uint64 // the offset limit of the last read
+	more  bool   // the last read did not return all events
+}
+
+// replaysDue starts the replays that are due, and returns a read for each replay that needs more events. position
+// is the offset of the checkpoint, which limits the reads.
+func (q *retries) replaysDue(now time.Time, position, epoch uint64) (reads []StreamRead) {
+	if len(q.replays) < maxReplays && !q.nextTry.After(now) {
+		q.beginReplays(now, position)
+	}
+	for _, r := range q.replays {
+		if r.read != ioNeeded {
+			continue
+		}
+		r.read, r.upTo = ioPending, position
+		reads = append(reads, StreamRead{HoldKey: r.key, Revision: q.holds[r.key].Revision, UpTo: r.upTo, Epoch: epoch})
+	}
+	return reads
+}
+
+// replayOf returns the replay in progress for a hold, or nil.
+func (q *retries) replayOf(p HoldKey) *replay {
+	for _, r := range q.replays {
+		if r.key == p {
+			return r
+		}
+	}
+	return nil
+}
+
+// endReplay discards the replay of a hold, if there is one. The hold remains.
+func (q *retries) endReplay(p HoldKey) {
+	q.replays = slices.DeleteFunc(q.replays, func(r *replay) bool { return r.key == p })
+}
+
+// beginReplays starts the replays that are due and computes when the next one is. A hold cannot be replayed until the
+// position has passed it.
+func (q *retries) beginReplays(now time.Time, position uint64) {
+	q.nextTry = farFuture
+	for _, p := range slices.SortedFunc(maps.Keys(q.holds), compareHoldKeys) {
+		h := q.holds[p]
+		at := time.UnixMilli(h.Next)
+		switch {
+		case h.Parked() || q.replayOf(p) != nil:
+		case at.After(now):
+			q.scheduleRetry(at)
+		case h.Offset > position || len(q.replays) == maxReplays:
+			q.scheduleRetry(now)
+		default:
+			q.replays = append(q.replays, &replay{key: p})
+		}
+	}
+}
+
+// scheduleRetry ensures that the holds are checked no later than the given time.
+func (q *retries) scheduleRetry(at time.Time) {
+	if at.Before(q.nextTry) {
+		q.nextTry = at
+	}
+}
+
+// postpone ends a hold's replay and schedules the next one.
+func (q *retries) postpone(now time.Time, p HoldKey, after time.Duration) {
+	q.endReplay(p)
+	h := q.holds[p]
+	h.Next = now.Add(after).UnixMilli()
+	q.holds[p] = h
+	q.scheduleRetry(time.UnixMilli(h.Next))
+}
+
+// pickReplay selects the next batch from the replays. An event that has failed before is sent on its own.
+func (q *retries) pickReplay(batchSize int, strict bool) ([]*item, *replay) {
+	for _, r := range q.replays {
+		if len(r.queue) == 0 || r.queue[0].state == inFlight || r.queue[0].stream.inFlight > 0 {
+			continue
+		}
+		n := min(len(r.queue), batchSize)
+		if q.holds[r.key].Tries > 0 || strict {
+			n = 1
+		}
+		return r.queue[:n:n], r
+	}
+	return nil, nil
+}
+
+// postponeReplay postpones the replay that a failed delivery belongs to, if any, until the given time.
+func (q *retries) postponeReplay(now time.Time, d *Delivery, until time.Time) {
+	if d.replay != nil {
+		q.postpone(now, d.replay.key, until.Sub(now))
+	}
+}
+
+// honorRetryAfter delays the next retry of an event for as long as the sink requested.
+func (q *retries) honorRetryAfter(now time.Time, p HoldKey, after time.Duration) {
+	if h, held := q.holds[p]; held && !h.Parked() && after > 0 {
+		q.postpone(now, p, after)
+	}
+}
+
+// retryOverdue immediately retries the events that have been failing for AtLeast. Another stream has just succeeded, so
+// their next failure can be attributed to them.
+func (q *retries) retryOverdue(now time.Time, set *Settings) {
+	for p, h := range q.holds {
+		if !h.Parked() && set.isOverdue(now, h) {
+			h.Next = now.UnixMilli()
+			q.holds[p] = h
+			q.scheduleRetry(now)
+		}
+	}
+}

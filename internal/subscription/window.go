@@ -1,0 +1,175 @@
+package subscription
+
+// window buffers the events that a lane has read from the log and that its checkpoint has not passed yet. It selects
+// the events to deliver next and determines how far the checkpoint may advance. It belongs to a Core, for one epoch.
+type window struct {
+	items   []*item // in log order
+	bytes   int     // total size of items
+	read    uint64  // the offset up to which the log has been scanned
+	streams map[HoldKey]*stream
+	scan    uint64 // number of calls to pick
+}
+
+// newWindow returns an empty window that begins at a checkpoint.
+func newWindow(at *Cursor) window {
+	w := window{read: at.Position.Offset, streams: map[HoldKey]*stream{}}
+	for p := range at.Holds {
+		if p.Alone == 0 {
+			w.stream(p).held = true
+		}
+	}
+	return w
+}
+
+// item is an event that has been read from the log.
+type item struct {
+	event  Event
+	stream *stream
+	state  state
+}
+
+// state is the delivery state of an item.
+type state uint8
+
+const (
+	waiting state = iota
+	inFlight
+	done // delivered, skipped or parked individually
+)
+
+// offset returns the offset of the event in its shard.
+func (it *item) offset() uint64 { return it.event.View.Offset }
+
+// stream is the state of a stream that has a hold or has events in the window.
+type stream struct {
+	key      HoldKey
+	held     bool   // the stream has a hold, so its events are delivered by a replay instead of from the window
+	items    int    // number of events in the window
+	inFlight int    // number of events in flight
+	failed   uint64 // sequence number of the last failure of a single event
+	scanned  uint64 // the last scan that found an event that blocks the stream's later events
+}
+
+// stream returns the state of a stream, creating it if necessary.
+func (w *window) stream(p HoldKey) *stream {
+	s := w.streams[p]
+	if s == nil {
+		s = &stream{key: p}
+		w.streams[p] = s
+	}
+	return s
+}
+
+// forget drops the state of a stream that has no buffered events and no hold.
+func (w *window) forget(s *stream) {
+	if s.items == 0 && !s.held && s.inFlight == 0 {
+		delete(w.streams, s.key)
+	}
+}
+
+// edge returns the highest offset to which the checkpoint may advance from its current offset, and the number of items
+// up to it. No other function computes this. The checkpoint stops before the first incomplete event of a stream without
+// a hold. If sent is true, in-flight events count as complete.
+func (w *window) edge(checkpoint uint64, sent bool) (passed int, offset uint64) {
+	for i, it := range w.items {
+		if it.state != done && !it.stream.held && (!sent || it.state != inFlight) {
+			return i, max(it.offset()-1, checkpoint)
+		}
+	}
+	return len(w.items), max(w.read, checkpoint)
+}
+
+// ahead returns the offsets beyond the edge that are complete or in flight: those in the window from index n, and those
+// in loaded, the checkpoint's Cursor.Ahead, that have not been read again yet.
+func (w *window) ahead(n int, loaded []uint64) (offsets []uint64) {
+	if n == len(w.items) && len(loaded) == 0 {
+		return nil
+	}
+	for _, it := range w.items[n:] {
+		if it.state != waiting {
+			offsets = append(offsets, it.offset())
+		}
+	}
+	for _, o := range loaded {
+		if o > w.read {
+			offsets = append(offsets, o)
+		}
+	}
+	return offsets
+}
+
+// pick selects the next batch from the window. It preserves the order of each stream, and omits streams that have a
+// hold or an event in flight.
+func (w *window) pick(set *Settings, h *health) []*item {
+	w.scan++
+	if set.Strict {
+		return w.pickFirst()
+	}
+	if h.batchSize == 1 && h.probing() {
+		return w.pickProbe(h.suspect != nil)
+	}
+	var picked []*item
+	bytes := 0
+	for _, it := range w.items {
+		if !it.due() {
+			continue
+		}
+		if bytes += len(it.event.Recorded); len(picked) > 0 && bytes > set.BatchBytes {
+			break
+		}
+		if picked = append(picked, it); len(picked) == h.batchSize {
+			break
+		}
+	}
+	return picked
+}
+
+// due reports whether an event can be sent now, together with the earlier events of its stream that this scan selected.
+func (it *item) due() bool {
+	s := it.stream
+	return it.state == waiting && !s.held && s.inFlight == 0
+}
+
+// pickFirst selects the first incomplete event of a stream without a hold, for strict order.
+func (w *window) pickFirst() []*item {
+	for _, it := range w.items {
+		if it.state != done && !it.stream.held {
+			return []*item{it}
+		}
+	}
+	return nil
+}
+
+// pickProbe selects one event from the stream that failed least recently, to provide evidence about a failure. While
+// there is a suspect, only streams that have not failed since their last success qualify.
+func (w *window) pickProbe(hasSuspect bool) []*item {
+	var best *item
+	for _, it := range w.items {
+		s := it.stream
+		if s.scanned == w.scan || !it.due() {
+			continue
+		}
+		s.scanned = w.scan
+		if best == nil || s.failed < best.stream.failed {
+			best = it
+		}
+		if s.failed == 0 {
+			break
+		}
+	}
+	if best == nil || best.stream.failed != 0 && hasSuspect {
+		return nil
+	}
+	return []*item{best}
+}
+
+// drop removes the first n items.
+func (w *window) drop(n int) {
+	for _, it := range w.items[:n] {
+		it.stream.items--
+		w.bytes -= len(it.event.Recorded)
+		w.forget(it.stream)
+	}
+	clear(w.items[:n])
+	w.items = w.items[n:]
+}
