@@ -3,8 +3,8 @@
 //
 // Each source has a worker on the leader of the shard that it writes to, for the duration of one term. The worker reads
 // batches through a [Connector] and appends them to the log. Its decisions are made by [Core], a state machine without
-// I/O or a clock, which the simulator can drive. [Sources] starts and stops the workers, and [Server] implements the
-// management API. Start reading at connector.go, then core.go and worker.go.
+// I/O or a clock, which the simulator can drive. [Sources] starts and stops the workers through package supervisor,
+// and [Server] implements the management API. Start reading at connector.go, then core.go and worker.go.
 //
 // # Guarantees
 //

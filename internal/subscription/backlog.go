@@ -34,6 +34,7 @@ type flushLimiter struct {
 // minFlushInterval is the minimum time between such requests. A lagging worker has no newer checkpoint to write.
 const minFlushInterval = time.Minute
 
+// due reports whether the lane may be asked to write its checkpoint now, and if so, records the request.
 func (n *flushLimiter) due(at laneKey) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -47,6 +48,7 @@ func (n *flushLimiter) due(at laneKey) bool {
 	return true
 }
 
+// forget drops the entries of a shard's lanes that are not in want.
 func (n *flushLimiter) forget(shard uint32, want map[laneKey]subscription) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

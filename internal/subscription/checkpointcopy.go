@@ -75,6 +75,7 @@ func (w *worker) finalCopy(ctx context.Context) {
 	}
 }
 
+// writeCopy writes a checkpoint to the log as the copy of the one in the sink.
 func (w *worker) writeCopy(ctx context.Context, at Cursor) error {
 	k := logCursor{log: w.log, key: cursorKey(w.src.Lane)}
 	if _, _, err := k.load(ctx); err != nil {

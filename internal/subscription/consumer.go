@@ -36,6 +36,7 @@ const (
 	peerTimeout = 3 * time.Second
 )
 
+// newConsumer returns a consumer of the subscription with the ID of. Its long polls end when ctx is done.
 func (g *consumerGroups) newConsumer(ctx context.Context, of string, lease time.Duration) *consumer {
 	c := &consumer{groups: g, subscriptionID: of, name: rand.Text(), lease: lease, ctx: ctx, nodes: map[uint64]bool{}, available: make(chan struct{}, 1)}
 	c.discoverNodes()
@@ -71,6 +72,7 @@ func (c *consumer) take(limit int) (taken []*gestav1.Delivery) {
 	return taken
 }
 
+// readyNodes returns the nodes that may have events for the consumer.
 func (c *consumer) readyNodes() (nodes []uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -82,13 +84,15 @@ func (c *consumer) readyNodes() (nodes []uint64) {
 	return nodes
 }
 
+// set records whether a node may have events.
 func (c *consumer) set(node uint64, ready bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.nodes[node] = ready
 }
 
-// await long-polls a node, and signals the consumer when the node may have events.
+// await long-polls a node, and signals the consumer when the node may have events. err is the result of the previous
+// call to that node; if it is not nil, await pauses first.
 func (c *consumer) await(node uint64, err error) {
 	for first := true; first || err != nil; first = false {
 		if err != nil && retry.Sleep(c.ctx, peerRetryInterval) != nil {
@@ -106,7 +110,8 @@ func (c *consumer) await(node uint64, err error) {
 	}
 }
 
-// leave releases the consumer's unacknowledged events on all nodes.
+// leave releases the consumer's unacknowledged events on all nodes. lost is set if the consumer's connection failed, in
+// which case one of the events may have crashed it.
 func (c *consumer) leave(lost bool) {
 	for _, node := range c.groups.nodes() {
 		go func() {
@@ -124,6 +129,7 @@ type verdict struct {
 	Failure *Failure `json:",omitempty"`
 }
 
+// err returns the verdict as the result of a delivery.
 func (v *verdict) err() error {
 	if v.Failure == nil {
 		return nil
@@ -153,8 +159,9 @@ func (g *consumerGroups) extend(ctx context.Context, of string, all []string, le
 	})
 }
 
-// callOwners groups n attempts by the node that owns them and calls those nodes concurrently. An attempt name that no
-// node has issued is reported as late.
+// callOwners groups n attempts by the node that owns them and calls those nodes concurrently. name returns the name of
+// the i-th attempt, and ask builds the request for the attempts with the given indexes. The result lists the attempts
+// that had already ended, and the names that no node has issued.
 func (g *consumerGroups) callOwners(ctx context.Context, n int, name func(int) string, ask func([]int) consumerRequest) (late []string, err error) {
 	owners := map[uint64][]int{}
 	for i := range n {

@@ -33,6 +33,7 @@ func (s *Server) consumerGroup(name string) (id string, ackTimeout time.Duration
 	return r.ID, time.Duration(spec.To.Consumers.AckTimeout), nil
 }
 
+// checkMaxInFlight validates a consumer's limit on unacknowledged events.
 func checkMaxInFlight(n uint32) error {
 	if n > maxInFlight {
 		return errs.New(errs.TooLarge, "max is %d; a consumer can have at most %d events in flight", n, maxInFlight).With("field", "max")
@@ -96,6 +97,7 @@ func (s *Server) Extend(ctx context.Context, q *gestav1.ExtendRequest) (*gestav1
 	return &gestav1.ExtendResponse{Late: late}, err
 }
 
+// readVerdicts validates a consumer's verdicts and converts them to delivery results.
 func readVerdicts(all []*gestav1.Verdict) ([]verdict, error) {
 	read := make([]verdict, len(all))
 	for i, v := range all {

@@ -75,6 +75,7 @@ func (g *consumerGroups) handleConsumers(ctx context.Context, body []byte) ([]by
 	return proto.Marshal(a)
 }
 
+// serveConsumerRequest executes a consumer's request on this node's hub for the subscription.
 func (g *consumerGroups) serveConsumerRequest(ctx context.Context, q *consumerRequest) (*gestav1.ConsumeResponse, error) {
 	if !g.isDeclared(q.Subscription) {
 		return nil, errs.New(errs.NotFound, "subscription not found on this node; check the name with `gesta get subscription`, or retry if it was just created")
@@ -120,6 +121,7 @@ func attemptOwner(name string) (uint64, bool) {
 	return owner, ok && err == nil
 }
 
+// message returns the attempt as it is sent to a consumer.
 func (t *attempt) message() (*gestav1.Delivery, error) {
 	d := &gestav1.Delivery{
 		Attempt: t.name, Event: &gestav1.RecordedEvent{}, Failures: uint32(t.event.Failures),

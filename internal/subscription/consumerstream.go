@@ -81,6 +81,7 @@ func (s *Server) ServeConsumer(frames Frames) error {
 	return err
 }
 
+// receive forwards the client's requests to c.requests until the stream fails or ctx is done.
 func (c *streamConsumer) receive(ctx context.Context) {
 	defer close(c.recvDone)
 	for {
@@ -97,6 +98,8 @@ func (c *streamConsumer) receive(ctx context.Context) {
 	}
 }
 
+// run sends events and processes verdicts until the client disconnects. When the node shuts down, it stops sending and
+// waits up to drainTimeout for the outstanding verdicts.
 func (c *streamConsumer) run() error {
 	tick := time.NewTicker(renewInterval)
 	defer tick.Stop()
@@ -190,6 +193,7 @@ func (c *streamConsumer) accept(q *gestav1.ConsumeRequest) error {
 	return c.reportLate(late, err)
 }
 
+// next returns the next buffered request, or nil if there is none.
 func (c *streamConsumer) next() *gestav1.ConsumeRequest {
 	select {
 	case q := <-c.requests:

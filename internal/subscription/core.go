@@ -232,6 +232,8 @@ func (c *Core) deliver() (all []*Delivery) {
 	return all
 }
 
+// mayDeliver reports whether another delivery may start, given those in flight and any checkpoint write that must
+// precede it.
 func (c *Core) mayDeliver() bool {
 	switch {
 	case c.set.Exact:
@@ -334,7 +336,7 @@ func (c *Core) Delivered(now time.Time, id uint64, err error) {
 	}
 }
 
-// settle applies the result of a delivery once its outcome is known.
+// settle applies the result of a delivery once its outcome is known. err is nil if the sink accepted it.
 func (c *Core) settle(d *Delivery, err error) {
 	for _, it := range d.items {
 		it.stream.inFlight--

@@ -29,7 +29,8 @@ type Cursor struct {
 type HoldKey struct {
 	Topic string `json:"topic"`
 	Key   string `json:"key,omitempty"`
-	// Alone is the revision of the single event. If it is 0, the hold blocks the stream from Hold.Revision onward.
+	// Alone is 0 for a hold on a whole stream, which blocks it from Hold.Revision onward. Otherwise, it is the revision
+	// of the one event that is blocked, while the stream's later events continue.
 	Alone uint64 `json:"alone,omitempty"`
 }
 
@@ -67,6 +68,7 @@ const (
 	maxReason = 200
 )
 
+// size estimates the number of bytes that a hold adds to the encoded checkpoint.
 func (p HoldKey) size(h Hold) int { return len(p.Topic) + len(p.Key) + len(h.Reason) + 100 }
 
 // clone returns a copy whose holds can be modified independently.
@@ -76,6 +78,7 @@ func (c *Cursor) clone() Cursor {
 	return d
 }
 
+// String returns the stream's name, followed by the revision if the key identifies a single event.
 func (p HoldKey) String() string {
 	if p.Alone != 0 {
 		return fmt.Sprintf("%s/%s at revision %d", p.Topic, p.Key, p.Alone)

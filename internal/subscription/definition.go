@@ -27,9 +27,10 @@ type subscription struct {
 	paused          bool
 	pausedLanes     []int
 	policySuspended bool // on_error is suspended, so failures are retried indefinitely
-	// reading is the schema view used to read events, and mark identifies its version for the subscription's topics.
-	reading event.Reading
-	mark    uint64
+	// reading is the schema view used to read events. schemaMark is a fingerprint of the schemas of the subscription's
+	// topics in that view, or 0 if their events are read as stored.
+	reading    event.Reading
+	schemaMark uint64
 }
 
 // forLane returns a copy of the subscription with the pause state of one lane.
@@ -41,17 +42,17 @@ func (s subscription) forLane(lane int) subscription {
 
 // same reports whether a worker that was started for s can continue to run for o.
 func (s *subscription) same(o *subscription) bool {
-	return s.change == o.change && s.mark == o.mark && s.paused == o.paused && s.policySuspended == o.policySuspended
+	return s.change == o.change && s.schemaMark == o.schemaMark && s.paused == o.paused && s.policySuspended == o.policySuspended
 }
 
 // lanes returns the number of lanes per shard: the configured number for each scope.
 func (s *subscription) lanes() int { return max(s.spec.Lanes, 1) * len(s.from) }
 
-// scope returns the index of the resource.Scope that a lane serves. Lanes are numbered consecutively, with spec.Lanes
-// of them per scope.
+// scope returns the index of the scope that a lane serves. A scope is a set of topics that were added to the
+// subscription together and share a starting position. Each scope has spec.Lanes consecutively numbered lanes.
 func (s *subscription) scope(l Lane) int { return l.Number / max(s.spec.Lanes, 1) }
 
-// start returns a lane's starting position.
+// start returns the position at which a lane without a checkpoint begins.
 func (s *subscription) start(l Lane) position.Position { return startIn(s.from[s.scope(l)], l.Shard) }
 
 // topics returns a function that reports whether the lane reads a topic.
@@ -196,7 +197,7 @@ func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err e
 
 // applySchemas configures the read to decode and migrate events with the registered schemas.
 func (s *subscription) applySchemas(src *Source, spec *event.ReadSpec) {
-	if s.mark == 0 {
+	if s.schemaMark == 0 {
 		return
 	}
 	if src.json = s.reading.Data; s.spec.Schema != resource.Stored {
@@ -215,6 +216,7 @@ func startIn(from position.List, shard uint32) position.Position {
 	return position.Position{}
 }
 
+// toBytes converts strings to byte slices.
 func toBytes(all []string) (out [][]byte) {
 	for _, t := range all {
 		out = append(out, []byte(t))

@@ -19,7 +19,8 @@ import (
 const recheckAfter = time.Second
 
 // dropDeleted returns the events that have not been deleted since they were read. It returns an error if retention has
-// trimmed one of them, because a lane must not skip those silently.
+// trimmed one of them, because a lane must not skip those silently. table is set for a TxSink, and selects the remedy
+// that the error suggests.
 func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Event, error) {
 	now := time.Now()
 	waited := func(e Event) bool { return now.Sub(e.readAt) > recheckAfter }
@@ -92,6 +93,7 @@ func (h *health) redactLast() {
 	}
 }
 
+// existenceUnknown converts the error of a check for deleted events into a transient failure. It returns nil for nil.
 func existenceUnknown(err error) error {
 	if err == nil {
 		return nil

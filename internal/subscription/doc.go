@@ -1,13 +1,32 @@
 // Package subscription delivers events from the log to sinks and consumer groups.
 //
-// A subscription has one or more lanes, which are its units of parallel delivery. Each lane has one worker per shard.
-// The worker runs on the shard's leader for one Raft term. Its Core is a deterministic state machine whose inputs are
-// the time, log reads, sink responses and the results of checkpoint writes, so it can be tested in simulation. A thin
-// runtime reads the log, calls the sink and writes the checkpoint (a Cursor). The sinks are implemented in the packages
-// under sink and in package commands.
+// A subscription is divided into lanes, which deliver independently. Each lane has one worker, which runs on the
+// shard's leader for one Raft term. The worker's Core is a deterministic state machine whose inputs are the time, log
+// reads, sink responses and the results of checkpoint writes, so it can be tested in simulation. A thin runtime reads
+// the log, calls the sink and writes the checkpoint. The sinks are implemented in the packages under sink and in
+// package commands.
 //
 // Start with sink.go for the sink interfaces, core.go for the state machine, worker.go for the runtime and
 // subscriptions.go for starting and stopping lanes. DESIGN.md describes the algorithms.
+//
+// # Terms
+//
+//   - A lane delivers a fixed subset of the streams of one shard, selected by a hash of the stream key, and has its
+//     own checkpoint. By default, a subscription has one lane per shard.
+//   - A scope is a set of topics that were added to a subscription together. Each scope has its own lanes.
+//   - The checkpoint ([Cursor]) is a lane's stored progress. A transactional sink keeps it in a database row ([Row]).
+//     For other sinks, it is in the log.
+//   - The window holds the events that have been read but that the checkpoint has not passed. An epoch is the time
+//     between two resets of the window, which happen when the checkpoint is loaded or moved by an operator.
+//   - A [Hold] is a checkpoint entry for a stream, or a single event, whose delivery has failed. It lets the other
+//     streams continue. It is unrelated to a retention hold, which delays the deletion of undelivered events.
+//   - A replay retries a hold by reading its events from the log again.
+//   - A hold is parked (dead-lettered) if no retry is scheduled. It then waits for an operator to replay or skip it.
+//   - A suspect is an event whose failure may be its own fault or the sink's. A witness is the next delivery of
+//     another stream, whose result decides that.
+//   - In a consumer group, clients fetch the events. Each node has one hub per group, which offers the events of its
+//     lanes. An attempt is one delivery of an event to a consumer, who holds it for a lease and ends it with a verdict.
+//   - A rebuild is a temporary second subscription that fills a shadow table to replace a sink's table.
 //
 // # Guarantees
 //
@@ -18,7 +37,5 @@
 //     stream's event has succeeded in the meantime.
 //   - Events that are deleted while they are buffered are not delivered. The tombstone that announces the deletion is
 //     delivered regardless of the subscription's filters, even if the stream is parked.
-//   - The checkpoint never passes an incomplete event, unless it records a [Hold] for it, which is a reference from
-//     which the event is retried. A hold without a scheduled retry is parked (dead-lettered) until an operator replays
-//     or skips it.
+//   - The checkpoint never passes an incomplete event, unless it records a hold for it.
 package subscription

@@ -11,6 +11,7 @@ import (
 // delivered regardless of the subscription's types, tags and filter.
 func (e *Event) Removes() bool { return removes(&e.View) }
 
+// removes reports whether an event is a tombstone that deletes its stream's history.
 func removes(v *eventwire.View) bool {
 	return string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event)
 }
@@ -49,6 +50,7 @@ func copyEvents(recorded [][]byte, keep func(*eventwire.View) bool) (events []Ev
 	return events, last, nil
 }
 
+// filterRecorded returns the encoded events that keep accepts.
 func filterRecorded(recorded [][]byte, keep func(*eventwire.View) bool) (some [][]byte, err error) {
 	for _, r := range recorded {
 		var v eventwire.View

@@ -69,6 +69,8 @@ func (f *follower) requestProgress() {
 	}
 }
 
+// read opens one reader at the follower's position and forwards its batches to the worker. It returns errReaderIdle
+// when the reader should be closed to free its memory.
 func (f *follower) read(ctx context.Context) error {
 	if err := f.waitForRoom(ctx, nil); err != nil {
 		return err

@@ -60,8 +60,10 @@ const (
 	widenAfter = 2 * time.Second
 )
 
+// farFuture is a time that is never reached.
 var farFuture = time.Unix(1<<40, 0)
 
+// asFailure returns the *Failure in err's chain, or a FaultUnclear failure with err's message.
 func asFailure(err error) *Failure {
 	var f *Failure
 	if errors.As(err, &f) {
@@ -313,6 +315,7 @@ func (c *Core) giveUp(p HoldKey, h Hold) {
 	}
 }
 
+// park stores a hold without a retry time, so that it waits for an operator.
 func (c *Core) park(p HoldKey, h Hold) {
 	h.Next = 0
 	c.cursor.Holds[p] = h
@@ -361,6 +364,7 @@ func (c *Core) skipHeld(p HoldKey) {
 // stop halts delivery until an operator resumes the lane. The reason must state the remedy.
 func (h *health) stop(why string) { h.stopped = why }
 
+// thenResume is the remedy that ends the reason for a stop.
 const thenResume = "; fix the cause, then run `gesta subscriptions resume`"
 
 // widen doubles the concurrency, up to limit, after a period without failures.

@@ -31,6 +31,7 @@ type laneRunner struct {
 	idleLag     idleLag
 }
 
+// key returns the lane's key in Subscriptions.lanes.
 func (r *laneRunner) key() laneKey { return laneKey{r.lane.Subscription, r.lane.Shard, r.lane.Number} }
 
 // name returns the subscription's current name. Renaming a subscription does not restart its lanes.

@@ -26,10 +26,10 @@ type Log interface {
 type logCursor struct {
 	log       Log
 	key       string
-	revision  uint64
-	last      Cursor
-	changes   int  // number of deltas since the last full checkpoint
-	noBarrier bool // read the leader's local state without a barrier
+	revision  uint64 // of the stream, as last read or written
+	last      Cursor // the checkpoint at that revision
+	changes   int    // number of deltas since the last full checkpoint
+	noBarrier bool   // read the leader's local state without a barrier
 }
 
 const (
@@ -42,6 +42,7 @@ const (
 	loadBytes = 1 << 20
 )
 
+// cursorKey returns the key of the stream that stores a lane's checkpoint in its shard.
 func cursorKey(l Lane) string { return fmt.Sprintf("%s/%d", l.Subscription, l.Number) }
 
 // load reads the checkpoint. found is false if there is none yet.

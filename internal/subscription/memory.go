@@ -11,12 +11,12 @@ import (
 type memory struct {
 	total int64
 	lanes atomic.Int64 // includes lanes that are about to start
-	held  atomic.Int64
+	held  atomic.Int64 // bytes in use by all lanes
 	// reserveMu serializes reservations, so that two lanes cannot claim the same free memory.
 	reserveMu sync.Mutex
 	// reading is a semaphore for lanes that read segment files, since each reader uses memory too.
 	reading chan struct{}
-	waiting atomic.Int64
+	waiting atomic.Int64 // number of lanes blocked on reading
 }
 
 const (
@@ -28,6 +28,7 @@ const (
 	maxReaders = 32
 )
 
+// newMemory returns a budget of total bytes, or of defaultMemory if total is 0.
 func newMemory(total int64) *memory {
 	if total == 0 {
 		total = defaultMemory
@@ -35,8 +36,9 @@ func newMemory(total int64) *memory {
 	return &memory{total: total, reading: make(chan struct{}, maxReaders)}
 }
 
-// share returns the memory that is guaranteed to each lane. Half of the budget is divided equally among the lanes, with
-// a minimum of minShare each. The other half is allocated on demand.
+// share returns the number of bytes that each lane may buffer even when memory is scarce. The shares add up to half of
+// the budget, unless minShare raises them. A lane may exceed its share only while less than half of the budget is in
+// use, so the two rules together stay within the budget.
 func (m *memory) share() int {
 	return int(max(m.total/2/max(m.lanes.Load(), 1), minShare))
 }
@@ -69,10 +71,13 @@ type memoryAccount struct {
 	known  int // the part of bytes that is in the core's window
 }
 
+// begin attaches the account to the node's budget. limit is the most that the lane may buffer.
 func (h *memoryAccount) begin(all *memory, limit int) { h.budget, h.limit = all, limit }
 
+// end returns the window's memory to the budget when the worker stops.
 func (h *memoryAccount) end() { h.count(0) }
 
+// add charges bytes to the lane and to the budget. A negative number releases them.
 func (h *memoryAccount) add(bytes int) {
 	h.bytes.Add(int64(bytes))
 	h.budget.held.Add(int64(bytes))
@@ -99,7 +104,7 @@ func (h *memoryAccount) free() int {
 	return limit - held
 }
 
-// take reserves memory for as many of the events as fit, and for at least one.
+// take reserves memory for as many of the events as fit, and for at least one. It returns their number and total size.
 func (h *memoryAccount) take(events [][]byte) (n, bytes int) {
 	h.budget.reserveMu.Lock()
 	defer h.budget.reserveMu.Unlock()

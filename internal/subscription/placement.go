@@ -13,6 +13,7 @@ import (
 // topicShards maps each topic to its shards. A nil map means that every topic is on every shard.
 type topicShards map[string][]uint32
 
+// topics returns the shards of each topic, and a channel that is closed when that changes.
 func (m *Subscriptions) topics() (topicShards, <-chan struct{}) {
 	if m.o.Topics == nil {
 		return nil, nil

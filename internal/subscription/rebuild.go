@@ -157,6 +157,7 @@ func validateRebuild(live *resource.Resource, all []resource.Resource) error {
 	return nil
 }
 
+// sameTable reports whether two sinks write to the same PostgreSQL or SQLite table.
 func sameTable(a, b *resource.To) bool {
 	switch {
 	case a.Postgres != nil && b.Postgres != nil:
@@ -218,6 +219,8 @@ func (m *Subscriptions) replace(ctx context.Context, r *laneRunner, w *worker) {
 	}
 }
 
+// tryReplace makes one attempt to switch the live table to the rebuild that the lane fills. It abandons a rebuild that
+// no longer matches the live subscription. It returns nil if the rebuild has not caught up yet.
 func (m *Subscriptions) tryReplace(ctx context.Context, r *laneRunner, w *worker) error {
 	name, _ := rebuildTarget(r.name())
 	live, declared := m.o.Store.Resource(resource.KindSubscription, name)
@@ -254,7 +257,7 @@ func (m *Subscriptions) tryReplace(ctx context.Context, r *laneRunner, w *worker
 
 // outdated reports whether the schemas of the subscription's topics have changed since the resource was applied.
 func (s *subscription) outdated(r *resource.Resource) bool {
-	return s.mark != 0 && s.reading.Since(s.spec.Reads, r.Version().Change)
+	return s.schemaMark != 0 && s.reading.Since(s.spec.Reads, r.Version().Change)
 }
 
 // restartRebuild abandons a rebuild whose live subscription or schemas have changed. It starts a new rebuild if the

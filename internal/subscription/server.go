@@ -138,6 +138,7 @@ func (s *Server) RestartSubscription(ctx context.Context, q *gestav1.RestartSubs
 	return sum, ignoreIfIdle(err)
 }
 
+// restart restarts the selected lanes on this node.
 func (s *Server) restart(ctx context.Context, q *gestav1.RestartSubscriptionRequest) (*gestav1.RestartSubscriptionResponse, error) {
 	from, err := event.ParsePoint(q.GetFrom(), false)
 	if err != nil {
@@ -174,6 +175,7 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 	return sum, err
 }
 
+// cancelRebuild drops the shadow table of a rebuild in progress and deletes the rebuild.
 func (s *Server) cancelRebuild(ctx context.Context, q *gestav1.RebuildSubscriptionRequest) (*gestav1.RebuildSubscriptionResponse, error) {
 	none := &gestav1.RebuildSubscriptionResponse{}
 	rebuild, under := s.store.Resource(resource.KindSubscription, q.GetName()+rebuildSuffix)
@@ -202,6 +204,7 @@ func (s *Server) ReplaySubscription(ctx context.Context, q *gestav1.ReplaySubscr
 	return &gestav1.ReplaySubscriptionResponse{}, err
 }
 
+// replay retries the blocked events of the lanes on this node.
 func (s *Server) replay(ctx context.Context, q *gestav1.ReplaySubscriptionRequest) (*gestav1.ReplaySubscriptionResponse, error) {
 	return &gestav1.ReplaySubscriptionResponse{}, s.local.Replay(ctx, q.GetName(), HoldKey{Topic: q.GetTopic(), Key: q.GetKey()})
 }
@@ -218,6 +221,7 @@ func (s *Server) SkipEvent(ctx context.Context, q *gestav1.SkipEventRequest) (*g
 	return &gestav1.SkipEventResponse{}, err
 }
 
+// skip skips a failing event if it belongs to a lane on this node.
 func (s *Server) skip(ctx context.Context, q *gestav1.SkipEventRequest) (*gestav1.SkipEventResponse, error) {
 	if q.Lane != nil {
 		return &gestav1.SkipEventResponse{}, s.local.SkipFailing(ctx, q.GetName(), q.GetLane())
@@ -244,6 +248,7 @@ func (s *Server) WaitForSubscription(ctx context.Context, q *gestav1.WaitForSubs
 	}
 }
 
+// wait waits until the lanes on this node have reached the requested position.
 func (s *Server) wait(ctx context.Context, q *gestav1.WaitForSubscriptionRequest) (*gestav1.WaitForSubscriptionResponse, error) {
 	var upTo position.List
 	if q.GetPosition() != "" {

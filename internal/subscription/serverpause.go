@@ -45,6 +45,7 @@ func (s *Server) storePause(ctx context.Context, q *gestav1.PauseSubscriptionReq
 	return s.store.Pause(ctx, resource.KindSubscription, q.GetName(), q.GetPaused())
 }
 
+// errDisabled returns the error for resuming a subscription whose definition disables it.
 func errDisabled(name string) error {
 	return errs.New(errs.Conflict, "subscription %s is disabled; apply it without disabled: true to enable it", name)
 }
@@ -71,11 +72,13 @@ func (s *Server) lanesOf(ctx context.Context, name string, lane *uint32) (int, e
 	return 0, errs.New(errs.Invalid, "lane requires a subscription name").With("field", "name")
 }
 
+// hasLane returns an error if lane is not nil and the subscription has no such lane.
 func (s *Server) hasLane(ctx context.Context, name string, lane *uint32) error {
 	_, err := s.lanesOf(ctx, name, lane)
 	return err
 }
 
+// pause applies a pause or a resume to the lanes on this node.
 func (s *Server) pause(ctx context.Context, q *gestav1.PauseSubscriptionRequest) (*gestav1.PauseSubscriptionResponse, error) {
 	if q.GetPaused() {
 		return &gestav1.PauseSubscriptionResponse{}, s.local.Pause(ctx, q.GetName(), q.Lane)

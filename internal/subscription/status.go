@@ -159,6 +159,7 @@ func (m *Subscriptions) Lanes(ctx context.Context, name string) ([]Status, error
 // statusConcurrency is how many lanes are queried at once, so that an unresponsive lane does not delay the others.
 const statusConcurrency = 64
 
+// statuses returns the status of each lane, in the same order. It queries them concurrently.
 func (m *Subscriptions) statuses(ctx context.Context, lanes []*laneRunner) []Status {
 	all := make([]Status, len(lanes))
 	var asked sync.WaitGroup

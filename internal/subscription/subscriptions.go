@@ -23,6 +23,7 @@ type Receiver struct {
 	TxSink TxSink
 }
 
+// close closes whichever sink is set.
 func (r Receiver) close() {
 	if r.Sink != nil {
 		r.Sink.Close()
@@ -125,7 +126,7 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 			all = slices.DeleteFunc(m.subscriptions(declared), func(s subscription) bool { return !which(&s) })
 			for i := range all {
 				if s := &all[i]; reading != nil {
-					s.reading, s.mark = reading, reading.Mark(s.spec.Reads)
+					s.reading, s.schemaMark = reading, reading.Mark(s.spec.Reads)
 				}
 			}
 			known, version = changed, change
@@ -142,7 +143,7 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 		Plan: plan,
 		Keep: (*laneRunner).adopt,
 		BeforeStop: func(r *laneRunner, next subscription) {
-			if next.change != r.sub.change || next.mark != r.sub.mark || next.paused && !r.sub.paused && !r.sub.exact() {
+			if next.change != r.sub.change || next.schemaMark != r.sub.schemaMark || next.paused && !r.sub.paused && !r.sub.exact() {
 				r.flushCheckpoint(ctx)
 			}
 		},

@@ -46,6 +46,7 @@ func (m *Subscriptions) Summaries(ctx context.Context, limit int) []*Summary {
 	return all
 }
 
+// firstNames returns the first limit subscription names in sorted order.
 func (m *Subscriptions) firstNames(limit int) (names []string) {
 	declared, _, _ := m.o.Declared("subscription")
 	for i := range declared {
@@ -55,6 +56,7 @@ func (m *Subscriptions) firstNames(limit int) (names []string) {
 	return names[:min(len(names), limit)]
 }
 
+// add includes a lane's state, lag and parked holds in the summary.
 func (s *Summary) add(lane *Status) {
 	s.States[lane.State]++
 	s.Lag += lane.Lag()
@@ -66,6 +68,7 @@ func (s *Summary) add(lane *Status) {
 	}
 }
 
+// count includes a subscription's counters in the summary.
 func (s *Summary) count(t *totals) {
 	s.Delivered += t.delivered.Load()
 	s.Attempts += t.attempts.Load()

@@ -47,11 +47,13 @@ func checkRetained(ctx context.Context, log Log, of *event.ReadSpec, at position
 	return err
 }
 
-// trimmedPrefix starts the reason that a lane reports when it stops because retention deleted undelivered events.
+// trimmedPrefix is the beginning of the status reason of a lane that has stopped because retention deleted (trimmed)
+// events before it delivered them.
 const trimmedPrefix = "trimmed: undelivered events were deleted"
 
-// trimmedFailure returns the failure for a subscription that lagged for longer than its retention hold. The message
-// identifies the lost events and explains how to continue.
+// trimmedFailure returns the failure for a subscription that lagged for longer than its retention hold. after is the
+// offset that the lane had reached, and err is the log's Trimmed error. table is set for a TxSink, for which the
+// message also suggests a rebuild.
 func trimmedFailure(after uint64, err error, table bool) *Failure {
 	first := "the first retained event"
 	if offset := errs.As(err).Details["first_offset"]; offset != "" {

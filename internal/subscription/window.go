@@ -7,7 +7,7 @@ type window struct {
 	bytes   int     // total size of items
 	read    uint64  // the offset up to which the log has been scanned
 	streams map[HoldKey]*stream
-	scan    uint64 // number of calls to pick
+	scan    uint64 // number of calls to pick, each of which is one scan of the items
 }
 
 // newWindow returns an empty window that begins at a checkpoint.

@@ -53,8 +53,8 @@ type worker struct {
 
 	supervised context.Context // set by run; identifies the lane to errs.Contain
 
-	in       chan func()
-	done     chan struct{}
+	in       chan func()   // functions to run on the loop; see post
+	done     chan struct{} // closed when the loop has ended
 	group    sync.WaitGroup
 	commands []*command
 	// follower reads the log for the current epoch until stopReading is called.
@@ -81,9 +81,9 @@ type Throttle interface {
 // command is an operator request that is queued for a lane's core.
 type command struct {
 	do    func(*Core) error
-	got   chan error
-	began bool
-	loads int
+	got   chan error // receives the result
+	began bool       // do has been called
+	loads int        // Core.Loads at that time
 }
 
 const (
@@ -95,6 +95,7 @@ const (
 	replayBytes, replayEvents = 1 << 20, 1000
 )
 
+// newWorker returns a worker that has not been started.
 func newWorker(src Source, set Settings, log Log, throttle Throttle, logger *slog.Logger) *worker {
 	set.Exact = src.TxSink != nil
 	if src.memory == nil {
@@ -202,6 +203,7 @@ func (w *worker) post(f func()) bool {
 	}
 }
 
+// load reads the checkpoint and passes the result to the core. It runs outside the worker's loop.
 func (w *worker) load(ctx context.Context) {
 	at, row, err := w.loadCursor(ctx)
 	if errs.Escalate(ctx, err) {
@@ -276,6 +278,7 @@ func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	return nil
 }
 
+// write writes a checkpoint to the log and passes the result to the core. It runs outside the worker's loop.
 func (w *worker) write(ctx context.Context, k *Write) {
 	err := w.logCursor.write(ctx, k.Cursor)
 	w.post(func() { w.core.Written(time.Now(), k, err) })
@@ -302,7 +305,8 @@ func (w *worker) read(ctx context.Context) {
 	}
 }
 
-// onRead passes the follower's events to the core.
+// onRead passes the follower's events to the core. live is set if they reach the end of the log, in which case the
+// lane's position is current and pending status requests are answered.
 func (w *worker) onRead(epoch uint64, events []Event, upTo position.Position, live bool) {
 	if w.core.Read(time.Now(), epoch, events, upTo); live {
 		w.answerStatus()
@@ -338,6 +342,7 @@ func (w *worker) status(ctx context.Context, head uint64) Status {
 	}
 }
 
+// answerStatus responds to all pending status requests.
 func (w *worker) answerStatus() {
 	w.count()
 	for _, got := range w.statusWaiters {
@@ -361,6 +366,7 @@ func (w *worker) replay(ctx context.Context, ask StreamRead) {
 	})
 }
 
+// readStream reads one batch of a held stream's events. more is true if the requested range has further events.
 func (w *worker) readStream(ctx context.Context, ask StreamRead) (events []Event, more bool, err error) {
 	spec := w.src.Spec
 	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(ask.HoldKey.Topic), []byte(ask.HoldKey.Key)
@@ -472,9 +478,10 @@ func (w *worker) withdraw(o *command, why error) {
 		"`gesta subscriptions describe` and retry", why)
 }
 
+// errCheckpointMoved is the result of a command whose effect was lost because the checkpoint was reloaded.
 var errCheckpointMoved = errs.New(errs.Unavailable, "another worker moved the checkpoint concurrently; check the status and retry")
 
-// processCommands starts the queued commands and responds to those that have settled.
+// processCommands starts the queued commands, and responds to those whose effects have been stored.
 func (w *worker) processCommands() {
 	left := w.commands[:0]
 	for _, o := range w.commands {
@@ -497,6 +504,7 @@ func (w *worker) processCommands() {
 	w.commands = left
 }
 
+// rejectCommands fails the queued commands when the worker stops.
 func (w *worker) rejectCommands() {
 	for _, o := range w.commands {
 		o.got <- supervisor.ErrWorkerStopped

@@ -29,14 +29,15 @@ type attempt struct {
 // attempts tracks the attempts of one subscription on one node. Like Core, it is a state machine without a clock and is
 // not safe for concurrent use.
 type attempts struct {
-	prefix      string // prefix of attempt names, which identifies the owning node
-	number      uint64
+	prefix      string     // prefix of attempt names, which identifies the owning node
+	number      uint64     // number of the last attempt
 	due         []*attempt // offered but not yet taken, in order
 	inFlight    map[string]*attempt
 	perConsumer map[string]int // number of attempts in flight per consumer
 	isolation   isolation
 }
 
+// newAttempts returns an empty set of attempts whose names begin with prefix.
 func newAttempts(prefix string) attempts {
 	return attempts{prefix: prefix, inFlight: map[string]*attempt{}, perConsumer: map[string]int{}, isolation: newIsolation()}
 }
@@ -74,6 +75,7 @@ func (a *attempts) settle(name string, verdict error) bool {
 	return t != nil
 }
 
+// end removes an attempt in flight and reports its result to the lane.
 func (a *attempts) end(t *attempt, err error) {
 	delete(a.inFlight, t.name)
 	a.isolation.ended(t)
@@ -120,6 +122,8 @@ func (a *attempts) expireLeases(now time.Time) (next time.Time) {
 	return next
 }
 
+// reclaim takes the selected attempts back from their consumers and fails them, so that the lanes redeliver the events.
+// lost is set if the consumers vanished or timed out instead of disconnecting cleanly.
 func (a *attempts) reclaim(which func(*attempt) bool, lost bool) {
 	var back []*attempt
 	for _, t := range a.inFlight {

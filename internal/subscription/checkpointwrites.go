@@ -42,12 +42,14 @@ type Write struct {
 	Cursor Cursor
 }
 
+// changed records that the checkpoint differs from the stored one.
 func (w *writes) changed(now time.Time) {
 	if !w.dirty {
 		w.dirty, w.since = true, now
 	}
 }
 
+// handle records n completed events that the next write must cover.
 func (w *writes) handle(now time.Time, n int) {
 	w.handled += n
 	w.changed(now)
@@ -68,19 +70,21 @@ func (w *writes) stale(now time.Time) string {
 // settled reports whether all mandatory writes have completed.
 func (w *writes) settled() bool { return !w.must && !(w.inFlight != 0 && w.taken.must) }
 
+// due reports whether a write should start now, given the checkpoint's current offset.
 func (w *writes) due(now time.Time, position uint64) bool {
 	return w.inFlight == 0 && !w.retry.After(now) &&
 		(w.must || w.handled >= writeEvents || w.dirty && !now.Before(w.since.Add(writeAfter)) || position-w.at >= writeOffsets)
 }
 
+// begin records the start of a write, which covers all pending changes.
 func (w *writes) begin(id uint64) {
 	w.inFlight, w.taken, w.pending = id, w.pending, pending{}
 }
 
-// end records the result of a write. The changes of a failed write become pending again.
-func (w *writes) end(now time.Time, position uint64, held bool) {
+// end records the result of a write of the given offset. The changes of a failed write become pending again.
+func (w *writes) end(now time.Time, position uint64, stored bool) {
 	taken := w.taken
-	if w.inFlight, w.taken = 0, (pending{}); held {
+	if w.inFlight, w.taken = 0, (pending{}); stored {
 		w.at = position
 		return
 	}

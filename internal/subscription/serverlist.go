@@ -60,10 +60,12 @@ func (s *Server) checkExists(ctx context.Context, name string) error {
 	return nil
 }
 
+// errNotDeclared returns the error for a subscription that does not exist.
 func errNotDeclared(name string) error {
 	return errs.New(errs.NotFound, "subscription %.80q not found; see `gesta get subscription`", name).With("field", "name")
 }
 
+// list returns the status of the selected lanes on this node.
 func (s *Server) list(ctx context.Context, q *gestav1.ListSubscriptionsRequest) (*gestav1.ListSubscriptionsResponse, error) {
 	lanes, err := s.local.Lanes(ctx, q.GetName())
 	list := &gestav1.ListSubscriptionsResponse{}
@@ -106,6 +108,7 @@ func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse
 	}
 }
 
+// missingLane returns the status entry for a lane that no node has reported. A paused subscription overrides state.
 func missingLane(s *subscription, state, reason string) *gestav1.SubscriptionLane {
 	if s.paused {
 		state = Paused
@@ -113,6 +116,7 @@ func missingLane(s *subscription, state, reason string) *gestav1.SubscriptionLan
 	return &gestav1.SubscriptionLane{Subscription: s.name, State: state, Reason: reason, PolicyHeld: s.policySuspended}
 }
 
+// laneMessage converts a lane's status to its API message.
 func laneMessage(l *Status) *gestav1.SubscriptionLane {
 	m := &gestav1.SubscriptionLane{
 		Subscription: l.Subscription, Shard: l.Shard, Lane: uint32(l.Lane), State: l.State, Reason: l.Reason,
@@ -130,6 +134,7 @@ func laneMessage(l *Status) *gestav1.SubscriptionLane {
 	return m
 }
 
+// milli converts Unix milliseconds to a time, and 0 to the zero time.
 func milli(at int64) time.Time {
 	if at == 0 {
 		return time.Time{}
@@ -137,6 +142,7 @@ func milli(at int64) time.Time {
 	return time.UnixMilli(at)
 }
 
+// timeMessage converts a time to a timestamp, and the zero time to nil.
 func timeMessage(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil

@@ -135,6 +135,8 @@ func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64)
 	}
 }
 
+// handled reports whether the lane has completed all events up to an offset. It returns an error if one of them is
+// parked, because waiting would not help.
 func (s *Status) handled(upTo uint64) (bool, error) {
 	waits := false
 	for _, h := range s.Held {

@@ -17,7 +17,7 @@ import (
 // unavailable. It lets the status report a growing lag for such a lane too.
 type idleLag struct {
 	mu     sync.Mutex
-	known  bool
+	known  bool // cursor is valid
 	cursor Cursor
 	reads  *event.ReadSpec // resumes after the last event that was scanned
 	keep   func(*eventwire.View) bool

@@ -20,7 +20,7 @@ type Condition interface {
 // condition applies the filters that the index cannot evaluate: topic patterns and the subscription's expression. It is
 // safe for concurrent use by several readers. An event on which the expression fails is counted and does not match.
 type condition struct {
-	topics   func(topic string) bool
+	topics   func(topic string) bool    // reports whether the lane reads a topic
 	all      bool                       // the read is already limited to the right topics
 	keep     func(*eventwire.View) bool // excludes the events of other lanes; nil if there is only one lane
 	migrator *migrator                  // nil if events are filtered as stored, without migration
@@ -28,9 +28,10 @@ type condition struct {
 	removals bool
 
 	mu    sync.Mutex
-	where Condition
-	last  []byte // the most recently checked topic
-	reads bool   // cached result of topics for last
+	where Condition // nil if the subscription has no expression
+	// readsTopic caches its last argument and result.
+	lastTopic []byte
+	lastMatch bool
 
 	errorsMu     sync.Mutex // separate from mu, so that a slow evaluation does not block status requests
 	filterErrors FilterErrors
@@ -47,6 +48,7 @@ type FilterErrors struct {
 	offset uint64 // of the last event, so that a restarted reader does not count events twice
 }
 
+// maxErrorTypes limits the length of FilterErrors.Types.
 const maxErrorTypes = 10
 
 // Match reports whether the subscription selects an event. It returns an error only after a panic, which must not
@@ -87,12 +89,13 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 // readsTopic reports whether the lane reads the topic. It caches the last result, because consecutive events often
 // share a topic.
 func (c *condition) readsTopic(topic []byte) bool {
-	if c.last == nil || !bytes.Equal(c.last, topic) {
-		c.last, c.reads = bytes.Clone(topic), c.topics(string(topic))
+	if c.lastTopic == nil || !bytes.Equal(c.lastTopic, topic) {
+		c.lastTopic, c.lastMatch = bytes.Clone(topic), c.topics(string(topic))
 	}
-	return c.reads
+	return c.lastMatch
 }
 
+// recordError counts an event on which the expression failed, unless it has been counted before.
 func (c *condition) recordError(v *eventwire.View, why error) {
 	c.errorsMu.Lock()
 	defer c.errorsMu.Unlock()

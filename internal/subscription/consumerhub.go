@@ -69,6 +69,7 @@ func (h *hub) deliver(ctx context.Context, e Event, lane *groupSink) error {
 	return ctx.Err()
 }
 
+// put offers an event to the consumers. ended is called with the result of the attempt.
 func (h *hub) put(e Event, lane *groupSink, ended func(error)) *attempt {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -181,6 +182,7 @@ func (h *hub) each(names []string, do func(i int) bool) (late []string) {
 	return late
 }
 
+// disconnect reclaims the events of a consumer that has left. lost is set if its connection failed.
 func (h *hub) disconnect(consumer string, lost bool) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -108,6 +108,7 @@ func (c *Core) skipWaiting(p HoldKey, revision uint64) bool {
 // another command must not make as a side effect.
 func (c *Core) needsResume() bool { return c.known.Lost || c.known.Paused }
 
+// errNeedsResume rejects an operator command while needsResume is true.
 var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or its checkpoint could not be loaded; check `gesta subscriptions describe` and resume it first")
 
 // Resume continues after a stop. If a TxSink's table was lost or replaced, the checkpoint is written first to record

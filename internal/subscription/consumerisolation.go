@@ -9,7 +9,7 @@ import "slices"
 // isolation tracks the events that must be delivered in isolation, and how many of them are available.
 type isolation struct {
 	events map[eventRef]bool
-	due    int
+	due    int // how many of them are waiting for a consumer
 	// busy contains the consumers that hold an isolated event. waiting is the consumer that is draining its other
 	// events in order to take the next one.
 	busy    map[string]bool
@@ -28,23 +28,27 @@ type eventRef struct {
 // otherwise accumulate.
 const maxIsolated = 4 * maxInFlight
 
+// newIsolation returns an isolation that tracks no events.
 func newIsolation() isolation { return isolation{events: map[eventRef]bool{}, busy: map[string]bool{}} }
 
+// ref returns the identity of the attempt's event, which is the same for all of its attempts.
 func (t *attempt) ref() eventRef { return eventRef{t.lane, t.event.View.Offset} }
 
-// offered records that an attempt has become available. dequeued records that it no longer is.
+// offered records that an attempt has become available, and marks it if its event must be isolated.
 func (a *isolation) offered(t *attempt) {
 	if t.suspect = a.events[t.ref()]; t.suspect {
 		a.due++
 	}
 }
 
+// dequeued records that an attempt is no longer available.
 func (a *isolation) dequeued(t *attempt) {
 	if t.suspect {
 		a.due--
 	}
 }
 
+// add marks the attempt's event for delivery in isolation.
 func (a *isolation) add(t *attempt) {
 	if len(a.events) >= maxIsolated {
 		clear(a.events)
@@ -55,6 +59,7 @@ func (a *isolation) add(t *attempt) {
 // forget clears the suspicion on an event whose consumer survived to return a verdict.
 func (a *isolation) forget(t *attempt) { delete(a.events, t.ref()) }
 
+// ended records the end of an attempt, after which its consumer may be eligible for other events.
 func (a *isolation) ended(t *attempt) {
 	a.changed = a.changed || a.busy[t.consumer] || a.due > 0
 	delete(a.busy, t.consumer)
@@ -74,7 +79,7 @@ func (a *attempts) choose(consumer string, limit int) (taken []*attempt) {
 		return nil
 	case a.isolation.due == 0:
 		n := 0
-		for n < min(limit, len(a.due)) && f.fits(a.due[n]) {
+		for n < min(limit, len(a.due)) && f.tryAdd(a.due[n]) {
 			n++
 		}
 		taken = slices.Clone(a.due[:n])
@@ -83,7 +88,7 @@ func (a *attempts) choose(consumer string, limit int) (taken []*attempt) {
 		return taken
 	}
 	a.due = slices.DeleteFunc(a.due, func(t *attempt) bool {
-		take := len(taken) < limit && !t.suspect && f.fits(t)
+		take := len(taken) < limit && !t.suspect && f.tryAdd(t)
 		if take {
 			taken = append(taken, t)
 		}
@@ -96,12 +101,12 @@ func (a *attempts) choose(consumer string, limit int) (taken []*attempt) {
 // of up to 4 MiB.
 const frameBytes = 1 << 20
 
-// frame is the number of bytes in a response.
+// frame is the size in bytes of a response that is being assembled.
 type frame int
 
-// fits adds the size of an attempt to f and reports whether the response is still within frameBytes. The first attempt
-// always fits.
-func (f *frame) fits(t *attempt) bool {
+// tryAdd adds the size of an attempt to f, and reports whether the response is still within frameBytes. The first
+// attempt always fits. Once one has not fit, no later one does.
+func (f *frame) tryAdd(t *attempt) bool {
 	first := *f == 0
 	*f += frame(len(t.event.Recorded) + len(t.event.StateData()))
 	return first || *f <= frameBytes

@@ -24,6 +24,7 @@ type change struct {
 	Freed []HoldKey `json:"freed,omitempty"`
 }
 
+// held is the stored form of one hold.
 type held struct {
 	HoldKey
 	Hold
@@ -46,6 +47,7 @@ func (c *Cursor) Changes(since *Cursor) []byte {
 	return c.encode(ch, since.Holds)
 }
 
+// encode completes ch with the cursor's fields and with the holds that differ from known, and returns it as JSON.
 func (c *Cursor) encode(ch change, known map[HoldKey]Hold) []byte {
 	ch.Position, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached = c.Position.String(), c.Ahead, c.Restart, c.Repeated, c.Reached
 	for p, h := range c.Holds {
@@ -61,6 +63,7 @@ func (c *Cursor) encode(ch change, known map[HoldKey]Hold) []byte {
 	return b
 }
 
+// compareHoldKeys orders hold keys by topic, stream key and revision.
 func compareHoldKeys(a, b HoldKey) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Alone, b.Alone))
 }
