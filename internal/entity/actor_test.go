@@ -45,12 +45,12 @@ func (w *world) checkHandlers() {
 			if k := w.core.entities.kinds[kindOf(key)]; k != nil {
 				e = k.entities[key]
 			}
-			if _, busy := h.inFlight[key]; !busy && (e == nil || !e.broken && (e.home == nil || e.home.att != h.a || e.session != s.session)) {
+			if _, busy := h.inFlight[key]; !busy && (e == nil || !e.broken && (e.binding == nil || e.binding.attachment != h.a || e.session != s.session)) {
 				w.t.Fatalf("a handler has session %d of %s, which the core does not know: %+v", s.session, key, e)
 			}
 		}
 		for id := range h.partial {
-			if !slices.ContainsFunc(w.loads, func(l *Loading) bool { return l.task == id }) {
+			if !slices.ContainsFunc(w.loads, func(l *LoadRequest) bool { return l.taskID == id }) {
 				w.t.Fatalf("a handler has parts of task %d, which is no longer loading", id)
 			}
 		}

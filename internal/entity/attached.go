@@ -35,12 +35,12 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 		err error
 	}
 	got := make(chan answer, 1)
-	ok := d.do(func(c *Core) {
+	ok := d.runOnLoop(func(c *Core) {
 		a, err := c.Attach(h)
 		if err == nil {
 			a.handler = handler
-			for _, s := range a.bindings {
-				s.detectCapabilities(handler)
+			for _, b := range a.bindings {
+				b.detectCapabilities(handler)
 			}
 		}
 		got <- answer{a, err}
@@ -62,7 +62,7 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 // Results passes a handler's results to the dispatcher and grants it credit to send that many more commands. The
 // dispatcher takes ownership of rs.
 func (h *Attached) Results(rs []*Result, credit int) {
-	h.d.do(func(c *Core) {
+	h.d.runOnLoop(func(c *Core) {
 		for _, r := range rs {
 			c.Result(h.a, r)
 		}
@@ -73,24 +73,24 @@ func (h *Attached) Results(rs []*Result, credit int) {
 }
 
 // Sent reports that all frames passed to Handler.Send have been sent.
-func (h *Attached) Sent() { h.d.do(func(c *Core) { c.Sent(h.a) }) }
+func (h *Attached) Sent() { h.d.runOnLoop(func(c *Core) { c.Sent(h.a) }) }
 
 // Drain stops new tasks for the handler. A drain message follows the last task.
 func (h *Attached) Drain(reason string) {
-	h.d.do(func(c *Core) { c.Drain(h.a, reason) })
+	h.d.runOnLoop(func(c *Core) { c.Drain(h.a, reason) })
 }
 
 // Detach removes the handler and reassigns its tasks in flight.
 func (h *Attached) Detach(reason string) {
-	h.d.do(func(c *Core) { c.Detach(h.a, reason) })
+	h.d.runOnLoop(func(c *Core) { c.Detach(h.a, reason) })
 }
 
 // Lost is like Detach, for a process that crashed or whose connection broke.
 func (h *Attached) Lost(reason string) {
-	h.d.do(func(c *Core) { c.Lost(h.a, reason) })
+	h.d.runOnLoop(func(c *Core) { c.Lost(h.a, reason) })
 }
 
 // Displace detaches the handlers of a kind unless they belong to service, which owns the kind in the cluster.
 func (d *Dispatcher) Displace(kind, service string) {
-	d.do(func(c *Core) { c.Displace(kind, service) })
+	d.runOnLoop(func(c *Core) { c.Displace(kind, service) })
 }

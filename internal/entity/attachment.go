@@ -15,14 +15,14 @@ type Attachment struct {
 	credit        int
 	tasks         map[uint64]*activeTask
 	lastResponse  int64            // time of the last result, in Unix nanoseconds
-	stalled       bool             // unresponsive, so other processes are preferred
+	unresponsive  bool             // unresponsive, so other processes are preferred
 	lateEvictions map[uint64]Evict // by task ID: sessions to evict when a timed-out task returns
 	draining      bool
 	detached      bool
 	crashed       bool // the process crashed or its connection broke
 	dirty         bool
-	frame         Frame      // the next frame to send
-	parts         []*Loading // loads waiting for their latest part to be sent
+	frame         Frame          // the next frame to send
+	parts         []*LoadRequest // loads waiting for their latest part to be sent
 
 	handler Handler // used only by the dispatcher
 }
@@ -47,8 +47,8 @@ func (a *Attachment) sortedTasks() []*activeTask {
 	return tasks
 }
 
-// loading reports whether a process is folding a long history.
-func (a *Attachment) loading(now time.Time) bool {
+// foldsLongHistory reports whether a process is folding a long history.
+func (a *Attachment) foldsLongHistory(now time.Time) bool {
 	for _, t := range a.tasks {
 		if t.loadOnly && !t.overdue(now) {
 			return true

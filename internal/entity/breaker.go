@@ -38,72 +38,72 @@ type circuitBreakers struct {
 }
 
 // recordSuccess records a success of a handler for one entity kind, which closes its circuit breaker for that kind.
-func (b *circuitBreakers) recordSuccess(s *binding) {
-	s.breaker = breaker{}
-	b.report(s, false)
+func (cb *circuitBreakers) recordSuccess(b *binding) {
+	b.breaker = breaker{}
+	cb.report(b, false)
 }
 
 // recordFailure records the failure of an entity's task. An entity counts only once in a handler's failure streak, because its
 // repeated failures say nothing about other entities. The trial task of an open breaker always counts.
-func (b *circuitBreakers) recordFailure(s *binding, e *entity) {
-	if e.circuit == nil {
-		e.circuit = &entityBreaker{}
+func (cb *circuitBreakers) recordFailure(b *binding, e *entity) {
+	if e.breaker == nil {
+		e.breaker = &entityBreaker{}
 	}
-	if e.circuit.fail(b.now) && e.circuit.failures == breakerThreshold {
-		b.faults.warn(e.kind, "entity circuit breaker opened; its commands fail immediately until one of its tasks succeeds", "key", e.key, "process", s.att.name, "failures", e.circuit.failures)
+	if e.breaker.fail(cb.now) && e.breaker.failures == breakerThreshold {
+		cb.faults.warn(e.kind, "entity circuit breaker opened; its commands fail immediately until one of its tasks succeeds", "key", e.key, "process", b.attachment.name, "failures", e.breaker.failures)
 	}
-	if s.failures == 0 {
-		s.streak = b.newID()
+	if b.failures == 0 {
+		b.streak = cb.newID()
 	}
-	if e.circuit.streak == s.streak && s.openUntil.IsZero() {
+	if e.breaker.streak == b.streak && b.openUntil.IsZero() {
 		return
 	}
-	e.circuit.streak = s.streak
-	if s.fail(b.now) {
-		b.report(s, true)
+	e.breaker.streak = b.streak
+	if b.fail(cb.now) {
+		cb.report(b, true)
 	}
 }
 
 // check returns an error if the circuit breaker of the entity or of its handler is open.
-func (b *circuitBreakers) check(e *entity, s *binding) error {
-	if e.circuit != nil && b.now.Before(e.circuit.openUntil) {
-		return errOpen(&e.circuit.breaker, "%s/%s at handler %s", e.kind.name, e.key, s.att.name)
+func (cb *circuitBreakers) check(e *entity, b *binding) error {
+	if e.breaker != nil && cb.now.Before(e.breaker.openUntil) {
+		return errBreakerOpen(&e.breaker.breaker, "%s/%s at handler %s", e.kind.name, e.key, b.attachment.name)
 	}
-	if b.isOpen(s) {
-		return errOpen(&s.breaker, "%s at handler %s", e.kind.name, s.att.name)
+	if cb.isOpen(b) {
+		return errBreakerOpen(&b.breaker, "%s at handler %s", e.kind.name, b.attachment.name)
 	}
 	return nil
 }
 
-func errOpen(b *breaker, what string, args ...any) error {
+func errBreakerOpen(b *breaker, what string, args ...any) error {
 	args = append(args, b.failures, b.openUntil.UTC().Format(time.RFC3339))
 	return errs.New(errs.Unavailable, "the circuit breaker for "+what+" is open after %d consecutive task failures; the command was not executed; retry after %s", args...).With("reason", "circuit_breaker")
 }
 
 // isOpen reports whether a binding's circuit breaker blocks a task. After the backoff, it admits one trial task and
 // stays open until that task is answered.
-func (b *circuitBreakers) isOpen(s *binding) bool {
-	if s.openUntil.IsZero() {
+func (cb *circuitBreakers) isOpen(b *binding) bool {
+	if b.openUntil.IsZero() {
 		return false
 	}
-	if b.now.Before(s.openUntil) {
+	if cb.now.Before(b.openUntil) {
 		return true
 	}
-	s.openUntil = b.now.Add(max(s.conf.Timeout, s.backoff))
+	b.openUntil = cb.now.Add(max(b.conf.Timeout, b.backoff))
 	return false
 }
 
-func (b *circuitBreakers) report(s *binding, open bool) {
-	if s.open == open {
+func (cb *circuitBreakers) report(b *binding, open bool) {
+	if b.open == open {
 		return
 	}
-	s.open = open
+	b.open = open
 	if open {
-		b.cfg.Logger.Error("circuit breaker opened; commands fail immediately until the handler recovers", "kind", s.kind.name, "process", s.att.name, "failures", s.failures, "until", s.openUntil)
+		cb.cfg.Logger.Error("circuit breaker opened; commands fail immediately until the handler recovers", "kind", b.kind.name, "process", b.attachment.name, "failures", b.failures, "until", b.openUntil)
 	} else {
-		b.cfg.Logger.Info("circuit breaker closed", "kind", s.kind.name, "process", s.att.name)
+		cb.cfg.Logger.Info("circuit breaker closed", "kind", b.kind.name, "process", b.attachment.name)
 	}
-	if notify := b.cfg.Listener.Breaker; notify != nil {
-		notify(s.kind.name, open)
+	if notify := cb.cfg.Listener.Breaker; notify != nil {
+		notify(b.kind.name, open)
 	}
 }

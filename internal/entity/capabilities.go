@@ -17,10 +17,10 @@ type (
 // capabilities records the marker interfaces that a binding's handler implements.
 type capabilities struct{ oneByOne, foldsOnce bool }
 
-func (s *binding) detectCapabilities(h Handler) {
-	_, s.stateless = h.(Stateless)
-	_, s.oneByOne = h.(OneByOne)
-	_, s.foldsOnce = h.(FoldsOnce)
+func (b *binding) detectCapabilities(h Handler) {
+	_, b.stateless = h.(Stateless)
+	_, b.oneByOne = h.(OneByOne)
+	_, b.foldsOnce = h.(FoldsOnce)
 }
 
 // hasAllStates reports whether a commit has a state for each of its events.
@@ -29,10 +29,10 @@ func (w *write) hasAllStates() bool {
 }
 
 // errIncomplete returns the error for a decision whose events cannot all be stored with their states.
-func (b *commitBuilder) errIncomplete() error {
-	if b.cfg.EveryState == nil || !b.cfg.EveryState() {
+func (cb *commitBuilder) errIncomplete() error {
+	if cb.cfg.EveryState == nil || !cb.cfg.EveryState() {
 		return errs.New(errs.Unavailable, "cannot store a state for each event of a multi-event decision until all nodes are upgraded; retry after the upgrade")
 	}
 	return errs.New(errs.TooLarge, "the decision's events and their states do not fit in one commit (commit_bytes is %d, state_bytes is %d)",
-		b.cfg.Limits.CommitBytes, b.cfg.Limits.StateBytes).With("limit", "commit_bytes")
+		cb.cfg.Limits.CommitBytes, cb.cfg.Limits.StateBytes).With("limit", "commit_bytes")
 }

@@ -21,7 +21,7 @@ const (
 // command is the core's state for one call.
 type command struct {
 	call       *Call
-	e          *entity
+	entity     *entity
 	phase      phase
 	answered   bool // the caller has its response; any remaining work only settles the log
 	suspect    bool // was in flight when a handler process crashed
@@ -40,10 +40,10 @@ type command struct {
 	reply     *event.Payload
 	state     *event.State
 	err       error
-	confirm   *Confirm     // the confirmation that covers it
-	original  *event.Known // the original outcome, if the command is a duplicate
-	confirmed bool         // can be answered without a further confirmation
-	redo      bool         // not decided; only keeps its place among the commands to redo
+	confirm   *Confirmation // the confirmation that covers it
+	original  *event.Known  // the original outcome, if the command is a duplicate
+	confirmed bool          // can be answered without a further confirmation
+	redo      bool          // not decided; only keeps its place among the commands to redo
 	due       time.Time
 }
 
@@ -55,23 +55,23 @@ func (cmd *command) resetDecision() {
 	cmd.phase, cmd.write, cmd.reply, cmd.state, cmd.err, cmd.confirm, cmd.confirmed, cmd.redo = phaseQueued, nil, nil, nil, nil, nil, false, false
 }
 
-func (cmd *command) overdue(now time.Time) error {
+func (cmd *command) expiryError(now time.Time) error {
 	late := !cmd.call.Deadline.IsZero() && now.After(cmd.call.Deadline)
 	switch {
 	case cmd.phase == phaseDecided && cmd.write != nil && late:
 		return errs.New(errs.UnknownOutcome, "deadline exceeded while storing the command's result; it may have been committed; retry with the same ID")
 	case cmd.phase == phaseInTask && late:
 		return errs.New(errs.UnknownOutcome, "deadline exceeded while the handler was executing the command; it may still be committed; retry with the same ID")
-	case cmd.phase == phaseQueued && (cmd.e.waits || len(cmd.e.kind.bindings) == 0) && (late || now.Sub(cmd.call.Received) >= waitForHandler):
-		return errNoHandler(cmd.e.kind, cmd.e.key, cmd.e.requires)
+	case cmd.phase == phaseQueued && (cmd.entity.awaitsHandler || len(cmd.entity.kind.bindings) == 0) && (late || now.Sub(cmd.call.Received) >= handlerWaitTimeout):
+		return errNoHandler(cmd.entity.kind, cmd.entity.key, cmd.entity.requiredVersions)
 	case late:
 		return errs.New(errs.Unavailable, "deadline exceeded before the command was executed; nothing was written; retry later")
 	}
 	return nil
 }
 
-// contents returns the digest of a command's name and payload. It excludes the ID, because a retry may use a new one.
-func (cmd *command) contents() [32]byte {
+// contentDigest returns the digest of a command's name and payload. It excludes the ID, because a retry may use a new one.
+func (cmd *command) contentDigest() [32]byte {
 	if cmd.digest == ([32]byte{}) {
 		cmd.digest = event.RequestDigest(cmd.call.Command, &cmd.call.Payload)
 	}

@@ -19,20 +19,20 @@ type commandTable struct {
 
 // idKey identifies a command by its entity and caller-supplied ID.
 type idKey struct {
-	e  *entity
-	id string
+	entity *entity
+	id     string
 }
 
 // join makes a command share the outcome of an unfinished one with the same ID.
 func (t *commandTable) join(first, cmd *command) {
 	if first.digest != cmd.digest {
-		t.out.answer(cmd.call, errSameID(cmd.call.ID))
+		t.out.answer(cmd.call, errIDReused(cmd.call.ID))
 		return
 	}
 	first.duplicates = append(first.duplicates, cmd.call)
 }
 
-func errSameID(id string) error {
+func errIDReused(id string) error {
 	return errs.New(errs.Invalid, "command ID %q was already used with different content; use a new ID for a new command, and send retries unchanged", id).With("field", "id")
 }
 
@@ -57,10 +57,10 @@ func (t *commandTable) end(cmd *command, o Outcome, err error) {
 func (t *commandTable) drop(cmd *command) {
 	cmd.phase = phaseEnded
 	t.pending.remove(cmd)
-	cmd.e.kind.queued--
-	cmd.e.count--
+	cmd.entity.kind.queued--
+	cmd.entity.numCommands--
 	if id := cmd.call.ID; id != "" {
-		at := idKey{cmd.e, id}
+		at := idKey{cmd.entity, id}
 		if t.byID[at] == cmd {
 			delete(t.byID, at)
 		}
@@ -92,14 +92,14 @@ func (t *commandTable) endCommitted(e *entity, cmd *command) {
 // endDuplicate answers a command that has already been executed.
 func (t *commandTable) endDuplicate(cmd *command, o *event.Outcome, digest [32]byte) {
 	if digest != cmd.digest {
-		t.end(cmd, Outcome{}, errSameID(cmd.call.ID))
+		t.end(cmd, Outcome{}, errIDReused(cmd.call.ID))
 		return
 	}
-	t.end(cmd, repeated(o), nil)
+	t.end(cmd, duplicateOutcome(o), nil)
 }
 
-// repeated returns the outcome for a duplicate of the command that produced o.
-func repeated(o *event.Outcome) Outcome {
+// duplicateOutcome returns the outcome for a duplicate of the command that produced o.
+func duplicateOutcome(o *event.Outcome) Outcome {
 	s := &o.Streams[0]
 	return Outcome{Reply: o.Reply, Revision: s.LastRevision, Position: o.Position, Events: int(s.LastRevision - s.FirstRevision + 1), Repeated: true}
 }
@@ -113,9 +113,9 @@ func (t *commandTable) endIfResolved(e *entity, cmd *command) bool {
 	w := &cmd.write.call
 	switch {
 	case w.Err == nil && w.Outcome.Repeated:
-		t.end(cmd, repeated(&w.Outcome), nil)
+		t.end(cmd, duplicateOutcome(&w.Outcome), nil)
 	case w.Err == nil && w.Outcome.Overtaken:
-		o := repeated(&w.Outcome)
+		o := duplicateOutcome(&w.Outcome)
 		o.Reply, o.Repeated, o.Overtaken = cmd.reply, false, true
 		t.end(cmd, o, nil)
 	case w.Err == nil:

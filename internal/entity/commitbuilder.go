@@ -20,12 +20,12 @@ type commitBuilder struct {
 
 // accept processes an accepted decision and submits its commit, if it has one. It returns false if it discarded a write
 // that the handler has already applied to its session.
-func (b *commitBuilder) accept(s *binding, e *entity, cmd *command, d *Decision) bool {
-	if err := b.checkDecision(d, cmd.call.ReturnState); err != nil {
-		b.rejectDecision(s, e, cmd, err)
+func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision) bool {
+	if err := cb.checkDecision(d, cmd.call.ReturnState); err != nil {
+		cb.rejectDecision(b, e, cmd, err)
 		return len(d.Events) == 0 && !d.Delete
 	}
-	b.dropInvalidState(e, d)
+	cb.dropInvalidState(e, d)
 	cmd.reply = d.Reply
 	if cmd.call.ReturnState {
 		cmd.state = d.State
@@ -35,17 +35,17 @@ func (b *commitBuilder) accept(s *binding, e *entity, cmd *command, d *Decision)
 		return true
 	}
 	w := &write{cmd: cmd}
-	w.append[0].Topic, w.append[0].Key = e.kind.topic, e.bytes
+	w.append[0].Topic, w.append[0].Key = e.kind.topic, e.keyBytes
 	w.commit.Streams = w.append[:]
-	if err := b.prepare(s, e, cmd, d, w); err != nil {
-		b.rejectDecision(s, e, cmd, err)
+	if err := cb.prepare(b, e, cmd, d, w); err != nil {
+		cb.rejectDecision(b, e, cmd, err)
 		return false
 	}
 	n := len(w.append[0].Events)
 	w.append[0].Expect = event.Expect{Kind: event.Exact, Revision: e.revision}
 	w.call.Commit, w.call.User = &w.commit, w
-	if e.last != nil {
-		w.commit.RestsOn = e.last.write.lastEventID()
+	if e.lastWrite != nil {
+		w.commit.RestsOn = e.lastWrite.write.lastEventID()
 	} else if e.deleted {
 		w.commit.RestsOn = e.tombstone // the entity is being recreated
 	}
@@ -54,28 +54,28 @@ func (b *commitBuilder) accept(s *binding, e *entity, cmd *command, d *Decision)
 	if w.commit.State != nil {
 		e.snapshotAt = e.revision
 	}
-	e.unresolved++
-	e.last = cmd
+	e.pendingWrites++
+	e.lastWrite = cmd
 	cmd.write, cmd.events = w, n
 	e.markDecided(cmd)
-	b.out.step.Commits = append(b.out.step.Commits, &w.call)
+	cb.out.step.Commits = append(cb.out.step.Commits, &w.call)
 	return true
 }
 
 // rejectDecision fails a command whose decision is invalid, and notifies the handler.
-func (b *commitBuilder) rejectDecision(s *binding, e *entity, cmd *command, err error) {
-	b.faults.report(s, Fault{Kind: e.kind.name, Key: e.key, Err: err})
+func (cb *commitBuilder) rejectDecision(b *binding, e *entity, cmd *command, err error) {
+	cb.faults.report(b, Fault{Kind: e.kind.name, Key: e.key, Err: err})
 	cmd.err, cmd.confirmed = err, true
 	e.markDecided(cmd)
 }
 
 // prepare fills in the events, reply and snapshots of a commit.
-func (b *commitBuilder) prepare(s *binding, e *entity, cmd *command, d *Decision, w *write) error {
+func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decision, w *write) error {
 	stamp := event.Stamp{ID: cmd.id, Time: cmd.call.Received, Metadata: cmd.call.Metadata, Cause: cmd.id}
-	if s.conf.Events != nil {
-		stamp.Declared = s.conf.reads
+	if b.conf.Events != nil {
+		stamp.Declared = b.conf.reads
 	}
-	events, size, err := b.stamper.Prepare(&stamp, d.Events, d.Delete, w.event[:0], &b.cfg.Limits)
+	events, size, err := cb.stamper.Prepare(&stamp, d.Events, d.Delete, w.event[:0], &cb.cfg.Limits)
 	if err != nil {
 		return badDecision(err)
 	}
@@ -87,30 +87,30 @@ func (b *commitBuilder) prepare(s *binding, e *entity, cmd *command, d *Decision
 			w.commit.Bytes += len(d.Reply.Data)
 		}
 	}
-	if w.commit.State = b.snapshotFor(s, e, d, e.revision+uint64(len(events)), b.cfg.Limits.CommitBytes-w.commit.Bytes); w.commit.State != nil {
+	if w.commit.State = cb.snapshotFor(b, e, d, e.revision+uint64(len(events)), cb.cfg.Limits.CommitBytes-w.commit.Bytes); w.commit.State != nil {
 		w.commit.Bytes += len(w.commit.State.Data)
-		b.addEarlierStates(s, d, w)
+		cb.addEarlierStates(b, d, w)
 	}
-	if s.foldsOnce && !w.hasAllStates() {
-		return b.errIncomplete()
+	if b.foldsOnce && !w.hasAllStates() {
+		return cb.errIncomplete()
 	}
-	if w.commit.Bytes > b.cfg.Limits.CommitBytes {
-		return errs.New(errs.TooLarge, "the decision is %d bytes including its reply and state, which exceeds commit_bytes (%d)", w.commit.Bytes, b.cfg.Limits.CommitBytes).With("limit", "commit_bytes")
+	if w.commit.Bytes > cb.cfg.Limits.CommitBytes {
+		return errs.New(errs.TooLarge, "the decision is %d bytes including its reply and state, which exceeds commit_bytes (%d)", w.commit.Bytes, cb.cfg.Limits.CommitBytes).With("limit", "commit_bytes")
 	}
 	return nil
 }
 
 // snapshotFor returns the snapshot to store with a commit, or nil if none is due or it does not fit in room bytes.
-func (b *commitBuilder) snapshotFor(s *binding, e *entity, d *Decision, revision uint64, room int) *event.State {
+func (cb *commitBuilder) snapshotFor(b *binding, e *entity, d *Decision, revision uint64, room int) *event.State {
 	if d.Delete {
 		return &event.State{Payload: event.Payload{Type: event.Tombstone}}
 	}
-	if s.conf.Every == 0 || d.State == nil || revision < e.snapshotAt+s.conf.Every {
+	if b.conf.Every == 0 || d.State == nil || revision < e.snapshotAt+b.conf.Every {
 		return nil
 	}
 	switch {
-	case !s.conf.writes(d.State):
-		b.reportStateMismatch(s, e, d.State)
+	case !b.conf.writes(d.State):
+		cb.reportStateMismatch(b, e, d.State)
 		e.snapshotAt = revision // wait a full snapshot interval before trying again
 		return nil
 	case len(d.State.Data) > room:
@@ -121,8 +121,8 @@ func (b *commitBuilder) snapshotFor(s *binding, e *entity, d *Decision, revision
 
 // addEarlierStates adds the states after the commit's other events, for a kind that stores every state. It adds none if
 // any is missing or they do not fit; they are then folded on demand.
-func (b *commitBuilder) addEarlierStates(s *binding, d *Decision, w *write) {
-	if s.conf.Every != 1 || len(w.append[0].Events) == 1 || b.cfg.EveryState == nil || !b.cfg.EveryState() {
+func (cb *commitBuilder) addEarlierStates(b *binding, d *Decision, w *write) {
+	if b.conf.Every != 1 || len(w.append[0].Events) == 1 || cb.cfg.EveryState == nil || !cb.cfg.EveryState() {
 		return
 	}
 	states := d.EarlierStates
@@ -133,12 +133,12 @@ func (b *commitBuilder) addEarlierStates(s *binding, d *Decision, w *write) {
 		return
 	}
 	for i := range states {
-		if !s.conf.writes(&states[i]) || checkState(&states[i], &b.cfg.Limits) != nil {
+		if !b.conf.writes(&states[i]) || checkState(&states[i], &cb.cfg.Limits) != nil {
 			return
 		}
 	}
 	w.commit.EarlierStates = states
-	if size := w.commit.EarlierBytes(); size <= b.cfg.Limits.CommitBytes-w.commit.Bytes {
+	if size := w.commit.EarlierBytes(); size <= cb.cfg.Limits.CommitBytes-w.commit.Bytes {
 		w.commit.Bytes += size
 	} else {
 		w.commit.EarlierStates = nil
@@ -147,40 +147,40 @@ func (b *commitBuilder) addEarlierStates(s *binding, d *Decision, w *write) {
 
 // reportStateMismatch reports a state whose type or version was not declared. No handler could load it, so it is not
 // stored.
-func (b *commitBuilder) reportStateMismatch(s *binding, e *entity, is *event.State) {
-	b.faults.count(e.kind, "state")
-	if s.stateMismatchReported {
+func (cb *commitBuilder) reportStateMismatch(b *binding, e *entity, state *event.State) {
+	cb.faults.count(e.kind, "state")
+	if b.stateMismatchReported {
 		return
 	}
-	s.stateMismatchReported = true
-	b.faults.report(s, Fault{Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the state is %.80q version %d, but the handler declared %q version %d; no snapshot is stored, so loading replays all events; return the declared type and version", is.Type, is.Version, s.conf.State, s.conf.Version)})
+	b.stateMismatchReported = true
+	cb.faults.report(b, Fault{Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the state is %.80q version %d, but the handler declared %q version %d; no snapshot is stored, so loading replays all events; return the declared type and version", state.Type, state.Version, b.conf.State, b.conf.Version)})
 }
 
 // dropInvalidState drops a state that is too large to store or cache. The decision remains valid, but loading takes
 // longer.
-func (b *commitBuilder) dropInvalidState(e *entity, d *Decision) {
-	err := checkState(d.State, &b.cfg.Limits)
+func (cb *commitBuilder) dropInvalidState(e *entity, d *Decision) {
+	err := checkState(d.State, &cb.cfg.Limits)
 	if err == nil {
 		return
 	}
 	d.State = nil
 	e.snapshotAt = e.revision + uint64(len(d.Events)) // wait a full snapshot interval before trying again
-	b.faults.count(e.kind, "state")
-	b.faults.warn(e.kind, "entity snapshot not stored, so loading replays all events; reduce the size of the state", "key", e.key, "revision", e.snapshotAt, "error", err)
+	cb.faults.count(e.kind, "state")
+	cb.faults.warn(e.kind, "entity snapshot not stored, so loading replays all events; reduce the size of the state", "key", e.key, "revision", e.snapshotAt, "error", err)
 }
 
 // checkDecision validates a decision against the limits. The state is checked only if the caller requested it.
-func (b *commitBuilder) checkDecision(d *Decision, wantsState bool) error {
+func (cb *commitBuilder) checkDecision(d *Decision, wantsState bool) error {
 	if d.Actions > 0 {
 		return errs.New(errs.Unsupported, "the decision contains actions, which this version does not support; nothing was written; upgrade Gesta, or remove the actions").With("field", "actions")
 	}
 	if d.Reply != nil {
-		if err := event.CheckPayload("reply", d.Reply, "reply_bytes", b.cfg.Limits.ReplyBytes); err != nil {
+		if err := event.CheckPayload("reply", d.Reply, "reply_bytes", cb.cfg.Limits.ReplyBytes); err != nil {
 			return badDecision(err)
 		}
 	}
 	if wantsState {
-		return checkState(d.State, &b.cfg.Limits)
+		return checkState(d.State, &cb.cfg.Limits)
 	}
 	return nil
 }

@@ -36,17 +36,17 @@ const Losses = "losses"
 
 // Limits and timings of the core.
 const (
-	// waitForHandler is how long a command waits for a handler of its kind. It is long enough for a restart.
-	waitForHandler = 5 * time.Second
-	// batchCommands and batchBytes limit the commands of one task. Larger batches would only add latency.
-	batchCommands = 64
-	batchBytes    = 256 * limits.KiB
-	// partBytes is the amount of an entity's history that is read and sent at once.
-	partBytes = limits.MiB
+	// handlerWaitTimeout is how long a command waits for a handler of its kind. It is long enough for a restart.
+	handlerWaitTimeout = 5 * time.Second
+	// maxTaskCommands and maxTaskBytes limit the commands of one task. Larger batches would only add latency.
+	maxTaskCommands = 64
+	maxTaskBytes    = 256 * limits.KiB
+	// maxPartBytes is the amount of an entity's history that is read and sent at once.
+	maxPartBytes = limits.MiB
 	// maxConflictRetries is how often a command is decided again because of concurrent writes to its stream.
 	maxConflictRetries = 16
-	// maxMissing is how many consecutive times a handler may report that it lacks an entity's session.
-	maxMissing = 3
+	// maxMissingSessions is how many consecutive times a handler may report that it lacks an entity's session.
+	maxMissingSessions = 3
 	// maxLateEvictions limits the sessions that are tracked for eviction after a timeout. Beyond it, the handler keeps
 	// them.
 	maxLateEvictions = 4096

@@ -71,8 +71,8 @@ func (c *Core) Execute(call *Call) { c.exec.execute(call) }
 func (c *Core) Fold(call *Call, at uint64) { c.folds.query(call, at) }
 
 // Loaded processes a load from Step.Loads after the caller has set its result.
-func (c *Core) Loaded(l *Loading) {
-	if l.f == nil {
+func (c *Core) Loaded(l *LoadRequest) {
+	if l.fold == nil {
 		c.exec.loaded(l)
 	} else if released := c.folds.loaded(l); !released {
 		return
@@ -84,7 +84,7 @@ func (c *Core) Loaded(l *Loading) {
 func (c *Core) Committed(call *event.Call) { c.exec.committed(call) }
 
 // Confirmed processes a confirmation from Step.Confirms after the caller has set its result.
-func (c *Core) Confirmed(q *Confirm) { c.exec.confirmed(q) }
+func (c *Core) Confirmed(q *Confirmation) { c.exec.confirmed(q) }
 
 // Sent reports that all frames taken for a handler have been sent, and resumes its multipart loads.
 func (c *Core) Sent(a *Attachment) { c.out.resumeParts(a) }
@@ -120,7 +120,7 @@ func (c *Core) redirectWaiting() {
 		waiting, folds := k.waiting, k.folds
 		k.waiting, k.folds = nil, nil
 		for _, e := range waiting {
-			e.waits = false
+			e.awaitsHandler = false
 			for cmd := e.queue.first; cmd != nil; cmd = cmd.next {
 				cmd.call.Losses = c.crashes.statsOf(cmd).crashes
 			}

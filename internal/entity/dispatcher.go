@@ -61,25 +61,25 @@ type Dispatcher struct {
 	ctx    context.Context
 	cancel context.CancelFunc
 
-	seen    versionIndex
-	configs sync.Map // kind name → current *KindConfig
+	versions versionIndex
+	configs  sync.Map // kind name → current *KindConfig
 }
 
 // inbox collects input for the loop from other goroutines.
 type inbox struct {
 	calls     []*Call
 	committed []*event.Call
-	loaded    []*Loading
-	confirmed []*Confirm
-	do        []func(*Core)
+	loaded    []*LoadRequest
+	confirmed []*Confirmation
+	funcs     []func(*Core)
 }
 
 func (in *inbox) empty() bool {
-	return len(in.calls)+len(in.committed)+len(in.loaded)+len(in.confirmed)+len(in.do) == 0
+	return len(in.calls)+len(in.committed)+len(in.loaded)+len(in.confirmed)+len(in.funcs) == 0
 }
 
-// readers is the number of pooled goroutines that read from the log.
-const readers = 8
+// numReaders is the number of pooled goroutines that read from the log.
+const numReaders = 8
 
 // Open starts a dispatcher.
 func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
@@ -91,23 +91,23 @@ func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
 		d.group.Go(func() { s.run(d.stop) })
 	}
 	d.group.Go(d.loop)
-	for range readers {
-		d.group.Go(d.read)
+	for range numReaders {
+		d.group.Go(d.readLoop)
 	}
 	return d
 }
 
 // Execute queues calls. Commands for one entity are decided in this order. Known duplicates are answered immediately.
 func (d *Dispatcher) Execute(calls []*Call) {
-	fresh := make([]*Call, 0, len(calls))
-	var room [512]byte
-	names := room[:0]
+	queued := make([]*Call, 0, len(calls))
+	var buf [512]byte
+	names := buf[:0]
 	for _, call := range calls {
 		if call.ID == "" || call.Command == "" || !d.answerDuplicate(call, &names) {
-			fresh = append(fresh, call)
+			queued = append(queued, call)
 		}
 	}
-	d.post(func(in *inbox) { in.calls = append(in.calls, fresh...) })
+	d.post(func(in *inbox) { in.calls = append(in.calls, queued...) })
 }
 
 // answerDuplicate answers a command that has already been executed, and reports whether it did. It can miss a
@@ -123,9 +123,9 @@ func (d *Dispatcher) answerDuplicate(call *Call, names *[]byte) bool {
 	case !ok:
 		return false
 	case digest != event.RequestDigest(call.Command, &call.Payload):
-		call.Err = errSameID(call.ID)
+		call.Err = errIDReused(call.ID)
 	default:
-		call.Outcome = repeated(&o)
+		call.Outcome = duplicateOutcome(&o)
 	}
 	if listener := d.cfg.Listener; listener != nil && listener.Executed != nil {
 		listener.Executed(call.Kind, d.clock.Now().Sub(call.Received), call.Outcome.Repeated, call.Err)
@@ -136,7 +136,7 @@ func (d *Dispatcher) answerDuplicate(call *Call, names *[]byte) bool {
 
 // Fold queues a query for the state at a revision.
 func (d *Dispatcher) Fold(call *Call, at uint64) {
-	if !d.do(func(c *Core) { c.Fold(call, at) }) {
+	if !d.runOnLoop(func(c *Core) { c.Fold(call, at) }) {
 		call.Err = d.stopErr()
 		call.Done(call)
 	}
@@ -165,14 +165,14 @@ func (d *Dispatcher) post(put func(*inbox)) {
 	}
 }
 
-// do runs f on the loop's goroutine. It returns false if the dispatcher has stopped.
-func (d *Dispatcher) do(f func(*Core)) bool {
+// runOnLoop runs f on the loop's goroutine. It returns false if the dispatcher has stopped.
+func (d *Dispatcher) runOnLoop(f func(*Core)) bool {
 	d.mu.Lock()
 	if d.stopped != nil {
 		d.mu.Unlock()
 		return false
 	}
-	d.inbox.do = append(d.inbox.do, f)
+	d.inbox.funcs = append(d.inbox.funcs, f)
 	d.mu.Unlock()
 	select {
 	case d.wake <- struct{}{}:
@@ -226,7 +226,7 @@ func (d *Dispatcher) feed(in *inbox) {
 	for _, call := range in.committed {
 		d.core.Committed(call)
 	}
-	for _, f := range in.do {
+	for _, f := range in.funcs {
 		f(d.core)
 	}
 	for _, l := range in.loaded {
@@ -239,11 +239,11 @@ func (d *Dispatcher) feed(in *inbox) {
 		d.core.Execute(call)
 	}
 	clear(in.committed)
-	clear(in.do)
+	clear(in.funcs)
 	clear(in.loaded)
 	clear(in.confirmed)
 	clear(in.calls)
-	d.spare = inbox{in.calls[:0], in.committed[:0], in.loaded[:0], in.confirmed[:0], in.do[:0]}
+	d.spare = inbox{in.calls[:0], in.committed[:0], in.loaded[:0], in.confirmed[:0], in.funcs[:0]}
 }
 
 // perform carries out a step. Commits go first, because the log is on the critical path.
@@ -286,7 +286,7 @@ func (d *Dispatcher) runRead(f func()) {
 	}
 }
 
-func (d *Dispatcher) read() {
+func (d *Dispatcher) readLoop() {
 	for {
 		select {
 		case <-d.stop:
@@ -302,24 +302,24 @@ func (d *Dispatcher) committed(call *event.Call) {
 	d.post(func(in *inbox) { in.committed = append(in.committed, call) })
 }
 
-func (d *Dispatcher) load(l *Loading) {
+func (d *Dispatcher) load(l *LoadRequest) {
 	spec := l.Spec
 	spec.Barrier = l.Barrier
-	if l.Got, l.Err = d.log.Load(d.ctx, spec); l.Err == nil {
+	if l.Result, l.Err = d.log.Load(d.ctx, spec); l.Err == nil {
 		l.Err = d.migrate(l)
 	}
 	d.post(func(in *inbox) { in.loaded = append(in.loaded, l) })
 }
 
 // byShard groups confirmations by shard.
-func (d *Dispatcher) byShard(qs []*Confirm) (groups [][]*Confirm) {
-	place := map[uint32]int{}
+func (d *Dispatcher) byShard(qs []*Confirmation) (groups [][]*Confirmation) {
+	index := map[uint32]int{}
 	for _, q := range qs {
 		shard := d.log.Shard(q.Topic, q.Key)
-		i, ok := place[shard]
+		i, ok := index[shard]
 		if !ok {
 			i = len(groups)
-			place[shard], groups = i, append(groups, nil)
+			index[shard], groups = i, append(groups, nil)
 		}
 		groups[i] = append(groups[i], q)
 	}
@@ -327,12 +327,12 @@ func (d *Dispatcher) byShard(qs []*Confirm) (groups [][]*Confirm) {
 }
 
 // confirm checks the confirmations of one shard with a single barrier.
-func (d *Dispatcher) confirm(qs []*Confirm) {
-	looks := make([]*event.Lookup, len(qs))
+func (d *Dispatcher) confirm(qs []*Confirmation) {
+	lookups := make([]*event.Lookup, len(qs))
 	for i, q := range qs {
-		looks[i] = &q.Lookup
+		lookups[i] = &q.Lookup
 	}
-	err := d.log.Look(d.ctx, d.log.Shard(qs[0].Topic, qs[0].Key), looks)
+	err := d.log.Look(d.ctx, d.log.Shard(qs[0].Topic, qs[0].Key), lookups)
 	for _, q := range qs {
 		q.Err = err
 	}
@@ -352,7 +352,7 @@ func (d *Dispatcher) halt() {
 		call.Done(call)
 	}
 	d.core.At(d.clock.Now())
-	for _, f := range in.do {
+	for _, f := range in.funcs {
 		f(d.core)
 	}
 	for _, call := range in.committed {
@@ -370,7 +370,7 @@ func (d *Dispatcher) halt() {
 
 // Drain drains all handlers as soon as no command is in flight.
 func (d *Dispatcher) Drain(reason string) {
-	d.do(func(c *Core) { c.DrainWhenIdle(reason) })
+	d.runOnLoop(func(c *Core) { c.DrainWhenIdle(reason) })
 }
 
 // Close stops the dispatcher and fails all unfinished calls.
@@ -385,7 +385,7 @@ func (d *Dispatcher) Close() {
 // Stats returns the current statistics, or the zero value after Close.
 func (d *Dispatcher) Stats() Stats {
 	got := make(chan Stats, 1)
-	if !d.do(func(c *Core) { got <- c.Stats() }) {
+	if !d.runOnLoop(func(c *Core) { got <- c.Stats() }) {
 		return Stats{}
 	}
 	select {

@@ -28,8 +28,8 @@ func (t *entityTable) kind(name string) *kind {
 	return k
 }
 
-// forgetKind removes a kind that has no handlers, commands or entities.
-func (t *entityTable) forgetKind(k *kind) {
+// removeKindIfUnused removes a kind that has no handlers, commands or entities.
+func (t *entityTable) removeKindIfUnused(k *kind) {
 	if k.attached == 0 && k.queued == 0 && len(k.entities) == 0 {
 		t.faults.logSuppressed(k)
 		delete(t.kinds, k.name)
@@ -38,7 +38,7 @@ func (t *entityTable) forgetKind(k *kind) {
 
 func (t *entityTable) newEntity(k *kind, key string) *entity {
 	key = strings.Clone(key) // do not pin a large request buffer
-	e := &entity{kind: k, key: key, bytes: []byte(key), hash: hashOf(key)}
+	e := &entity{kind: k, key: key, keyBytes: []byte(key), hash: hashOf(key)}
 	k.entities[key] = e
 	t.count++
 	t.bytes += e.size()
@@ -47,22 +47,22 @@ func (t *entityTable) newEntity(k *kind, key string) *entity {
 
 // bindingFor returns the binding that serves an entity. An entity that moves loses its session.
 func (t *entityTable) bindingFor(e *entity) *binding {
-	if e.home != nil && e.epoch == e.kind.epoch && !e.home.att.detached {
-		return e.home
+	if e.binding != nil && e.epoch == e.kind.epoch && !e.binding.attachment.detached {
+		return e.binding
 	}
-	s := e.kind.choose(e.hash, needs{e.queue.first.call.Command, e.requires})
-	if s != e.home {
+	b := e.kind.choose(e.hash, requirements{e.queue.first.call.Command, e.requiredVersions})
+	if b != e.binding {
 		t.dropSession(e)
 		t.cacheState(e, nil)
 	}
-	e.home, e.epoch = s, e.kind.epoch
-	return s
+	e.binding, e.epoch = b, e.kind.epoch
+	return b
 }
 
 // cacheState caches an entity's state for a stateless handler. nil clears the cache.
 func (t *entityTable) cacheState(e *entity, s *event.State) {
 	t.bytes -= e.cachedBytes
-	e.cached, e.cachedBytes = s, 0
+	e.cachedState, e.cachedBytes = s, 0
 	if s != nil {
 		e.cachedBytes = int64(len(s.Data))
 	}
@@ -72,9 +72,9 @@ func (t *entityTable) cacheState(e *entity, s *event.State) {
 // markIdle adds an entity without work to the idle list, or removes it if nothing is cached for it.
 func (t *entityTable) markIdle(e *entity) {
 	switch {
-	case e.idle || e.forgotten || e.working():
-	case e.session == 0 && e.cached == nil && e.circuit == nil:
-		t.forget(e, "")
+	case e.idle || e.removed || e.hasWork():
+	case e.session == 0 && e.cachedState == nil && e.breaker == nil:
+		t.remove(e, "")
 	default:
 		e.lastUsed = t.now
 		e.kind.idle.add(e)
@@ -82,10 +82,10 @@ func (t *entityTable) markIdle(e *entity) {
 	}
 }
 
-// forget removes an entity from memory and evicts its session.
-func (t *entityTable) forget(e *entity, reason string) {
+// remove removes an entity from memory and evicts its session.
+func (t *entityTable) remove(e *entity, reason string) {
 	e.markActive()
-	e.forgotten = true
+	e.removed = true
 	t.dropSession(e)
 	t.cacheState(e, nil)
 	t.bytes -= e.size()
@@ -94,14 +94,14 @@ func (t *entityTable) forget(e *entity, reason string) {
 	if notify := t.cfg.Listener.Forgotten; notify != nil && reason != "" {
 		notify(e.kind.name, reason)
 	}
-	t.forgetKind(e.kind)
+	t.removeKindIfUnused(e.kind)
 }
 
 // dropSession ends an entity's session and sends the handler an eviction, without which the handler would keep its copy
 // indefinitely. The entity must have no task in flight.
 func (t *entityTable) dropSession(e *entity) {
 	if e.session != 0 {
-		t.out.evict(e.home.att, e, e.session)
+		t.out.evict(e.binding.attachment, e, e.session)
 	}
 	e.session = 0
 }
@@ -118,7 +118,7 @@ func (t *entityTable) evictOverBudget() {
 		if oldest == nil {
 			return
 		}
-		t.forget(oldest, "budget")
+		t.remove(oldest, "budget")
 	}
 }
 
@@ -130,7 +130,7 @@ func (t *entityTable) evictIdle() {
 			idle = k.conf.Idle
 		}
 		for e := k.idle.first; e != nil && t.now.Sub(e.lastUsed) >= idle; e = k.idle.first {
-			t.forget(e, "idle")
+			t.remove(e, "idle")
 		}
 	}
 }

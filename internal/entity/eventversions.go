@@ -20,35 +20,35 @@ type versionIndex struct {
 
 // topicVersions holds the event versions of one topic. mu is held while the topic is scanned.
 type topicVersions struct {
-	mu   sync.Mutex
-	seen map[version]bool // true if a handler produced such an event
-	upTo string           // the position up to which the topic has been scanned
+	mu        sync.Mutex
+	seen      map[eventVersion]bool // true if a handler produced such an event
+	scannedTo string                // the position up to which the topic has been scanned
 }
 
-type version struct {
+type eventVersion struct {
 	typ     string
 	version uint32
 }
 
-func (v *versionIndex) of(kind string) *topicVersions {
+func (v *versionIndex) forKind(kind string) *topicVersions {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	if v.kinds == nil {
 		v.kinds = map[string]*topicVersions{}
 	}
-	h := v.kinds[kind]
-	if h == nil {
-		h = &topicVersions{seen: map[version]bool{}}
-		v.kinds[kind] = h
+	t := v.kinds[kind]
+	if t == nil {
+		t = &topicVersions{seen: map[eventVersion]bool{}}
+		v.kinds[kind] = t
 	}
-	return h
+	return t
 }
 
-func (h *topicVersions) add(typ []byte, v uint32, e []byte) {
-	if h.seen[version{string(typ), v}] { // this lookup does not allocate
+func (t *topicVersions) add(typ []byte, v uint32, e []byte) {
+	if t.seen[eventVersion{string(typ), v}] { // this lookup does not allocate
 		return
 	}
-	h.seen[version{string(typ), v}] = event.Caused(e)
+	t.seen[eventVersion{string(typ), v}] = event.Caused(e)
 }
 
 // checkReadable rejects a handler that cannot read events produced by earlier handlers of its kind, and lists them.
@@ -56,25 +56,25 @@ func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello)
 	if k.Events == nil {
 		return nil
 	}
-	held := d.seen.of(k.Name)
-	held.mu.Lock()
-	defer held.mu.Unlock()
-	upTo, err := d.log.Versions(ctx, k.Name, held.upTo, held.add)
-	if held.upTo = upTo; err != nil {
+	topic := d.versions.forKind(k.Name)
+	topic.mu.Lock()
+	defer topic.mu.Unlock()
+	upTo, err := d.log.Versions(ctx, k.Name, topic.scannedTo, topic.add)
+	if topic.scannedTo = upTo; err != nil {
 		return err
 	}
-	var missing, strays []version
-	for v, decided := range held.seen {
+	var missing, appendedDirectly []eventVersion
+	for v, byHandler := range topic.seen {
 		switch {
 		case k.canLoad([]byte(v.typ), v.version):
-		case decided:
+		case byHandler:
 			missing = append(missing, v)
 		default:
-			strays = append(strays, v)
+			appendedDirectly = append(appendedDirectly, v)
 		}
 	}
-	if len(strays) > 0 {
-		d.cfg.Logger.Warn("entity topic contains directly appended events that this build cannot read, so it cannot load the affected entities; if they were written by mistake, add them to the handler's ignored events", "kind", k.Name, "build", h.Build, "events", formatVersions(strays))
+	if len(appendedDirectly) > 0 {
+		d.cfg.Logger.Warn("entity topic contains directly appended events that this build cannot read, so it cannot load the affected entities; if they were written by mistake, add them to the handler's ignored events", "kind", k.Name, "build", h.Build, "events", formatVersions(appendedDirectly))
 	}
 	if len(missing) == 0 {
 		return nil

@@ -26,20 +26,20 @@ func (x *executor) execute(call *Call) {
 	k := x.entities.kind(call.Kind)
 	if err := k.admit(call); err != nil {
 		x.out.answer(call, err)
-		x.entities.forgetKind(k)
+		x.entities.removeKindIfUnused(k)
 		return
 	}
 	e := k.entities[call.Key]
 	if e == nil {
 		e = x.entities.newEntity(k, call.Key)
 	}
-	if e.count >= k.entityQueue() {
-		x.out.answer(call, errs.New(errs.Busy, "%d commands are queued for entity %s/%s; the command was not executed; retry later", e.count, k.name, e.key).With("limit", "entity_queue"))
+	if e.numCommands >= k.entityQueueLimit() {
+		x.out.answer(call, errs.New(errs.Busy, "%d commands are queued for entity %s/%s; the command was not executed; retry later", e.numCommands, k.name, e.key).With("limit", "entity_queue"))
 		return
 	}
-	cmd := &command{call: call, e: e}
+	cmd := &command{call: call, entity: e}
 	if call.Losses > 0 {
-		x.crashes.raise(e.subject(), cmd.contents(), call.Losses, x.now)
+		x.crashes.raise(e.crashSubject(), cmd.contentDigest(), call.Losses, x.now)
 	}
 	if call.ID != "" && call.Command != "" {
 		cmd.digest = event.RequestDigest(call.Command, &call.Payload)
@@ -52,7 +52,7 @@ func (x *executor) execute(call *Call) {
 	}
 	e.markActive()
 	k.queued++
-	e.count++
+	e.numCommands++
 	x.commands.pending.add(cmd)
 	e.queue.push(cmd)
 	x.advance(e)
@@ -64,40 +64,40 @@ func (x *executor) advance(e *entity) {
 		x.recoverEntity(e)
 		return
 	}
-	if e.task != nil || e.loading != nil || e.checking || e.ready || e.waits || e.held {
+	if e.task != nil || e.loading != nil || e.verifying || e.awaitsCapacity || e.awaitsHandler || e.awaitsTrial {
 		return
 	}
 	if !x.commands.pruneQueue(e) {
 		x.entities.markIdle(e)
 		return
 	}
-	s := x.entities.bindingFor(e)
-	if s == nil {
+	b := x.entities.bindingFor(e)
+	if b == nil {
 		x.await(e)
 		return
 	}
-	if err := x.breakers.check(e, s); err != nil {
+	if err := x.breakers.check(e, b); err != nil {
 		x.failQueued(e, err)
 		return
 	}
 	if !x.admitSuspect(e) {
 		return
 	}
-	if !s.hasCapacity() {
-		e.ready = true
-		s.ready = append(s.ready, e)
+	if !b.hasCapacity() {
+		e.awaitsCapacity = true
+		b.waiting = append(b.waiting, e)
 		return
 	}
 	switch {
-	case e.isBehind() && e.decided.first == nil:
-		x.load(e, s)
-	case e.isBehind():
+	case e.hasStaleSession() && e.decided.first == nil:
+		x.load(e, b)
+	case e.hasStaleSession():
 	case e.session != 0:
-		x.sendTask(e, s, &Task{Kind: e.kind.name, Key: e.key, Session: e.session, Revision: e.revision, Base: Hot})
-	case e.cached != nil:
-		x.sendTask(e, s, coldTask(e, x.newID(), &event.Loaded{Base: e.revision, Carried: e.cached}))
+		x.sendTask(e, b, &Task{Kind: e.kind.name, Key: e.key, Session: e.session, Revision: e.revision, Base: Hot})
+	case e.cachedState != nil:
+		x.sendTask(e, b, coldTask(e, x.newID(), &event.Loaded{Base: e.revision, Carried: e.cachedState}))
 	case e.decided.first == nil:
-		x.load(e, s)
+		x.load(e, b)
 	}
 	// Otherwise, wait until the decided commands are stored, because a load sees only stored events.
 }
@@ -130,8 +130,8 @@ func (x *executor) requeueDelayed() {
 			continue
 		}
 		cmd.phase = phaseQueued
-		cmd.e.queue.push(cmd)
-		x.advance(cmd.e)
+		cmd.entity.queue.push(cmd)
+		x.advance(cmd.entity)
 	}
 	clear(x.delayed[len(kept):])
 	x.delayed = kept
@@ -146,14 +146,14 @@ func (x *executor) expire() {
 		if cmd.answered {
 			continue
 		}
-		err := cmd.overdue(x.now)
+		err := cmd.expiryError(x.now)
 		if err == nil {
 			continue
 		}
 		cmd.answered = true
 		x.out.answer(cmd.call, err)
-		if cmd.phase == phaseQueued && cmd.e.waits {
-			stuck[cmd.e.kind] = true
+		if cmd.phase == phaseQueued && cmd.entity.awaitsHandler {
+			stuck[cmd.entity.kind] = true
 		}
 	}
 	for k := range stuck {
@@ -178,7 +178,7 @@ func (x *executor) pruneWaiting(k *kind) {
 			k.waiting = append(k.waiting, e)
 			continue
 		}
-		e.waits = false
+		e.awaitsHandler = false
 		x.entities.markIdle(e)
 	}
 }

@@ -10,15 +10,15 @@ type faultReporter struct {
 }
 
 // report sends a fault to the handler, logs it and counts it.
-func (r *faultReporter) report(s *binding, f Fault) {
+func (r *faultReporter) report(b *binding, f Fault) {
 	const maxFaults = 64 // per frame, in case every result is invalid
-	a := s.att
+	a := b.attachment
 	if len(a.frame.Faults) < maxFaults {
 		a.frame.Faults = append(a.frame.Faults, f)
 		r.out.markDirty(a)
 	}
-	r.warn(s.kind, "handler returned an invalid result", "process", a.name, "key", f.Key, "task", f.TaskID, "error", f.Err)
-	r.count(s.kind, "result")
+	r.warn(b.kind, "handler returned an invalid result", "process", a.name, "key", f.Key, "task", f.TaskID, "error", f.Err)
+	r.count(b.kind, "result")
 }
 
 func (r *faultReporter) count(k *kind, fault string) {

@@ -46,26 +46,26 @@ func TestScanContinuesFromPreviousResult(t *testing.T) {
 func TestFoldCacheIsBounded(t *testing.T) {
 	var c foldCache
 	large := stateOf(1)
-	large.Data = make([]byte, maxFoldMemoBytes/10)
-	for i := range 3 * maxFoldMemos {
+	large.Data = make([]byte, maxFoldCacheBytes/10)
+	for i := range 3 * maxFoldCacheEntries {
 		m := c.get(nil, strconv.Itoa(i))
 		m.record(1, true, false)
-		if i < maxFoldMemos {
+		if i < maxFoldCacheEntries {
 			m.last.state = large
 		}
-		if c.charge(m); i%3 == 0 {
+		if c.updateSize(m); i%3 == 0 {
 			c.reset(m, nil)
-			c.charge(m)
+			c.updateSize(m)
 		}
-		if len(c.memos) > maxFoldMemos || c.bytes > maxFoldMemoBytes || len(c.order) != len(c.memos) {
-			t.Fatalf("%d memos (%d in the eviction order) with %d bytes", len(c.memos), len(c.order), c.bytes)
+		if len(c.entries) > maxFoldCacheEntries || c.bytes > maxFoldCacheBytes || len(c.order) != len(c.entries) {
+			t.Fatalf("%d entries (%d in the eviction order) with %d bytes", len(c.entries), len(c.order), c.bytes)
 		}
 	}
 	sum := 0
-	for _, m := range c.memos {
-		sum += m.charged
+	for _, m := range c.entries {
+		sum += m.size
 	}
 	if sum != c.bytes {
-		t.Errorf("the memos have %d bytes, but the cache counts %d", sum, c.bytes)
+		t.Errorf("the entries have %d bytes, but the cache counts %d", sum, c.bytes)
 	}
 }

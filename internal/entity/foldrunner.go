@@ -10,15 +10,15 @@ import (
 // fold is a request to a handler to compute a state from stored events: a caller's read, or a check of a snapshot. It
 // uses no session and writes nothing.
 type fold struct {
-	call     *Call
-	kind     *kind
-	binding  *binding // the handler of the current attempt
-	at       uint64   // the revision
-	all      bool     // start from the first event, not from a snapshot
-	finished bool
-	crashes  int       // handler processes that crashed while working on it
-	waits    bool      // waiting for a suitable handler
-	requires []version // event versions that some handlers cannot read
+	call             *Call
+	kind             *kind
+	binding          *binding // the handler of the current attempt
+	revision         uint64   // the revision
+	fromEvents       bool     // start from the first event, not from a snapshot
+	finished         bool
+	crashes          int            // handler processes that crashed while working on it
+	awaitsHandler    bool           // waiting for a suitable handler
+	requiredVersions []eventVersion // event versions that some handlers cannot read
 
 	// Fields of a check (snapshotcheck.go).
 	want  *event.State                // the snapshot to reproduce
@@ -26,12 +26,12 @@ type fold struct {
 	done  func(o *Outcome, err error) // receives the result; nil for a read
 
 	// Fields of a read.
-	verifiedBase     uint64      // the revision of a base state that needs no further verification
-	trustSnapshots   bool        // the early events are gone, so snapshots are authoritative
-	memo             *foldMemo   // nil for a handler that folds only once
-	from             foldedState // the cached result that the current attempt continues from, if any
-	skipCached       bool        // the cached result turned out to be unusable
-	noCloserSnapshot bool        // no snapshot is closer to the revision than the cached result
+	verifiedBase     uint64          // the revision of a base state that needs no further verification
+	trustSnapshots   bool            // the early events are gone, so snapshots are authoritative
+	cacheEntry       *foldCacheEntry // nil for a handler that folds only once
+	cachedStart      foldedState     // the cached result that the current attempt continues from, if any
+	skipCached       bool            // the cached result turned out to be unusable
+	noCloserSnapshot bool            // no snapshot is closer to the revision than the cached result
 }
 
 // foldRunner owns the folds in progress. For each, it chooses a handler, loads the events, verifies the snapshot that
@@ -51,11 +51,11 @@ type foldRunner struct {
 // query queues a query for the state at a revision.
 func (fr *foldRunner) query(call *Call, at uint64) {
 	k := fr.entities.kind(call.Kind)
-	if k.queued >= k.queue() {
+	if k.queued >= k.queueLimit() {
 		fr.out.answer(call, errs.New(errs.Busy, "%d commands are queued for entity kind %s; retry later", k.queued, k.name).With("limit", "queue"))
 		return
 	}
-	f := &fold{call: call, kind: k, at: at, all: call.FromEvents}
+	f := &fold{call: call, kind: k, revision: at, fromEvents: call.FromEvents}
 	k.queued++
 	fr.active[f] = true
 	fr.start(f)
@@ -65,35 +65,35 @@ func (fr *foldRunner) start(f *fold) {
 	if f.finished || fr.crashes.nonEmpty.Load() && !fr.mayStart(f) {
 		return
 	}
-	s := f.kind.choose(hashOf(f.call.Key), needs{events: f.requires})
-	f.waits = s == nil
+	b := f.kind.choose(hashOf(f.call.Key), requirements{events: f.requiredVersions})
+	f.awaitsHandler = b == nil
 	switch {
-	case f.waits:
+	case f.awaitsHandler:
 		f.kind.folds = append(f.kind.folds, f)
-	case !s.hasCapacity():
-		s.folds = append(s.folds, f)
+	case !b.hasCapacity():
+		b.folds = append(b.folds, f)
 	default:
-		s.att.credit--
+		b.attachment.credit--
 		f.kind.inFlight++
-		fr.out.step.Loads = append(fr.out.step.Loads, &Loading{f: f, binding: s, Barrier: true, Spec: fr.plan(f, s), startedAt: fr.now})
+		fr.out.step.Loads = append(fr.out.step.Loads, &LoadRequest{fold: f, binding: b, Barrier: true, Spec: fr.plan(f, b), startedAt: fr.now})
 	}
 }
 
 // plan prepares an attempt on a handler and returns its first load.
-func (fr *foldRunner) plan(f *fold, s *binding) event.LoadSpec {
-	spec := event.LoadSpec{Topic: f.kind.topic, Key: []byte(f.call.Key), AtMost: f.at, Accept: s.conf.States, Bytes: partBytes}
-	f.binding, f.memo, f.from = s, nil, foldedState{}
+func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
+	spec := event.LoadSpec{Topic: f.kind.topic, Key: []byte(f.call.Key), AtMost: f.revision, Accept: b.conf.States, Bytes: maxPartBytes}
+	f.binding, f.cacheEntry, f.cachedStart = b, nil, foldedState{}
 	switch {
-	case f.locating():
+	case f.seeksEarlySnapshot():
 		spec.Bytes = 1 // only the snapshot is needed
 	case f.want != nil:
-		spec.Below = f.at
-	case !s.foldsOnce:
-		f.memo = fr.cache.get(s, f.call.Key)
-		f.all = f.all || f.memo.stale && !f.trustSnapshots
+		spec.Below = f.revision
+	case !b.foldsOnce:
+		f.cacheEntry = fr.cache.get(b, f.call.Key)
+		f.fromEvents = f.fromEvents || f.cacheEntry.stale && !f.trustSnapshots
 		f.chooseBase(&spec, fr.now)
 	}
-	if f.all {
+	if f.fromEvents {
 		spec.Accept = event.States{}
 	}
 	return spec
@@ -114,19 +114,19 @@ func (fr *foldRunner) end(f *fold, o *Outcome, err error) {
 		f.call.Outcome = *o
 	}
 	fr.out.answer(f.call, err)
-	fr.entities.forgetKind(f.kind)
+	fr.entities.removeKindIfUnused(f.kind)
 }
 
-func (fr *foldRunner) loaded(l *Loading) (released bool) {
-	f, got := l.f, &l.Got
+func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
+	f, got := l.fold, &l.Result
 	restart := !fr.applyCache(f, l)
 	if l.Err == nil && !l.binding.conf.NewLife && hasEventsAfterTombstone(l) {
 		got.Deleted, got.Events, got.More = true, nil, false
-		got.Revision = max(got.Revision, f.at)
+		got.Revision = max(got.Revision, f.revision)
 	}
-	unread := l.binding.conf.unread(got.Events)
+	unreadable := l.binding.conf.unreadableVersions(got.Events)
 	unverified := f.needsVerification(l)
-	if l.Err == nil && !f.finished && !l.binding.att.detached && unread == nil && got.More && !unverified && !restart && !f.locating() {
+	if l.Err == nil && !f.finished && !l.binding.attachment.detached && unreadable == nil && got.More && !unverified && !restart && !f.seeksEarlySnapshot() {
 		fr.out.sendPart(l, &Task{Kind: f.kind.name, Key: f.call.Key})
 		return false
 	}
@@ -135,30 +135,30 @@ func (fr *foldRunner) loaded(l *Loading) (released bool) {
 	case f.finished:
 	case restart:
 		fr.start(f)
-	case l.trimmed() && !(f.all && f.skipCached): // a fold of all events would only reach the same gap again
+	case l.trimmed() && !(f.fromEvents && f.skipCached): // a fold of all events would only reach the same gap again
 		f.skipCached = true
 		fr.start(f)
-	case f.all && !f.call.FromEvents && errs.CodeOf(l.Err) == errs.Trimmed:
-		f.all, f.trustSnapshots = false, true
+	case f.fromEvents && !f.call.FromEvents && errs.CodeOf(l.Err) == errs.Trimmed:
+		f.fromEvents, f.trustSnapshots = false, true
 		fr.start(f)
 	case l.Err != nil:
 		fr.end(f, nil, l.Err)
-	case l.binding.att.detached:
+	case l.binding.attachment.detached:
 		fr.start(f)
-	case f.locating():
+	case f.seeksEarlySnapshot():
 		fr.verifyEarlySnapshot(f, l)
-	case unread != nil && f.early:
+	case unreadable != nil && f.early:
 		fr.end(f, nil, nil)
-	case unread != nil:
-		f.requires = append(f.requires, unread...)
+	case unreadable != nil:
+		f.requiredVersions = append(f.requiredVersions, unreadable...)
 		fr.start(f)
 	case unverified:
 		fr.verify(f, got)
-	case got.Revision < f.at:
-		fr.end(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d; its current revision is %d", f.kind.name, f.call.Key, f.at, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
+	case got.Revision < f.revision:
+		fr.end(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d; its current revision is %d", f.kind.name, f.call.Key, f.revision, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
 	case got.Deleted:
 		fr.end(f, nil, errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", f.kind.name, f.call.Key, got.Base).With("revision", strconv.FormatUint(got.Base, 10)))
-	case l.task == 0 && len(got.Events) == 0 && l.binding.conf.writes(got.Carried):
+	case l.taskID == 0 && len(got.Events) == 0 && l.binding.conf.writes(got.Carried):
 		fr.end(f, &Outcome{Revision: got.Revision, Position: got.Position, State: got.Carried}, nil)
 	default:
 		fr.send(l)
@@ -170,17 +170,17 @@ func (fr *foldRunner) loaded(l *Loading) (released bool) {
 
 // abortParts sends an empty final part for a multipart fold that is no longer needed, because the handler keeps its
 // partial state until then.
-func (fr *foldRunner) abortParts(l *Loading) {
-	if l.task != 0 && !l.binding.att.detached {
-		fr.emit(l.binding, &fold{call: l.f.call, kind: l.f.kind, finished: true}, &Task{ID: l.task, Kind: l.f.kind.name, Key: l.f.call.Key, Follows: true})
+func (fr *foldRunner) abortParts(l *LoadRequest) {
+	if l.taskID != 0 && !l.binding.attachment.detached {
+		fr.emit(l.binding, &fold{call: l.fold.call, kind: l.fold.kind, finished: true}, &Task{ID: l.taskID, Kind: l.fold.kind.name, Key: l.fold.call.Key, Follows: true})
 	}
 }
 
 // send sends a fold's task, or its last part.
-func (fr *foldRunner) send(l *Loading) {
-	f, got := l.f, &l.Got
-	t := &Task{ID: l.task, Kind: f.kind.name, Key: f.call.Key, Revision: got.Revision, Events: got.Events, WantState: true, Follows: l.task != 0}
-	if l.task == 0 {
+func (fr *foldRunner) send(l *LoadRequest) {
+	f, got := l.fold, &l.Result
+	t := &Task{ID: l.taskID, Kind: f.kind.name, Key: f.call.Key, Revision: got.Revision, Events: got.Events, WantState: true, Follows: l.taskID != 0}
+	if l.taskID == 0 {
 		t.ID = fr.newID()
 		t.Base, t.Carried, t.CarriedAt = Cold, got.Carried, got.Base
 	}
@@ -188,19 +188,19 @@ func (fr *foldRunner) send(l *Loading) {
 	fr.emit(l.binding, f, t)
 }
 
-func (fr *foldRunner) emit(s *binding, f *fold, t *Task) {
-	s.att.tasks[t.ID] = &activeTask{id: t.ID, binding: s, f: f, startedAt: fr.now.UnixNano()}
-	s.att.credit--
+func (fr *foldRunner) emit(b *binding, f *fold, t *Task) {
+	b.attachment.tasks[t.ID] = &activeTask{id: t.ID, binding: b, fold: f, startedAt: fr.now.UnixNano()}
+	b.attachment.credit--
 	f.kind.inFlight++
-	fr.out.emit(s.att, t)
+	fr.out.emit(b.attachment, t)
 }
 
 func (fr *foldRunner) processResult(t *activeTask, r *Result) {
-	f := t.f
+	f := t.fold
 	switch {
 	case f.finished:
 	case r.Failed:
-		fr.end(f, nil, errFailed(r))
+		fr.end(f, nil, errTaskFailed(r))
 	case r.Missing || r.State == nil:
 		fr.faults.report(t.binding, Fault{TaskID: t.id, Kind: f.kind.name, Key: f.call.Key, Err: errs.New(errs.Invalid, "the result does not include the requested state")})
 		fr.end(f, nil, errs.New(errs.Internal, "the handler's result does not include the requested state; check how the handler answers state queries").With("reason", "handler_fault"))
@@ -209,7 +209,7 @@ func (fr *foldRunner) processResult(t *activeTask, r *Result) {
 		o := f.call.Outcome
 		o.State = r.State
 		err := checkState(r.State, &fr.cfg.Limits)
-		if err == nil && f.memo != nil && t.binding.conf.writes(r.State) {
+		if err == nil && f.cacheEntry != nil && t.binding.conf.writes(r.State) {
 			fr.cacheResult(f, &o)
 		}
 		fr.end(f, &o, err)
@@ -221,8 +221,8 @@ func (fr *foldRunner) expire() {
 	for f := range fr.active {
 		if !f.call.Deadline.IsZero() && fr.now.After(f.call.Deadline) {
 			fr.end(f, nil, errs.New(errs.Unavailable, "deadline exceeded while computing the state of %s/%s; retry", f.call.Kind, f.call.Key))
-		} else if f.waits && fr.now.Sub(f.call.Received) >= waitForHandler {
-			fr.end(f, nil, errNoHandler(f.kind, f.call.Key, f.requires))
+		} else if f.awaitsHandler && fr.now.Sub(f.call.Received) >= handlerWaitTimeout {
+			fr.end(f, nil, errNoHandler(f.kind, f.call.Key, f.requiredVersions))
 		}
 	}
 }

@@ -39,13 +39,13 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 	for i := range h.Kinds {
 		k := p.entities.kind(h.Kinds[i].Name)
 		if k.attached == 0 {
-			k.since = p.now
+			k.servedSince = p.now
 		}
 		k.service = h.Service
 		k.attached++
-		s := &binding{att: a, kind: k, conf: &h.Kinds[i]}
-		a.bindings = append(a.bindings, s)
-		k.bindings = append(k.bindings, s)
+		b := &binding{attachment: a, kind: k, conf: &h.Kinds[i]}
+		a.bindings = append(a.bindings, b)
+		k.bindings = append(k.bindings, b)
 		k.crashed = 0
 		p.crashes.clearReplacedBuilds(k)
 		p.rebalance(k)
@@ -64,8 +64,8 @@ func (p *handlerPool) uniqueName(a *Attachment) string {
 		name = a.hello.Service + "-" + strconv.FormatUint(a.id, 10)
 	}
 	for i := range a.hello.Kinds {
-		for _, s := range p.entities.kind(a.hello.Kinds[i].Name).bindings {
-			if s.att.name == name {
+		for _, b := range p.entities.kind(a.hello.Kinds[i].Name).bindings {
+			if b.attachment.name == name {
 				return fmt.Sprintf("%s#%d", name, a.id)
 			}
 		}
@@ -76,7 +76,7 @@ func (p *handlerPool) uniqueName(a *Attachment) string {
 // Result processes a handler's result.
 func (p *handlerPool) Result(a *Attachment, r *Result) {
 	lastResponse := a.lastResponse
-	if a.lastResponse = p.now.UnixNano(); a.stalled && !a.detached {
+	if a.lastResponse = p.now.UnixNano(); a.unresponsive && !a.detached {
 		p.markResponsive(a)
 	}
 	t := a.tasks[r.TaskID]
@@ -90,22 +90,22 @@ func (p *handlerPool) Result(a *Attachment, r *Result) {
 	t.remove()
 	defer p.exec.nextTrial(t.binding.kind)
 	if r.Lost && (!r.Away || lastResponse <= t.startedAt) { // a slow task is not a hang if other tasks were answered meanwhile
-		p.crashes.recordCrash(t, &blame{})
+		p.crashes.recordCrash(t, &crashCharges{})
 	}
 	switch {
 	case r.Lost && !r.Away:
 		p.requeueTask(t)
 	case t.loadOnly:
 		p.exec.historyFolded(t, r)
-	case t.f != nil:
+	case t.fold != nil:
 		p.folds.processResult(t, r)
-	case t.e.broken || t.session != t.e.session:
-		t.e.requeue(&t.commands)
-		p.exec.advance(t.e)
+	case t.entity.broken || t.session != t.entity.session:
+		t.entity.requeue(&t.commands)
+		p.exec.advance(t.entity)
 	default:
 		p.exec.processResult(t, r)
-		p.exec.respond(t.e)
-		p.exec.advance(t.e)
+		p.exec.respond(t.entity)
+		p.exec.advance(t.entity)
 	}
 	p.scheduleKind(t.binding)
 }
@@ -152,8 +152,8 @@ func (p *handlerPool) drainIfIdle() {
 }
 
 func (p *handlerPool) unbind(a *Attachment) {
-	for _, s := range a.bindings {
-		s.kind.bindings = slices.DeleteFunc(s.kind.bindings, func(o *binding) bool { return o == s })
+	for _, b := range a.bindings {
+		b.kind.bindings = slices.DeleteFunc(b.kind.bindings, func(o *binding) bool { return o == b })
 	}
 	p.reassign(a)
 }
@@ -181,9 +181,9 @@ func (p *handlerPool) Detach(a *Attachment, reason string) {
 		p.crashes.countCrash(a)
 	}
 	if a.crashed {
-		var b blame
+		var charges crashCharges
 		for _, t := range tasks {
-			p.crashes.recordCrash(t, &b)
+			p.crashes.recordCrash(t, &charges)
 		}
 	}
 	for _, t := range tasks {
@@ -194,18 +194,18 @@ func (p *handlerPool) Detach(a *Attachment, reason string) {
 	for _, l := range parts {
 		p.crashes.recordLoadCrash(l)
 		l.release()
-		if l.f != nil {
-			p.folds.start(l.f)
+		if l.fold != nil {
+			p.folds.start(l.fold)
 		} else {
-			p.exec.advance(l.e)
+			p.exec.advance(l.entity)
 		}
 	}
-	for _, s := range a.bindings {
-		p.breakers.report(s, false)
-		p.scheduleKind(s) // its concurrency slots are free now
-		p.exec.nextTrial(s.kind)
-		s.kind.attached--
-		p.entities.forgetKind(s.kind)
+	for _, b := range a.bindings {
+		p.breakers.report(b, false)
+		p.scheduleKind(b) // its concurrency slots are free now
+		p.exec.nextTrial(b.kind)
+		b.kind.attached--
+		p.entities.removeKindIfUnused(b.kind)
 	}
 	p.cfg.Logger.Info("handler detached", "process", a.name, "reason", reason, "tasks", len(tasks))
 	p.notifyAttached()
@@ -218,10 +218,10 @@ func (p *handlerPool) Displace(kind, service string) {
 		return
 	}
 	for _, a := range slices.Clone(p.attachments) {
-		if slices.ContainsFunc(a.bindings, func(s *binding) bool { return s.kind == k }) {
+		if slices.ContainsFunc(a.bindings, func(b *binding) bool { return b.kind == k }) {
 			err := ErrServed(kind, service, a.hello.Service)
 			p.Detach(a, err.Error())
-			p.out.step.End = append(p.out.step.End, Ending{a, err})
+			p.out.step.End = append(p.out.step.End, Detachment{a, err})
 		}
 	}
 }
@@ -235,11 +235,11 @@ func ErrServed(kind, by, other string) error {
 // requeueTask requeues the work of a task whose handler is gone.
 func (p *handlerPool) requeueTask(t *activeTask) {
 	t.remove()
-	if t.f != nil {
-		p.folds.start(t.f)
+	if t.fold != nil {
+		p.folds.start(t.fold)
 		return
 	}
-	e := t.e
+	e := t.entity
 	p.entities.dropSession(e)
 	e.requeue(&t.commands)
 	p.exec.advance(e)
@@ -256,7 +256,7 @@ func (p *handlerPool) rebalance(k *kind) {
 	waiting := k.waiting
 	k.waiting = nil
 	for _, e := range waiting {
-		e.waits = false
+		e.awaitsHandler = false
 		p.exec.advance(e)
 	}
 	folds := k.folds
@@ -268,12 +268,12 @@ func (p *handlerPool) rebalance(k *kind) {
 
 // reassign rebalances the kinds of a process. Work that is waiting for its credit is reassigned immediately.
 func (p *handlerPool) reassign(a *Attachment) {
-	for _, s := range a.bindings {
-		ready, folds := s.ready, s.folds
-		s.ready, s.folds = nil, nil
-		p.rebalance(s.kind)
+	for _, b := range a.bindings {
+		ready, folds := b.waiting, b.folds
+		b.waiting, b.folds = nil, nil
+		p.rebalance(b.kind)
 		for _, e := range ready {
-			e.ready = false
+			e.awaitsCapacity = false
 			p.exec.advance(e)
 		}
 		for _, f := range folds {
@@ -284,8 +284,8 @@ func (p *handlerPool) reassign(a *Attachment) {
 
 // scheduleAttachment resumes the work that is waiting for a handler's credit.
 func (p *handlerPool) scheduleAttachment(a *Attachment) {
-	for _, s := range a.bindings {
-		p.scheduleBinding(s)
+	for _, b := range a.bindings {
+		p.scheduleBinding(b)
 	}
 }
 
@@ -301,24 +301,24 @@ func (p *handlerPool) scheduleKind(after *binding) {
 
 // scheduleAfterLoad reassigns the resources of a finished load: its concurrency slot to any handler of the kind, and
 // its credit to any kind of the handler.
-func (p *handlerPool) scheduleAfterLoad(l *Loading) {
+func (p *handlerPool) scheduleAfterLoad(l *LoadRequest) {
 	p.scheduleKind(l.binding)
-	p.scheduleAttachment(l.binding.att)
+	p.scheduleAttachment(l.binding.attachment)
 }
 
-func (p *handlerPool) scheduleBinding(s *binding) {
-	for len(s.folds) > 0 && s.hasCapacity() {
-		f := s.folds[0]
-		s.folds = s.folds[1:]
+func (p *handlerPool) scheduleBinding(b *binding) {
+	for len(b.folds) > 0 && b.hasCapacity() {
+		f := b.folds[0]
+		b.folds = b.folds[1:]
 		p.folds.start(f)
 	}
-	for len(s.ready) > 0 && s.hasCapacity() {
-		e := s.ready[0]
-		s.ready[0] = nil
-		if s.ready = s.ready[1:]; len(s.ready) == 0 {
-			s.ready = nil
+	for len(b.waiting) > 0 && b.hasCapacity() {
+		e := b.waiting[0]
+		b.waiting[0] = nil
+		if b.waiting = b.waiting[1:]; len(b.waiting) == 0 {
+			b.waiting = nil
 		}
-		e.ready = false
+		e.awaitsCapacity = false
 		p.exec.advance(e)
 	}
 }

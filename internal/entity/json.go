@@ -19,11 +19,11 @@ func isJSON(contentType string) bool { return contentType == "" || jsondata.IsTy
 // message typ if the handler has described that message. The conversion is repeated for each handler, since builds may
 // describe the message differently; deduplication uses the caller's original payload. An error is errs.Invalid and
 // names the field.
-func (s *binding) encodePayload(call *Call, typ string) (*event.Payload, error) {
+func (b *binding) encodePayload(call *Call, typ string) (*event.Payload, error) {
 	if typ == "" || !isJSON(call.Payload.ContentType) {
 		return &call.Payload, nil
 	}
-	data, ok, err := s.conf.Schema.Encode(typ, call.Payload.Data)
+	data, ok, err := b.conf.Schema.Encode(typ, call.Payload.Data)
 	if !ok {
 		return &call.Payload, nil
 	}

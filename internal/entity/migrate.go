@@ -18,24 +18,24 @@ type Migrations interface {
 
 // migrate upcasts the loaded events to versions that the handler reads. A handler that declares no events gets them as
 // stored.
-func (d *Dispatcher) migrate(l *Loading) error {
+func (d *Dispatcher) migrate(l *LoadRequest) error {
 	conf := l.binding.conf
 	if conf.migrations == nil || conf.Events == nil {
 		return nil
 	}
-	by := conf.migrations()
-	l.migrations = by
-	for i, recorded := range l.Got.Events {
+	migrations := conf.migrations()
+	l.migrations = migrations
+	for i, recorded := range l.Result.Events {
 		var v eventwire.View
 		if eventwire.ViewRecorded(recorded, &v) != nil {
 			continue // the handler reports the malformed event
 		}
-		made, err := by.For(recorded, &v, conf.accepts)
+		migrated, err := migrations.For(recorded, &v, conf.accepts)
 		if err != nil {
 			return errs.New(errs.Unavailable, "%w; the command was not executed; fix the migration in the schema", err).
 				With("reason", "unreadable").With("kind", conf.Name)
 		}
-		l.Got.Events[i] = made
+		l.Result.Events[i] = migrated
 	}
 	return nil
 }

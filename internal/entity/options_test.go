@@ -79,12 +79,12 @@ func (s *stage) settle() {
 		}
 		for _, l := range step.Loads {
 			n := uint64(len(s.events))
-			l.Got = event.Loaded{Events: s.events, Revision: n, Head: event.Head{Revision: n}}
+			l.Result = event.Loaded{Events: s.events, Revision: n, Head: event.Head{Revision: n}}
 			if s.snapshot != nil && l.Spec.Below == 0 && l.Spec.Accept.Type != "" {
-				l.Got.Events, l.Got.Base, l.Got.Carried = nil, n, s.snapshot
+				l.Result.Events, l.Result.Base, l.Result.Carried = nil, n, s.snapshot
 			}
 			if after := l.Spec.After; after > 0 {
-				l.Got.Base, l.Got.Events, l.Got.Carried = after, s.events[min(after, n):], nil
+				l.Result.Base, l.Result.Events, l.Result.Carried = after, s.events[min(after, n):], nil
 			}
 			s.core.Loaded(l)
 		}

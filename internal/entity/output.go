@@ -9,17 +9,17 @@ type Step struct {
 	// Commits must be submitted to the log in this order, and their outcomes passed to Committed.
 	Commits []*event.Call
 	// Loads must be read from the log and passed to Loaded.
-	Loads []*Loading
+	Loads []*LoadRequest
 	// Confirms must be checked against the log and passed to Confirmed.
-	Confirms []*Confirm
+	Confirms []*Confirmation
 	// Done lists the completed calls.
 	Done []*Call
 	// End lists the attachments that the core has detached.
-	End []Ending
+	End []Detachment
 }
 
-// Ending is a detached attachment and the reason for detaching it.
-type Ending struct {
+// Detachment is a detached attachment and the reason for detaching it.
+type Detachment struct {
 	Attachment *Attachment
 	Err        error
 }
@@ -75,9 +75,9 @@ func (o *output) evict(a *Attachment, e *entity, session uint64) {
 }
 
 // evictLoaded evicts the session of an unfinished multipart load, if there is one.
-func (o *output) evictLoaded(l *Loading) {
-	if l.task != 0 {
-		o.evict(l.binding.att, l.e, l.session)
+func (o *output) evictLoaded(l *LoadRequest) {
+	if l.taskID != 0 {
+		o.evict(l.binding.attachment, l.entity, l.session)
 	}
 }
 
@@ -91,16 +91,16 @@ func (o *output) evictLate(a *Attachment, task uint64) {
 }
 
 // sendPart sends one part of a load. The next part is read once this one has been sent.
-func (o *output) sendPart(l *Loading, t *Task) {
-	t.More, t.Events = true, l.Got.Events
-	if l.task == 0 {
-		l.task = o.newID()
-		if l.e != nil {
+func (o *output) sendPart(l *LoadRequest, t *Task) {
+	t.More, t.Events = true, l.Result.Events
+	if l.taskID == 0 {
+		l.taskID = o.newID()
+		if l.entity != nil {
 			l.session = o.newID()
-			l.e.snapshotAt = l.Got.Base
+			l.entity.snapshotAt = l.Result.Base
 		}
-		t.Base, t.Session, t.Carried, t.CarriedAt = Cold, l.session, l.Got.Carried, l.Got.Base
-		t.Revision = l.Got.Head.Revision
+		t.Base, t.Session, t.Carried, t.CarriedAt = Cold, l.session, l.Result.Carried, l.Result.Base
+		t.Revision = l.Result.Head.Revision
 		if l.Spec.AtMost > 0 {
 			t.Revision = l.Spec.AtMost
 		}
@@ -108,10 +108,10 @@ func (o *output) sendPart(l *Loading, t *Task) {
 	} else {
 		t.Follows = true
 	}
-	t.ID = l.task
-	o.emit(l.binding.att, t)
-	l.Spec.After = l.Got.Revision
-	l.binding.att.parts = append(l.binding.att.parts, l)
+	t.ID = l.taskID
+	o.emit(l.binding.attachment, t)
+	l.Spec.After = l.Result.Revision
+	l.binding.attachment.parts = append(l.binding.attachment.parts, l)
 }
 
 // resumeParts requests the next part of each multipart load whose previous part has been sent to a.
@@ -119,7 +119,7 @@ func (o *output) resumeParts(a *Attachment) {
 	parts := a.parts
 	a.parts = nil
 	for _, l := range parts {
-		l.Got = event.Loaded{}
+		l.Result = event.Loaded{}
 		o.step.Loads = append(o.step.Loads, l)
 	}
 }

@@ -179,7 +179,7 @@ func (m *pastModel) read(at uint64) *Call {
 			return c
 		}
 		for _, l := range step.Loads {
-			l.Got, l.Err = m.load(l.Spec)
+			l.Result, l.Err = m.load(l.Spec)
 			l.migrations = m.migrations
 			m.core.Loaded(l)
 		}

@@ -16,24 +16,24 @@ import (
 // routed to a build that can serve it. The checks run where they are free: for a command when it is added to a task,
 // and for events when they are loaded.
 
-// needs lists the requirements that an entity currently places on a handler.
-type needs struct {
-	command string    // the command to support, if any
-	events  []version // the event versions to read
+// requirements lists the requirements that an entity currently places on a handler.
+type requirements struct {
+	command string         // the command to support, if any
+	events  []eventVersion // the event versions to read
 }
 
 // choose selects the handler for a key by rendezvous hashing, so that a joining or leaving handler moves only its own
 // keys. It considers handlers that meet n, and prefers those that are not stalled. It returns nil if there is none.
-func (k *kind) choose(hash uint64, n needs) *binding {
+func (k *kind) choose(hash uint64, n requirements) *binding {
 	var best *binding
 	var bestScore uint64
-	for _, s := range k.bindings {
-		if !s.conf.meets(n) {
+	for _, b := range k.bindings {
+		if !b.conf.meets(n) {
 			continue
 		}
-		n := mix(hash ^ s.att.hash)
-		if best == nil || best.att.stalled && !s.att.stalled || best.att.stalled == s.att.stalled && n > bestScore {
-			best, bestScore = s, n
+		n := mix(hash ^ b.attachment.hash)
+		if best == nil || best.attachment.unresponsive && !b.attachment.unresponsive || best.attachment.unresponsive == b.attachment.unresponsive && n > bestScore {
+			best, bestScore = b, n
 		}
 	}
 	return best
@@ -55,9 +55,9 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
-func (k *KindConfig) meets(n needs) bool {
-	_, takes := k.command(n.command)
-	return takes && !slices.ContainsFunc(n.events, func(v version) bool { return !k.canLoad([]byte(v.typ), v.version) })
+func (k *KindConfig) meets(n requirements) bool {
+	_, supported := k.command(n.command)
+	return supported && !slices.ContainsFunc(n.events, func(v eventVersion) bool { return !k.canLoad([]byte(v.typ), v.version) })
 }
 
 // canLoad reports whether the handler accepts an event directly or after migration.
@@ -77,8 +77,8 @@ func (k *KindConfig) command(name string) (CommandType, bool) {
 	return t, ok || k.Commands == nil || name == ""
 }
 
-// unread returns the distinct versions among already migrated events that the handler does not accept.
-func (k *KindConfig) unread(events [][]byte) (missing []version) {
+// unreadableVersions returns the distinct versions among already migrated events that the handler does not accept.
+func (k *KindConfig) unreadableVersions(events [][]byte) (missing []eventVersion) {
 	if k.Events == nil {
 		return nil
 	}
@@ -91,7 +91,7 @@ func (k *KindConfig) unread(events [][]byte) (missing []version) {
 		if k.accepts(view.Type, number) {
 			continue
 		}
-		if v := (version{string(view.Type), number}); !slices.Contains(missing, v) {
+		if v := (eventVersion{string(view.Type), number}); !slices.Contains(missing, v) {
 			missing = append(missing, v)
 		}
 	}
@@ -99,7 +99,7 @@ func (k *KindConfig) unread(events [][]byte) (missing []version) {
 }
 
 // formatVersions returns a sorted, truncated list of versions.
-func formatVersions(versions []version) string {
+func formatVersions(versions []eventVersion) string {
 	texts := make([]string, len(versions))
 	for i, v := range versions {
 		texts[i] = v.typ + " version " + strconv.FormatUint(uint64(v.version), 10)
@@ -119,8 +119,8 @@ func joinTruncated(texts []string) string {
 
 // supports reports whether any handler of the kind supports a command.
 func (k *kind) supports(command string) bool {
-	for _, s := range k.bindings {
-		if _, ok := s.conf.command(command); ok {
+	for _, b := range k.bindings {
+		if _, ok := b.conf.command(command); ok {
 			return true
 		}
 	}
@@ -128,18 +128,18 @@ func (k *kind) supports(command string) bool {
 }
 
 func errNoCommand(k *kind, command string) error {
-	taken := map[string]bool{}
-	for _, s := range k.bindings {
-		for name := range s.conf.Commands {
-			taken[name] = true
+	names := map[string]bool{}
+	for _, b := range k.bindings {
+		for name := range b.conf.Commands {
+			names[name] = true
 		}
 	}
-	return errs.New(errs.Invalid, "entity kind %s does not support command %.80q; supported commands: %s", k.name, command, joinTruncated(slices.Sorted(maps.Keys(taken)))).
+	return errs.New(errs.Invalid, "entity kind %s does not support command %.80q; supported commands: %s", k.name, command, joinTruncated(slices.Sorted(maps.Keys(names)))).
 		With("field", "command")
 }
 
 // errNoHandler returns the error that explains why no handler can serve an entity with the given event versions.
-func errNoHandler(k *kind, key string, requires []version) error {
+func errNoHandler(k *kind, key string, requires []eventVersion) error {
 	if len(k.bindings) == 0 {
 		return errs.New(errs.Unavailable, "no handler is attached for entity kind %s; nothing was executed; start a handler to run commands or compute states (see docs/concepts/entities-and-snapshots.md)", k.name).With("reason", "no_handler").With("kind", k.name)
 	}

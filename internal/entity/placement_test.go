@@ -111,7 +111,7 @@ func TestRoutingByEventVersion(t *testing.T) {
 	fold := &Call{Kind: "k", Key: "a", Received: s.now, Deadline: s.now.Add(time.Minute)}
 	s.core.Fold(fold, 1)
 	s.settle()
-	s.wait(waitForHandler)
+	s.wait(handlerWaitTimeout)
 	s.failed(c, errs.Unavailable, "unreadable", "E version 1")
 	s.failed(fold, errs.Unavailable, "unreadable", "E version 1")
 	c = s.send("a")

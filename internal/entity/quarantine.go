@@ -28,11 +28,11 @@ const (
 	crashWindow = time.Hour
 	// maxSuspects limits the number of crash records.
 	maxSuspects = 16_384
-	// trialTime is how long a suspect blocks the next one. Most crashes happen immediately.
-	trialTime = 50 * time.Millisecond
-	// protectLastProcess is how long suspects are kept away from a kind's last process after several others have
+	// trialDuration is how long a suspect blocks the next one. Most crashes happen immediately.
+	trialDuration = 50 * time.Millisecond
+	// lastProcessProtection is how long suspects are kept away from a kind's last process after several others have
 	// crashed.
-	protectLastProcess = time.Minute
+	lastProcessProtection = time.Minute
 )
 
 // crashMonitor attributes handler crashes to the commands and entities that were in flight, and determines which
@@ -52,27 +52,27 @@ func (m *crashMonitor) isSuspect(cmd *command) bool {
 }
 
 func (m *crashMonitor) statsOf(cmd *command) crashStats {
-	return m.lookup(cmd.e.subject(), cmd.call.Command, cmd.contents, m.now)
+	return m.lookup(cmd.entity.crashSubject(), cmd.call.Command, cmd.contentDigest, m.now)
 }
 
 // quarantineError returns the error for a quarantined command, or nil if it may be tried.
 func (m *crashMonitor) quarantineError(cmd *command, s *crashStats) error {
 	until, whole := s.quarantine(m.now)
 	at := until.UTC().Format(time.RFC3339)
-	held := s.namedLast.Add(min(minNameQuarantine<<min(max(s.named-maxCrashes, 0), 10), maxQuarantine))
+	nameUntil := s.lastNameCrash.Add(min(minNameQuarantine<<min(max(s.nameCrashes-maxCrashes, 0), 10), maxQuarantine))
 	switch {
-	case until.IsZero() && s.named >= maxCrashes && m.now.Before(held):
-		return errNameQuarantined(cmd, s.named, held.UTC().Format(time.RFC3339))
+	case until.IsZero() && s.nameCrashes >= maxCrashes && m.now.Before(nameUntil):
+		return errNameQuarantined(cmd, s.nameCrashes, nameUntil.UTC().Format(time.RFC3339))
 	case until.IsZero():
 		return nil
 	case whole:
-		return errEntityQuarantined(cmd.e.kind.name, cmd.e.key, s.streak, at)
+		return errEntityQuarantined(cmd.entity.kind.name, cmd.entity.key, s.streak, at)
 	}
-	return errCommandQuarantined(cmd.e.kind.name, cmd.e.key, cmd.call.Command, s.crashes, at)
+	return errCommandQuarantined(cmd.entity.kind.name, cmd.entity.key, cmd.call.Command, s.crashes, at)
 }
 
-func errNameQuarantined(cmd *command, losses int, until string) error {
-	return errs.New(errs.Unavailable, "%d handler processes of entity kind %s crashed or hung while executing %s, and no command with that name has completed since; the command was not executed; check the handler logs; one such command will be allowed at %s to test for recovery", losses, cmd.e.kind.name, cmd.call.Command, until).
+func errNameQuarantined(cmd *command, crashes int, until string) error {
+	return errs.New(errs.Unavailable, "%d handler processes of entity kind %s crashed or hung while executing %s, and no command with that name has completed since; the command was not executed; check the handler logs; one such command will be allowed at %s to test for recovery", crashes, cmd.entity.kind.name, cmd.call.Command, until).
 		With("reason", "circuit_breaker")
 }
 
@@ -86,13 +86,13 @@ func errLastProcessProtected(kind, key string) error {
 		With("reason", "handler_lost").With("kind", kind)
 }
 
-func errCommandQuarantined(kind, key, command string, losses int, until string) error {
+func errCommandQuarantined(kind, key, command string, crashes int, until string) error {
 	what := "executing " + command
 	if command == "" {
 		what = "computing the state"
 	}
-	return errs.New(errs.Internal, "the handler failed: its process crashed or hung %d times while %s for %s/%s; nothing was written; check the handler's log; this request is quarantined until %s, or until a different handler build replaces this one", losses, what, kind, key, until).
-		With("reason", "handler_failed").With(Losses, strconv.Itoa(losses))
+	return errs.New(errs.Internal, "the handler failed: its process crashed or hung %d times while %s for %s/%s; nothing was written; check the handler's log; this request is quarantined until %s, or until a different handler build replaces this one", crashes, what, kind, key, until).
+		With("reason", "handler_failed").With(Losses, strconv.Itoa(crashes))
 }
 
 // admitSuspect reports whether an entity's next command may be sent. It rejects quarantined commands, and admits one
@@ -115,14 +115,14 @@ func (x *executor) admitSuspect(e *entity) bool {
 	switch {
 	case k.trial == cmd:
 	case k.trialActive(x.now):
-		e.held = true
+		e.awaitsTrial = true
 		k.suspects = append(k.suspects, e)
 		return false
 	case k.protectsLastProcess(x.now):
 		e.awaitHandler()
 		return false
 	default:
-		k.trial, k.trialEnds = cmd, x.now.Add(trialTime)
+		k.trial, k.trialEnds = cmd, x.now.Add(trialDuration)
 	}
 	return true
 }
@@ -135,7 +135,7 @@ func (k *kind) trialActive(now time.Time) bool {
 // protectsLastProcess reports whether suspects must be kept away from the only remaining process, because others have
 // just crashed.
 func (k *kind) protectsLastProcess(now time.Time) bool {
-	return len(k.bindings) == 1 && k.crashed >= maxCrashes && now.Sub(k.crashedAt) < protectLastProcess
+	return len(k.bindings) == 1 && k.crashed >= maxCrashes && now.Sub(k.crashedAt) < lastProcessProtection
 }
 
 // nextTrial resumes waiting suspects until the next trial starts.
@@ -146,62 +146,62 @@ func (x *executor) nextTrial(k *kind) {
 		if k.suspects = k.suspects[1:]; len(k.suspects) == 0 {
 			k.suspects = nil
 		}
-		e.held = false
+		e.awaitsTrial = false
 		x.advance(e)
 	}
 }
 
-// blame tracks the charges made for one crash, across all tasks of the process.
-type blame struct {
+// crashCharges tracks the charges made for one crash, across all tasks of the process.
+type crashCharges struct {
 	suspected bool
 	names     []string // command names that have been charged
 }
 
 // recordCrash records a task that was in flight when its process crashed or hung. If the process had several suspects,
 // only the first is charged.
-func (m *crashMonitor) recordCrash(t *activeTask, b *blame) {
-	if t.e == nil && t.f.finished {
+func (m *crashMonitor) recordCrash(t *activeTask, charges *crashCharges) {
+	if t.entity == nil && t.fold.finished {
 		return
 	}
-	if t.e == nil {
-		t.f.crashes++
-		m.add(subject{kind: t.f.kind.name, key: t.f.call.Key}, t.binding.att.hello.Build, m.now)
+	if t.entity == nil {
+		t.fold.crashes++
+		m.add(crashSubject{kind: t.fold.kind.name, key: t.fold.call.Key}, t.binding.attachment.hello.Build, m.now)
 		return
 	}
 	var commands [][32]byte
-	if first := t.e.queue.first; t.loadOnly && first != nil {
-		commands = append(commands, first.contents())
+	if first := t.entity.queue.first; t.loadOnly && first != nil {
+		commands = append(commands, first.contentDigest())
 	}
 	for cmd := t.commands.first; cmd != nil; cmd = cmd.next {
 		if cmd.suspect {
-			if b.suspected {
+			if charges.suspected {
 				return
 			}
-			b.suspected = true
+			charges.suspected = true
 		}
 		// A command that has caused a crash before is charged individually, not by its name.
-		if name := cmd.call.Command; name != "" && !slices.Contains(b.names, name) && m.statsOf(cmd).crashes == 0 {
-			b.names = append(b.names, name)
-			m.add(subject{kind: t.e.kind.name, command: name}, t.binding.att.hello.Build, m.now)
+		if name := cmd.call.Command; name != "" && !slices.Contains(charges.names, name) && m.statsOf(cmd).crashes == 0 {
+			charges.names = append(charges.names, name)
+			m.add(crashSubject{kind: t.entity.kind.name, command: name}, t.binding.attachment.hello.Build, m.now)
 		}
-		if d := cmd.contents(); !slices.Contains(commands, d) {
+		if d := cmd.contentDigest(); !slices.Contains(commands, d) {
 			commands = append(commands, d)
 		}
 	}
-	m.add(t.e.subject(), t.binding.att.hello.Build, m.now, commands...)
-	m.faults.logFailure(t.e, errs.New(errs.Internal, "process %s crashed or hung while the task was in flight", t.binding.att.name))
+	m.add(t.entity.crashSubject(), t.binding.attachment.hello.Build, m.now, commands...)
+	m.faults.logFailure(t.entity, errs.New(errs.Internal, "process %s crashed or hung while the task was in flight", t.binding.attachment.name))
 }
 
 // recordLoadCrash records a multipart load that was in progress when its process crashed.
-func (m *crashMonitor) recordLoadCrash(l *Loading) {
-	if l.task == 0 || !l.binding.att.crashed {
+func (m *crashMonitor) recordLoadCrash(l *LoadRequest) {
+	if l.taskID == 0 || !l.binding.attachment.crashed {
 		return
 	}
-	if l.f != nil {
-		l.f.crashes++
-		m.add(subject{kind: l.f.kind.name, key: l.f.call.Key}, l.binding.att.hello.Build, m.now)
-	} else if first := l.e.queue.first; first != nil {
-		m.add(l.e.subject(), l.binding.att.hello.Build, m.now, first.contents())
+	if l.fold != nil {
+		l.fold.crashes++
+		m.add(crashSubject{kind: l.fold.kind.name, key: l.fold.call.Key}, l.binding.attachment.hello.Build, m.now)
+	} else if first := l.entity.queue.first; first != nil {
+		m.add(l.entity.crashSubject(), l.binding.attachment.hello.Build, m.now, first.contentDigest())
 	}
 }
 
@@ -209,19 +209,19 @@ func (m *crashMonitor) recordLoadCrash(l *Loading) {
 // nodes.
 func (d *Dispatcher) Losses(call *Call) int {
 	contents := func() [32]byte { return event.RequestDigest(call.Command, &call.Payload) }
-	s := d.core.crashes.lookup(subject{kind: call.Kind, key: call.Key}, "", contents, d.clock.Now())
+	s := d.core.crashes.lookup(crashSubject{kind: call.Kind, key: call.Key}, "", contents, d.clock.Now())
 	return s.crashes
 }
 
 // Lost records the crash count that another node reported for a call.
-func (d *Dispatcher) Lost(call *Call, losses int) {
-	d.core.crashes.raise(subject{kind: call.Kind, key: call.Key}, event.RequestDigest(call.Command, &call.Payload), losses, d.clock.Now())
+func (d *Dispatcher) Lost(call *Call, crashes int) {
+	d.core.crashes.raise(crashSubject{kind: call.Kind, key: call.Key}, event.RequestDigest(call.Command, &call.Payload), crashes, d.clock.Now())
 }
 
 // mayStart reports whether a fold may start, given that loading the entity may crash processes. Otherwise it fails
 // the fold or makes it wait.
 func (fr *foldRunner) mayStart(f *fold) bool {
-	s := fr.crashes.lookup(subject{kind: f.kind.name, key: f.call.Key}, "", func() (none [32]byte) { return none }, fr.now)
+	s := fr.crashes.lookup(crashSubject{kind: f.kind.name, key: f.call.Key}, "", func() (none [32]byte) { return none }, fr.now)
 	until, _ := s.quarantine(fr.now)
 	at := until.UTC().Format(time.RFC3339)
 	switch {
@@ -230,7 +230,7 @@ func (fr *foldRunner) mayStart(f *fold) bool {
 	case f.crashes >= maxCrashes:
 		fr.end(f, nil, errCommandQuarantined(f.kind.name, f.call.Key, "", f.crashes, fr.now.Add(minQuarantine).UTC().Format(time.RFC3339)))
 	case s.streak > 0 && f.kind.protectsLastProcess(fr.now):
-		f.waits = true
+		f.awaitsHandler = true
 		f.kind.folds = append(f.kind.folds, f)
 	default:
 		return true
@@ -240,8 +240,8 @@ func (fr *foldRunner) mayStart(f *fold) bool {
 
 // countCrash counts a crash for each of the process's kinds that still has other processes.
 func (m *crashMonitor) countCrash(a *Attachment) {
-	for _, s := range a.bindings {
-		if k := s.kind; len(k.bindings) > 0 {
+	for _, b := range a.bindings {
+		if k := b.kind; len(k.bindings) > 0 {
 			k.crashed++
 			k.crashedAt = m.now
 		}

@@ -247,7 +247,7 @@ func TestPoisonedName(t *testing.T) {
 		s.settle()
 		s.work()
 		if c.Err == nil {
-			s.wait(waitForHandler)
+			s.wait(handlerWaitTimeout)
 		}
 		if code := errs.CodeOf(c.Err); code != errs.Internal && code != errs.Unavailable {
 			t.Errorf("got %v", c.Err)

@@ -2,7 +2,7 @@ package entity
 
 // invalidate makes an entity reload from the log, because a decision was not stored or another writer appended events.
 func (x *executor) invalidate(e *entity) {
-	e.behind = 0
+	e.staleSession = 0
 	x.markBroken(e)
 }
 
@@ -15,25 +15,25 @@ func (x *executor) markBroken(e *entity) {
 	x.recoverEntity(e)
 }
 
-// markBehind handles events from other writers. If nothing else is in flight, the session is still valid and only needs
+// markSessionStale handles events from other writers. If nothing else is in flight, the session is still valid and only needs
 // those events. Commands decided on the stale state are decided again.
-func (x *executor) markBehind(q *Confirm) {
-	e := q.e
-	if e.session == 0 || e.task != nil || e.loading != nil || e.unresolved > 0 || q.revision != e.revision || q.Head < e.revision {
+func (x *executor) markSessionStale(q *Confirmation) {
+	e := q.entity
+	if e.session == 0 || e.task != nil || e.loading != nil || e.pendingWrites > 0 || q.revision != e.revision || q.Head < e.revision {
 		x.invalidate(e)
 		return
 	}
-	e.behind = e.session
+	e.staleSession = e.session
 	x.markBroken(e)
 }
 
 // recoverEntity requeues the decided commands of a broken entity, once nothing is in flight for it.
 func (x *executor) recoverEntity(e *entity) {
-	if e.unresolved > 0 || e.task != nil || e.loading != nil || e.confirm != nil {
+	if e.pendingWrites > 0 || e.task != nil || e.loading != nil || e.confirm != nil {
 		return
 	}
 	e.broken = false
-	if !e.isBehind() {
+	if !e.hasStaleSession() {
 		x.entities.dropSession(e)
 	}
 	var redo commandQueue

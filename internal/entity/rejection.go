@@ -13,17 +13,17 @@ import (
 // Rejections must fit in small transports such as headers. Text beyond these limits is dropped, so that an oversized
 // rejection is still delivered.
 const (
-	rejectionBytes = 16 * limits.KiB // total of all strings
-	maxDetails     = 64
-	maxCodeBytes   = 256
+	maxRejectionBytes = 16 * limits.KiB // total of all strings
+	maxDetails        = 64
+	maxCodeBytes      = 256
 )
 
-// rejection converts a handler's rejection to an error. A rejection with the code "invalid" and a field becomes
+// rejectionError converts a handler's rejection to an error. A rejection with the code "invalid" and a field becomes
 // errs.Invalid, so that a malformed command has the same code whether the server or the handler detects it.
-func rejection(d *Decision) error {
+func rejectionError(d *Decision) error {
 	code := truncate(d.Code, maxCodeBytes)
-	e := &errs.Error{Code: errs.Rejected, Message: truncate(d.Message, rejectionBytes/2), Details: make(map[string]string, min(len(d.Details), maxDetails)+1)}
-	room := rejectionBytes - len(code) - len(e.Message)
+	e := &errs.Error{Code: errs.Rejected, Message: truncate(d.Message, maxRejectionBytes/2), Details: make(map[string]string, min(len(d.Details), maxDetails)+1)}
+	room := maxRejectionBytes - len(code) - len(e.Message)
 	for _, name := range slices.Sorted(maps.Keys(d.Details)) {
 		value := d.Details[name]
 		if room -= len(name) + len(value); room < 0 || len(e.Details) == maxDetails {

@@ -21,14 +21,14 @@ func TestLongRejections(t *testing.T) {
 		{Code: strings.Repeat("é", 1<<20), Message: "\xff", Details: map[string]string{"a": strings.Repeat("x", 1<<20)}},
 		{Code: "invalid", Message: "m", Details: map[string]string{"a": strings.Repeat("x", 1<<20), "field": "data.n"}},
 	} {
-		e := errs.As(rejection(&d))
+		e := errs.As(rejectionError(&d))
 		size := len(e.Message)
 		for name, value := range e.Details {
 			if size += len(name) + len(value); !utf8.ValidString(name + value) {
 				t.Errorf("%q: %q", name, value)
 			}
 		}
-		if size > rejectionBytes+maxTextBytes || len(e.Details) > maxDetails+1 || !utf8.ValidString(e.Message) || e.Message == "" {
+		if size > maxRejectionBytes+maxTextBytes || len(e.Details) > maxDetails+1 || !utf8.ValidString(e.Message) || e.Message == "" {
 			t.Errorf("%.20s: %d bytes, %d details, message %.20q", d.Code, size, len(e.Details), e.Message)
 		}
 		if e.Code == errs.Invalid && e.Details["field"] != "data.n" || e.Code == errs.Rejected && !strings.HasPrefix(d.Code, e.Details["rejection_code"]) {

@@ -30,9 +30,9 @@ func (x *executor) respond(e *entity) {
 func (x *executor) committed(call *event.Call) {
 	w := call.User.(*write)
 	w.resolved = true
-	e := w.cmd.e
-	if e.unresolved--; e.last == w.cmd {
-		e.last = nil
+	e := w.cmd.entity
+	if e.pendingWrites--; e.lastWrite == w.cmd {
+		e.lastWrite = nil
 	}
 	if !e.broken && (call.Err != nil || call.Outcome.Repeated || call.Outcome.Overtaken) {
 		x.invalidate(e) // immediately, so that nothing more is decided on the invalid state
@@ -42,13 +42,13 @@ func (x *executor) committed(call *event.Call) {
 	x.advance(e)
 }
 
-// Confirm is a linearizable check that an entity is still at the revision on which some non-writing responses were
+// Confirmation is a linearizable check that an entity is still at the revision on which some non-writing responses were
 // decided.
-type Confirm struct {
+type Confirmation struct {
 	event.Lookup
 	Err error // set by the reader
 
-	e        *entity
+	entity   *entity
 	revision uint64
 	commands []*command
 }
@@ -58,7 +58,7 @@ func (x *executor) requestConfirm(e *entity) {
 	if e.confirm != nil {
 		return
 	}
-	q := &Confirm{Lookup: event.Lookup{Topic: e.kind.topic, Key: e.bytes}, e: e, revision: e.decided.first.revision}
+	q := &Confirmation{Lookup: event.Lookup{Topic: e.kind.topic, Key: e.keyBytes}, entity: e, revision: e.decided.first.revision}
 	for cmd := e.decided.first; cmd != nil && cmd.write == nil; cmd = cmd.next {
 		cmd.confirm = q
 		q.commands = append(q.commands, cmd)
@@ -74,8 +74,8 @@ func (x *executor) requestConfirm(e *entity) {
 
 // confirmed processes the result of a confirmation. The responses are valid if the stream is still at the revision on
 // which they were decided, or if the entity's next commit, which expected the same revision, was accepted.
-func (x *executor) confirmed(q *Confirm) {
-	e := q.e
+func (x *executor) confirmed(q *Confirmation) {
+	e := q.entity
 	e.confirm = nil
 	defer x.advance(e)
 	if e.broken {
@@ -93,7 +93,7 @@ func (x *executor) confirmed(q *Confirm) {
 	if q.Head != q.revision {
 		switch next := e.nextWrite(); {
 		case next == nil:
-			x.markBehind(q)
+			x.markSessionStale(q)
 			return
 		case !next.write.resolved:
 			return // its outcome decides; settle then confirms again
@@ -106,7 +106,7 @@ func (x *executor) confirmed(q *Confirm) {
 }
 
 // answerDuplicates answers the commands whose IDs were used before with their original outcomes.
-func (x *executor) answerDuplicates(q *Confirm) {
+func (x *executor) answerDuplicates(q *Confirmation) {
 	for i := range q.Known {
 		k := &q.Known[i]
 		cmd := q.commands[k.Place]
@@ -116,7 +116,7 @@ func (x *executor) answerDuplicates(q *Confirm) {
 		return
 	}
 	var rest commandQueue
-	e := q.e
+	e := q.entity
 	for cmd := e.decided.pop(); cmd != nil; cmd = e.decided.pop() {
 		if cmd.original == nil {
 			rest.push(cmd)

@@ -9,7 +9,7 @@ import (
 
 // processResult processes the result of an entity's task.
 func (x *executor) processResult(t *activeTask, r *Result) {
-	e, want := t.e, t.n
+	e, want := t.entity, t.numCommands
 	query := t.commands.first.call.Command == ""
 	if query {
 		want = 0
@@ -19,11 +19,11 @@ func (x *executor) processResult(t *activeTask, r *Result) {
 		x.handleMissing(t)
 		return
 	case t.commands.first.suspect && !r.Lost:
-		x.crashes.clear(e.subject(), t.commands.first.call.Command, t.commands.first.contents())
+		x.crashes.clear(e.crashSubject(), t.commands.first.call.Command, t.commands.first.contentDigest())
 	}
 	switch {
 	case r.Failed:
-		x.failTask(t, errFailed(r))
+		x.failTask(t, errTaskFailed(r))
 		return
 	case len(r.Decisions) != want:
 		x.rejectResult(t, "has %d decisions for %d commands", len(r.Decisions), want)
@@ -32,7 +32,7 @@ func (x *executor) processResult(t *activeTask, r *Result) {
 		x.rejectResult(t, "does not include the requested state")
 		return
 	}
-	e.missing, e.circuit = 0, nil
+	e.missingSessions, e.breaker = 0, nil
 	x.breakers.recordSuccess(t.binding)
 	if query {
 		x.processState(t, r.State)
@@ -63,7 +63,7 @@ func (x *executor) processResult(t *activeTask, r *Result) {
 
 // updateSession checks the session that the handler reports against the entity's revision, and drops it if they differ.
 func (x *executor) updateSession(t *activeTask, r *Result, last *event.State, wrote bool) {
-	e := t.e
+	e := t.entity
 	switch {
 	case e.deleted:
 		x.entities.dropSession(e)
@@ -91,17 +91,17 @@ func (x *executor) processState(t *activeTask, s *event.State) {
 		cmd.err = err
 	}
 	cmd.state = s
-	t.e.markDecided(cmd)
+	t.entity.markDecided(cmd)
 }
 
 // processDecision processes one decision. It returns false if it discarded a decision that the handler has already
 // applied to its session.
-func (x *executor) processDecision(s *binding, e *entity, cmd *command, d *Decision) bool {
+func (x *executor) processDecision(b *binding, e *entity, cmd *command, d *Decision) bool {
 	switch d.Verdict {
 	case Accepted:
-		return x.commits.accept(s, e, cmd, d)
+		return x.commits.accept(b, e, cmd, d)
 	case Rejected:
-		cmd.err = rejection(d)
+		cmd.err = rejectionError(d)
 		e.markDecided(cmd)
 	case Later:
 		cmd.phase, cmd.due = phaseDelayed, x.now.Add(min(max(d.After, time.Millisecond), maxRetryDelay))
@@ -112,49 +112,49 @@ func (x *executor) processDecision(s *binding, e *entity, cmd *command, d *Decis
 		x.faults.logFailure(e, cmd.err)
 		e.markDecided(cmd)
 	default:
-		x.commits.rejectDecision(s, e, cmd, errs.New(errs.Internal, "the handler returned an empty decision").With("reason", "handler_fault"))
+		x.commits.rejectDecision(b, e, cmd, errs.New(errs.Internal, "the handler returned an empty decision").With("reason", "handler_fault"))
 	}
 	return true
 }
 
 // handleMissing resends a task as a cold task because the handler lacks its session.
 func (x *executor) handleMissing(t *activeTask) {
-	if t.e.missing++; t.e.missing > maxMissing {
-		t.e.missing = 0
-		x.rejectResult(t, "reported a missing base state %d times in a row", maxMissing)
+	if t.entity.missingSessions++; t.entity.missingSessions > maxMissingSessions {
+		t.entity.missingSessions = 0
+		x.rejectResult(t, "reported a missing base state %d times in a row", maxMissingSessions)
 		return
 	}
-	x.entities.dropSession(t.e)
-	t.e.requeue(&t.commands)
+	x.entities.dropSession(t.entity)
+	t.entity.requeue(&t.commands)
 }
 
 // rejectResult fails a task whose result is malformed.
 func (x *executor) rejectResult(t *activeTask, format string, args ...any) {
 	err := errs.New(errs.Internal, "the handler's result "+format, args...).With("reason", "handler_fault")
-	x.faults.report(t.binding, Fault{TaskID: t.id, Kind: t.e.kind.name, Key: t.e.key, Err: err})
+	x.faults.report(t.binding, Fault{TaskID: t.id, Kind: t.entity.kind.name, Key: t.entity.key, Err: err})
 	x.endTask(t, err)
 }
 
 // failTask logs and ends a task that failed as a whole.
 func (x *executor) failTask(t *activeTask, err error) {
-	x.faults.logFailure(t.e, err)
+	x.faults.logFailure(t.entity, err)
 	x.endTask(t, err)
 }
 
 // endTask fails a task's commands with err without writing anything, and drops the session, which can no longer be
 // trusted.
 func (x *executor) endTask(t *activeTask, err error) {
-	x.breakers.recordFailure(t.binding, t.e)
-	x.entities.dropSession(t.e)
-	x.entities.cacheState(t.e, nil)
+	x.breakers.recordFailure(t.binding, t.entity)
+	x.entities.dropSession(t.entity)
+	x.entities.cacheState(t.entity, nil)
 	for cmd := t.commands.pop(); cmd != nil; cmd = t.commands.pop() {
 		cmd.err, cmd.confirmed = err, true
-		t.e.markDecided(cmd)
+		t.entity.markDecided(cmd)
 	}
 }
 
-// errFailed returns the error for the callers of a task that failed as a whole.
-func errFailed(r *Result) error {
+// errTaskFailed returns the error for the callers of a task that failed as a whole.
+func errTaskFailed(r *Result) error {
 	if e := errs.As(r.Err); r.Err != nil && e.Code == errs.TooLarge {
 		return e
 	}

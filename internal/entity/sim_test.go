@@ -11,13 +11,13 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 120, "number of simulations that TestWorlds runs")
+	seeds = flag.Int("seeds", 120, "number of simulations that TestSimulation runs")
 	seed  = flag.Uint64("seed", 0, "run only this seed; 0 runs all")
 )
 
-// TestWorlds simulates a core with a log that loses appends, external writers, misbehaving handlers and retrying
+// TestSimulation simulates a core with a log that loses appends, external writers, misbehaving handlers and retrying
 // callers. Each event records the state on which it was decided; see world.check and world.checkResponse.
-func TestWorlds(t *testing.T) {
+func TestSimulation(t *testing.T) {
 	sum := map[string]int{}
 	for s := uint64(1); s <= uint64(*seeds); s++ {
 		if *seed != 0 {

@@ -24,21 +24,21 @@ func (k *KindConfig) earlyLimit() uint64 { return 2 * cmp.Or(k.Every, defaultSna
 
 // needsVerification reports whether a read's first load starts from a snapshot that must be verified before use.
 // Snapshots of older state versions cannot be recomputed, and neither can those of a handler that folds only once.
-func (f *fold) needsVerification(l *Loading) bool {
-	if f.memo == nil || f.trustSnapshots || l.task != 0 {
+func (f *fold) needsVerification(l *LoadRequest) bool {
+	if f.cacheEntry == nil || f.trustSnapshots || l.taskID != 0 {
 		return false
 	}
-	return l.binding.conf.writes(l.Got.Carried) && f.verifiedBase != l.Got.Base && !f.memo.verified[l.Got.Base]
+	return l.binding.conf.writes(l.Result.Carried) && f.verifiedBase != l.Result.Base && !f.cacheEntry.verified[l.Result.Base]
 }
 
 // verify checks the snapshot that a read would start from, and then restarts the read. After a mismatch the read folds
 // all events, or fails if the kind has check_replay. Such a kind needs no early check, because its commands never
 // build on a snapshot that fails verification.
 func (fr *foldRunner) verify(f *fold, got *event.Loaded) {
-	memo, base := f.memo, got.Base
+	entry, base := f.cacheEntry, got.Base
 	strict := f.kind.conf != nil && f.kind.conf.CheckReplay
-	limit := memo.binding.conf.earlyLimit()
-	cacheable := !memo.binding.stateless
+	limit := entry.binding.conf.earlyLimit()
+	cacheable := !entry.binding.stateless
 
 	finish := func(same bool, err error) {
 		if err == nil && !same && strict {
@@ -49,31 +49,31 @@ func (fr *foldRunner) verify(f *fold, got *event.Loaded) {
 			return
 		}
 		if cacheable {
-			memo.record(base, same, base > limit)
-			fr.cache.charge(memo)
+			entry.record(base, same, base > limit)
+			fr.cache.updateSize(entry)
 		}
-		f.verifiedBase, f.all = base, f.all || !same
+		f.verifiedBase, f.fromEvents = base, f.fromEvents || !same
 		fr.start(f)
 	}
 	// A check runs on another handler if this one detaches or cannot read the events. Its result then counts for this
 	// read only.
 	run := func(check *fold, then func(same bool, err error)) {
 		fr.recompute(f.call, check, func(same bool, err error) {
-			cacheable = cacheable && check.binding == memo.binding
+			cacheable = cacheable && check.binding == entry.binding
 			then(same, err)
 		})
 	}
-	run(&fold{kind: f.kind, at: base, want: got.Carried, all: !strict && base <= limit}, func(same bool, err error) {
-		if err != nil || !same || strict || base <= limit || memo.earlyChecked || f.finished {
+	run(&fold{kind: f.kind, revision: base, want: got.Carried, fromEvents: !strict && base <= limit}, func(same bool, err error) {
+		if err != nil || !same || strict || base <= limit || entry.earlyChecked || f.finished {
 			finish(same, err)
 			return
 		}
-		run(&fold{kind: f.kind, at: limit, early: true}, finish)
+		run(&fold{kind: f.kind, revision: limit, early: true}, finish)
 	})
 }
 
 // record stores the result of a verification; early reports whether it included the early snapshot.
-func (m *foldMemo) record(revision uint64, same, early bool) {
+func (m *foldCacheEntry) record(revision uint64, same, early bool) {
 	if !same {
 		m.stale, m.verified = true, nil
 		return
@@ -113,16 +113,16 @@ func (f *fold) inconclusive(err error) bool {
 	return f.early && (e.Code == errs.NotFound || e.Code == errs.Gone || reason == "handler_failed" || reason == "unreadable")
 }
 
-// locating reports whether an early check has yet to find its snapshot.
-func (f *fold) locating() bool { return f.early && f.want == nil }
+// seeksEarlySnapshot reports whether an early check has yet to find its snapshot.
+func (f *fold) seeksEarlySnapshot() bool { return f.early && f.want == nil }
 
 // verifyEarlySnapshot continues an early check with the snapshot that its first load found, or ends it if there is none.
-func (fr *foldRunner) verifyEarlySnapshot(f *fold, l *Loading) {
-	if !l.binding.conf.writes(l.Got.Carried) {
+func (fr *foldRunner) verifyEarlySnapshot(f *fold, l *LoadRequest) {
+	if !l.binding.conf.writes(l.Result.Carried) {
 		fr.end(f, nil, nil)
 		return
 	}
-	f.at, f.want, f.all = l.Got.Base, l.Got.Carried, true
+	f.revision, f.want, f.fromEvents = l.Result.Base, l.Result.Carried, true
 	fr.start(f)
 }
 

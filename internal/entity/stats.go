@@ -36,17 +36,17 @@ func (c *Core) Stats() Stats {
 		s.InHand += k.inFlight
 		if k.attached > 0 {
 			s.Serving = append(s.Serving, Serving{
-				Kind: k.name, Service: k.service, Processes: len(k.bindings), Since: k.since, NewLife: k.conf.NewLife,
-				State: k.conf.State, Version: k.conf.Version, Reads: k.reads(),
+				Kind: k.name, Service: k.service, Processes: len(k.bindings), Since: k.servedSince, NewLife: k.conf.NewLife,
+				State: k.conf.State, Version: k.conf.Version, Reads: k.commonStateVersions(),
 			})
 		}
 	}
 	return s
 }
 
-// reads returns the versions of the newest handler's state type that all handlers can read.
-func (k *kind) reads() []uint32 {
+// commonStateVersions returns the versions of the newest handler's state type that all handlers can read.
+func (k *kind) commonStateVersions() []uint32 {
 	return slices.DeleteFunc(slices.Clone(k.conf.States.Versions), func(v uint32) bool {
-		return slices.ContainsFunc(k.bindings, func(s *binding) bool { return !s.conf.States.Has(k.conf.State, v) })
+		return slices.ContainsFunc(k.bindings, func(b *binding) bool { return !b.conf.States.Has(k.conf.State, v) })
 	})
 }

@@ -44,7 +44,7 @@ func (s submitters) add(commits []*event.Call) {
 	}
 	parts := make([][]*event.Call, len(s))
 	for _, c := range commits {
-		i := c.User.(*write).cmd.e.hash % uint64(len(s))
+		i := c.User.(*write).cmd.entity.hash % uint64(len(s))
 		parts[i] = append(parts[i], c)
 	}
 	for i, part := range parts {

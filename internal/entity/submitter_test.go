@@ -116,7 +116,7 @@ func TestCommitsStayInOrder(t *testing.T) {
 		defer mu.Unlock()
 		for _, c := range calls {
 			cmd := c.User.(*write).cmd
-			got[cmd.e] = append(got[cmd.e], cmd.id)
+			got[cmd.entity] = append(got[cmd.entity], cmd.id)
 			all.Done()
 		}
 	}}
@@ -134,7 +134,7 @@ func TestCommitsStayInOrder(t *testing.T) {
 	for n := range commits {
 		var step []*event.Call
 		for _, e := range es {
-			step = append(step, &event.Call{User: &write{cmd: &command{e: e, id: fmt.Sprint(n)}}})
+			step = append(step, &event.Call{User: &write{cmd: &command{entity: e, id: fmt.Sprint(n)}}})
 		}
 		s.add(step)
 	}

@@ -31,10 +31,10 @@ func (p *handlerPool) checkTimeouts() {
 // folding a long history. In both cases, its entities move to other processes.
 func (p *handlerPool) endOverdue(a *Attachment, late []*activeTask) {
 	silent := a.lastResponse <= late[0].startedAt
-	hangs, b := silent && !a.loading(p.now), blame{}
+	hangs, charges := silent && !a.foldsLongHistory(p.now), crashCharges{}
 	for _, t := range late {
 		if hangs {
-			p.crashes.recordCrash(t, &b)
+			p.crashes.recordCrash(t, &charges)
 		}
 		p.timeOutTask(t)
 	}
@@ -45,47 +45,47 @@ func (p *handlerPool) endOverdue(a *Attachment, late []*activeTask) {
 
 func (p *handlerPool) timeOutTask(t *activeTask) {
 	t.remove()
-	err := errs.New(errs.Unavailable, "handler %s did not respond within %v; nothing was written; retry, or check the handler", t.binding.att.name, t.binding.conf.Timeout.Round(time.Millisecond)).With("reason", "handler_timeout")
-	if t.f != nil {
-		p.folds.end(t.f, nil, err)
+	err := errs.New(errs.Unavailable, "handler %s did not respond within %v; nothing was written; retry, or check the handler", t.binding.attachment.name, t.binding.conf.Timeout.Round(time.Millisecond)).With("reason", "handler_timeout")
+	if t.fold != nil {
+		p.folds.end(t.fold, nil, err)
 		return
 	}
 	t.abandonSession()
-	t.e.slow = t.e.slow || t.cold
-	if t.e.broken {
-		t.e.requeue(&t.commands)
-		p.exec.advance(t.e)
+	t.entity.slowToFold = t.entity.slowToFold || t.hasEvents
+	if t.entity.broken {
+		t.entity.requeue(&t.commands)
+		p.exec.advance(t.entity)
 		return
 	}
 	p.exec.failTask(t, err)
-	p.exec.respond(t.e)
-	p.exec.advance(t.e)
+	p.exec.respond(t.entity)
+	p.exec.advance(t.entity)
 	p.scheduleKind(t.binding)
 }
 
 // markUnresponsive moves the entities of an unresponsive process to its peers, if it has any. It sends the process an empty task
 // to detect its recovery. A process in which only one command hangs answers that immediately.
 func (p *handlerPool) markUnresponsive(a *Attachment) {
-	if a.stalled || !slices.ContainsFunc(a.bindings, (*binding).hasPeers) {
+	if a.unresponsive || !slices.ContainsFunc(a.bindings, (*binding).hasPeers) {
 		return
 	}
 	p.cfg.Logger.Warn("handler is unresponsive; routing its entities to other handlers until it recovers", "process", a.name)
-	a.stalled = true
+	a.unresponsive = true
 	p.reassign(a)
-	s := a.bindings[0]
-	p.folds.emit(s, &fold{call: &Call{}, kind: s.kind, finished: true}, &Task{ID: p.newID(), Kind: s.kind.name, Base: Cold})
+	b := a.bindings[0]
+	p.folds.emit(b, &fold{call: &Call{}, kind: b.kind, finished: true}, &Task{ID: p.newID(), Kind: b.kind.name, Base: Cold})
 	for _, t := range a.sortedTasks() {
-		if t.f == nil && !t.loadOnly && t.binding.hasPeers() {
+		if t.fold == nil && !t.loadOnly && t.binding.hasPeers() {
 			t.remove()
 			t.abandonSession()
-			t.e.requeue(&t.commands)
-			p.exec.advance(t.e)
+			t.entity.requeue(&t.commands)
+			p.exec.advance(t.entity)
 		}
 	}
 }
 
 // markResponsive makes a stalled process eligible for its entities again.
 func (p *handlerPool) markResponsive(a *Attachment) {
-	a.stalled = false
+	a.unresponsive = false
 	p.reassign(a)
 }

@@ -16,8 +16,8 @@ func tombstoneID(l *event.Loaded) []byte {
 
 // hasEventsAfterTombstone reports whether a load found events after the entity's deletion. They are ignored unless the
 // kind allows recreation. The current log rejects such events, but older versions accepted them.
-func hasEventsAfterTombstone(l *Loading) bool {
-	got := &l.Got
+func hasEventsAfterTombstone(l *LoadRequest) bool {
+	got := &l.Result
 	if got.Deleted || got.Revision == 0 {
 		return false
 	}

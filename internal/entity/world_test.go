@@ -96,8 +96,8 @@ type world struct {
 	inFlight []*event.Call // accepted but not yet committed, in order
 	waiting  []answer      // non-writing outcomes, held until all earlier commits are applied
 	outcomes []*event.Call // not yet delivered to the core
-	loads    []*Loading
-	confirms []*Confirm
+	loads    []*LoadRequest
+	confirms []*Confirmation
 
 	handlers []*actor
 	calls    map[*Call]*request
@@ -352,10 +352,10 @@ func (w *world) release(applied int) {
 }
 
 // load imitates the shard's Load, with random failures.
-func (w *world) load(l *Loading) {
+func (w *world) load(l *LoadRequest) {
 	if w.chance(3) {
 		w.counts["failed loads"]++
-		l.Got, l.Err = event.Loaded{}, errs.New(errs.Unavailable, "the log cannot be read")
+		l.Result, l.Err = event.Loaded{}, errs.New(errs.Unavailable, "the log cannot be read")
 		w.core.Loaded(l)
 		return
 	}
@@ -391,10 +391,10 @@ func (w *world) load(l *Loading) {
 	}
 	if got.Revision < min(s.gone, upTo) {
 		w.counts["trimmed"]++
-		if l.Spec.After > 0 && l.e != nil {
+		if l.Spec.After > 0 && l.entity != nil {
 			w.counts["overtaken"]++
 		}
-		l.Got, l.Err = event.Loaded{}, errs.New(errs.Trimmed, "the events before revision %d are gone", s.gone+1)
+		l.Result, l.Err = event.Loaded{}, errs.New(errs.Trimmed, "the events before revision %d are gone", s.gone+1)
 		w.core.Loaded(l)
 		return
 	}
@@ -414,11 +414,11 @@ func (w *world) load(l *Loading) {
 	if got.Revision > 0 {
 		got.Position = position.Position{Shard: 1, History: 1, Offset: s.records[got.Revision-1].offset}
 	}
-	l.Got, l.Err = got, nil
+	l.Result, l.Err = got, nil
 	w.core.Loaded(l)
 }
 
-func (w *world) confirm(q *Confirm) {
+func (w *world) confirm(q *Confirmation) {
 	if w.chance(3) {
 		w.counts["failed confirmations"]++
 		q.Err = errs.New(errs.Unavailable, "the log cannot be asked")

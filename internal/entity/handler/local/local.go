@@ -21,7 +21,7 @@ type Attach func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*
 
 // link is one attachment. It is an entity.Handler to the dispatcher and a handling.Link to user code.
 type link struct {
-	out *entity.Attached // set before the first Receive
+	attachment *entity.Attached // set before the first Receive
 
 	mu     sync.Mutex
 	frames []entity.Frame
@@ -37,7 +37,7 @@ func Open(ctx context.Context, hello *gestav1.Hello, attach Attach) (handling.Li
 	if err != nil {
 		return nil, nil, err
 	}
-	l.out = out
+	l.attachment = out
 	return l, w, nil
 }
 
@@ -76,7 +76,7 @@ func (l *link) Receive(f *handling.Frame) error {
 		frames, err := l.take()
 		if len(frames) > 0 {
 			if merge(f, frames) {
-				l.out.Sent() // the handler has these parts, so the next ones may be read
+				l.attachment.Sent() // the handler has these parts, so the next ones may be read
 			}
 			return nil
 		}
@@ -119,13 +119,13 @@ func merge(f *handling.Frame, frames []entity.Frame) (parts bool) {
 }
 
 // Results passes results and credit to the dispatcher.
-func (l *link) Results(rs []*handling.Result, credit int) { l.out.Results(rs, credit) }
+func (l *link) Results(rs []*handling.Result, credit int) { l.attachment.Results(rs, credit) }
 
 // Drain asks the dispatcher to stop sending tasks.
-func (l *link) Drain(reason string) { l.out.Drain(reason) }
+func (l *link) Drain(reason string) { l.attachment.Drain(reason) }
 
 // Detach ends the attachment from the handler's side.
 func (l *link) Detach(reason string) {
-	l.out.Detach(reason)
+	l.attachment.Detach(reason)
 	l.end(io.EOF)
 }

@@ -81,12 +81,12 @@ func frameError(err error) error {
 	case errors.Is(err, wire.ErrOutcomes):
 		return errs.New(errs.Invalid, "a decision must have exactly one known outcome: acceptance, rejection, retry or failure").With("field", "decision")
 	case errors.Is(err, wire.ErrMalformed):
-		return malformed()
+		return errMalformedFrame()
 	}
 	return err
 }
 
-func malformed() error {
+func errMalformedFrame() error {
 	return errs.New(errs.Invalid, "a frame is not a valid gesta.v1.HandlerFrame: use code generated from runtime.proto").
 		With("field", "frame")
 }

@@ -105,7 +105,7 @@ func readHello(b []byte) (*gestav1.Hello, error) {
 		return nil, errs.As(err).With("field", "hello")
 	}
 	if err := proto.Unmarshal(f.Hello, m); err != nil {
-		return nil, malformed()
+		return nil, errMalformedFrame()
 	}
 	return m, nil
 }
@@ -143,7 +143,7 @@ func (p *process) Send(f entity.Frame) {
 	p.mu.Lock()
 	p.frames = append(p.frames, f)
 	p.mu.Unlock()
-	p.schedule()
+	p.wakeSender()
 }
 
 // End ends the attachment from the server's side.
@@ -151,10 +151,10 @@ func (p *process) End(err error) {
 	p.mu.Lock()
 	p.ended, p.closed = err, true
 	p.mu.Unlock()
-	p.schedule()
+	p.wakeSender()
 }
 
-func (p *process) schedule() {
+func (p *process) wakeSender() {
 	select {
 	case p.wake <- struct{}{}:
 	default:
@@ -208,7 +208,7 @@ func (p *process) flush(a *entity.Attached) error {
 		write(entity.Frame{Evicts: f.Evicts})
 		for j, t := range f.Tasks {
 			hasParts = hasParts || t.More
-			if len(*buf)+sizeOf(t) > frameBytes && len(*buf) > 0 {
+			if len(*buf)+estimateTaskSize(t) > frameBytes && len(*buf) > 0 {
 				if err := p.stream.Send(buf); err != nil {
 					return err
 				}
@@ -216,7 +216,7 @@ func (p *process) flush(a *entity.Attached) error {
 			}
 			write(entity.Frame{Tasks: f.Tasks[j : j+1]})
 		}
-		write(entity.Frame{Faults: onWire(f.Faults), Drain: f.Drain})
+		write(entity.Frame{Faults: encodableFaults(f.Faults), Drain: f.Drain})
 	}
 	if err := p.stream.Send(buf); err != nil {
 		return err
@@ -227,8 +227,8 @@ func (p *process) flush(a *entity.Attached) error {
 	return nil
 }
 
-// onWire converts the errors of faults, in place, to the type that a ServerFrame can encode.
-func onWire(faults []entity.Fault) []entity.Fault {
+// encodableFaults converts the errors of faults, in place, to the type that a ServerFrame can encode.
+func encodableFaults(faults []entity.Fault) []entity.Fault {
 	for i := range faults {
 		e := errs.As(faults[i].Err)
 		faults[i].Err = &wire.Fault{Code: string(e.Code), Message: strings.ToValidUTF8(e.Message, "\uFFFD")}
@@ -241,7 +241,7 @@ func estimateFrameSize(frames []entity.Frame) int {
 	n := limits.KiB
 	for i := range frames {
 		for _, t := range frames[i].Tasks {
-			if n += sizeOf(t); n >= frameBytes {
+			if n += estimateTaskSize(t); n >= frameBytes {
 				return frameBytes
 			}
 		}
@@ -249,8 +249,8 @@ func estimateFrameSize(frames []entity.Frame) int {
 	return n
 }
 
-// sizeOf estimates the encoded size of a task.
-func sizeOf(t *entity.Task) int {
+// estimateTaskSize estimates the encoded size of a task.
+func estimateTaskSize(t *entity.Task) int {
 	n := 128 + len(t.Key)
 	if t.Carried != nil {
 		n += len(t.Carried.Data)

@@ -45,12 +45,12 @@ const (
 	maxRequestBytes     = 256 * limits.MiB
 )
 
-// file is the JSON form of the configuration.
-type file struct {
-	Handlers []handler `json:"handlers"`
+// configFile is the JSON form of the configuration.
+type configFile struct {
+	Handlers []handlerConfig `json:"handlers"`
 }
 
-type handler struct {
+type handlerConfig struct {
 	URL           string          `json:"url"`
 	Authorization string          `json:"authorization"`
 	InFlight      int             `json:"in_flight"`
@@ -69,7 +69,7 @@ func Parse(text []byte, lim *limits.Limits) ([]Config, error) {
 	if err != nil {
 		return nil, invalidField("webhooks", "%w", err)
 	}
-	var f file
+	var f configFile
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(&f); err != nil {
@@ -94,7 +94,7 @@ func invalidField(field, format string, args ...any) error {
 }
 
 // config validates a handler. prefix is the path to its fields, for error messages.
-func (h *handler) config(prefix string, lim *limits.Limits) (c Config, err error) {
+func (h *handlerConfig) config(prefix string, lim *limits.Limits) (c Config, err error) {
 	c = Config{URL: h.URL, Authorization: h.Authorization, InFlight: cmp.Or(h.InFlight, defaultInFlight), Timeout: defaultTimeout, RequestBytes: cmp.Or(h.RequestBytes, defaultRequestBytes), Hello: &gestav1.Hello{}}
 	if u, err := url.Parse(c.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
 		return c, invalidField(prefix+"url", "is %q; it must be an http or https URL", c.URL)

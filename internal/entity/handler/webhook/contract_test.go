@@ -29,8 +29,8 @@ func TestContract(t *testing.T) {
 		t.Fatal(err)
 	}
 	for name, v := range map[string]any{
-		"Data": payload{}, "Request": request{}, "State": state{}, "Recorded": recorded{}, "Command": command{}, "Answer": responseBody{}, "Decision": decision{},
-		"Event": emitted{}, "Reply": reply{}, "Rejection": rejection{}, "Retry": retry{},
+		"Data": payload{}, "Request": request{}, "State": state{}, "Recorded": recordedEvent{}, "Command": command{}, "Answer": responseBody{}, "Decision": decision{},
+		"Event": newEvent{}, "Reply": reply{}, "Rejection": rejection{}, "Retry": retry{},
 	} {
 		var names []string
 		for f := range fieldsOf(reflect.TypeOf(v)) {

@@ -40,7 +40,7 @@ func Serve(ctx context.Context, c Config, attach Attach, log *slog.Logger) {
 	client := newClient(&c)
 	defer client.CloseIdleConnections()
 	for ctx.Err() == nil {
-		h := &hook{config: c, client: client, log: log, ended: make(chan error, 1), loads: map[uint64]*load{}, attached: make(chan struct{})}
+		h := &hook{config: c, client: client, log: log, ended: make(chan error, 1), pending: map[uint64]*pendingTask{}, attached: make(chan struct{})}
 		if err := h.serve(ctx, attach); err != nil && ctx.Err() == nil {
 			log.Warn("reattaching webhook handler", "reason", err)
 		}
@@ -66,18 +66,18 @@ func newClient(c *Config) *http.Client {
 
 // hook is the entity.Handler for one attachment of a webhook.
 type hook struct {
-	config   Config
-	client   *http.Client
-	log      *slog.Logger
-	ctx      context.Context // canceled when the attachment ends; the Handler methods take no context
-	out      *entity.Attached
-	attached chan struct{} // closed when out is set
-	ended    chan error
-	running  sync.WaitGroup
+	config     Config
+	client     *http.Client
+	log        *slog.Logger
+	ctx        context.Context // canceled when the attachment ends; the Handler methods take no context
+	attachment *entity.Attached
+	attached   chan struct{} // closed when out is set
+	ended      chan error
+	running    sync.WaitGroup
 
-	mu     sync.Mutex
-	closed bool // no more work may be started
-	loads  map[uint64]*load
+	mu      sync.Mutex
+	closed  bool // no more work may be started
+	pending map[uint64]*pendingTask
 }
 
 func (h *hook) serve(ctx context.Context, attach Attach) error {
@@ -88,7 +88,7 @@ func (h *hook) serve(ctx context.Context, attach Attach) error {
 	if err != nil {
 		return err
 	}
-	h.out = out
+	h.attachment = out
 	close(h.attached)
 	select {
 	case err = <-h.ended:
@@ -109,18 +109,18 @@ func (h *hook) Send(f entity.Frame) {
 	for _, fault := range f.Faults {
 		h.log.Error("rejected an invalid webhook response", "kind", fault.Kind, "key", fault.Key, "error", fault.Err)
 	}
-	h.forget(f.Evicts)
-	var parts []*load
+	h.discardParts(f.Evicts)
+	var parts []*pendingTask
 	for _, t := range f.Tasks {
 		l := h.collect(t)
 		if t.More {
 			parts = append(parts, l)
 		} else {
-			h.begin(func() { h.do(l, t) })
+			h.spawn(func() { h.runTask(l, t) })
 		}
 	}
 	if len(parts) > 0 {
-		h.begin(func() {
+		h.spawn(func() {
 			for _, l := range parts {
 				h.foldExcess(l)
 			}
@@ -132,7 +132,7 @@ func (h *hook) Send(f entity.Frame) {
 	}
 }
 
-func (h *hook) begin(work func()) {
+func (h *hook) spawn(work func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if !h.closed {
@@ -144,34 +144,34 @@ func (h *hook) begin(work func()) {
 func (h *hook) sent() {
 	select {
 	case <-h.attached:
-		h.out.Sent()
+		h.attachment.Sent()
 	case <-h.ctx.Done():
 	}
 }
 
-// forget discards the parts of evicted multipart tasks. A webhook has no other session state.
-func (h *hook) forget(evicts []entity.Evict) {
+// discardParts discards the parts of evicted multipart tasks. A webhook has no other session state.
+func (h *hook) discardParts(evicts []entity.Evict) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	for id, l := range h.loads {
+	for id, l := range h.pending {
 		if slices.ContainsFunc(evicts, func(e entity.Evict) bool { return e.Session == l.first.Session }) {
-			delete(h.loads, id)
+			delete(h.pending, id)
 		}
 	}
 }
 
 // collect adds a task's events to its load, which is retained until the last part arrives.
-func (h *hook) collect(t *entity.Task) *load {
+func (h *hook) collect(t *entity.Task) *pendingTask {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	l := h.loads[t.ID]
+	l := h.pending[t.ID]
 	if l == nil {
-		l = &load{first: *t}
+		l = &pendingTask{first: *t}
 	}
 	if t.More {
-		h.loads[t.ID] = l
+		h.pending[t.ID] = l
 	} else {
-		delete(h.loads, t.ID)
+		delete(h.pending, t.ID)
 	}
 	kind := h.config.kinds[t.Kind]
 	l.add(t.Events, func(e []byte) bool { return kind != nil && kind.Ignores(e) })
@@ -189,40 +189,40 @@ func (h *hook) End(err error) {
 	}
 }
 
-// do executes a task and submits its result.
-func (h *hook) do(l *load, last *entity.Task) {
+// runTask executes a task and submits its result.
+func (h *hook) runTask(l *pendingTask, last *entity.Task) {
 	r := h.decide(l, last)
 	r.TaskID = last.ID
 	select {
 	case <-h.attached:
-		h.out.Results([]*entity.Result{r}, max(1, len(last.Commands)))
+		h.attachment.Results([]*entity.Result{r}, max(1, len(last.Commands)))
 	case <-h.ctx.Done():
 	}
 }
 
-func (h *hook) decide(l *load, last *entity.Task) *entity.Result {
+func (h *hook) decide(l *pendingTask, last *entity.Task) *entity.Result {
 	if len(last.Commands) == 0 && !last.WantState {
 		return &entity.Result{} // the dispatcher aborted this multipart task
 	}
 	h.foldExcess(l)
-	if part := (*partFailed)(nil); errors.As(l.err, &part) {
+	if part := (*partError)(nil); errors.As(l.err, &part) {
 		return part.Result
 	} else if l.err != nil {
 		return &entity.Result{Failed: true, Failure: l.err.Error(), Err: l.err}
 	}
-	q, err := requestOf(&l.first, last, l.events)
+	q, err := newRequest(&l.first, last, l.events)
 	if err != nil {
-		return failed(last.ID, err)
+		return failedResult(last.ID, err)
 	}
 	return h.post(last, q)
 }
 
-func failed(id uint64, err error) *entity.Result {
+func failedResult(id uint64, err error) *entity.Result {
 	return &entity.Result{TaskID: id, Failed: true, Failure: err.Error()}
 }
 
-// unavailable returns the result for a task whose webhook is unavailable. reason is shown to callers.
-func unavailable(id uint64, reason string) *entity.Result {
+// unavailableResult returns the result for a task whose webhook is unavailable. reason is shown to callers.
+func unavailableResult(id uint64, reason string) *entity.Result {
 	return &entity.Result{TaskID: id, Failed: true, Away: true, Failure: reason}
 }
 
@@ -230,13 +230,13 @@ func unavailable(id uint64, reason string) *entity.Result {
 func (h *hook) post(t *entity.Task, q *request) *entity.Result {
 	body, err := json.Marshal(q)
 	if err != nil {
-		return failed(t.ID, err)
+		return failedResult(t.ID, err)
 	}
 	reached := false
 	ctx := httptrace.WithClientTrace(h.ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { reached = true }})
 	post, err := http.NewRequestWithContext(ctx, http.MethodPost, h.config.URL, bytes.NewReader(body))
 	if err != nil {
-		return failed(t.ID, err)
+		return failedResult(t.ID, err)
 	}
 	post.Header.Set("Content-Type", typeJSON)
 	post.Header.Set("User-Agent", "gesta")
@@ -247,7 +247,7 @@ func (h *hook) post(t *entity.Task, q *request) *entity.Result {
 	response, err := h.client.Do(post)
 	if err != nil {
 		h.log.Warn("webhook request failed", "kind", t.Kind, "error", err)
-		r := unavailable(t.ID, "the webhook is unreachable or timed out")
+		r := unavailableResult(t.ID, "the webhook is unreachable or timed out")
 		if r.Lost = reached; reached && !os.IsTimeout(err) { // the task probably crashed the webhook
 			r.Away, r.Failure = false, "the webhook closed the connection without a response"
 		}
@@ -260,7 +260,7 @@ func (h *hook) post(t *entity.Task, q *request) *entity.Result {
 		h.log.Warn("the webhook response was truncated", "kind", t.Kind, "error", err)
 		return &entity.Result{TaskID: t.ID, Failed: true, Lost: true, Failure: "the webhook response was truncated"}
 	case len(text) > maxResponseBytes:
-		return failed(t.ID, errs.New(errs.TooLarge, "the webhook response exceeds %d bytes", int(maxResponseBytes)))
+		return failedResult(t.ID, errs.New(errs.TooLarge, "the webhook response exceeds %d bytes", int(maxResponseBytes)))
 	}
 	r := parseResponse(t, response, text)
 	if r.Failed { // log the body, but do not expose an internal service's output to callers
@@ -277,26 +277,26 @@ func parseResponse(t *entity.Task, response *http.Response, text []byte) *entity
 	switch response.StatusCode {
 	case http.StatusOK:
 		if err := decode(text, &a); err != nil {
-			return unreadable(t.ID, err)
+			return unparsableResult(t.ID, err)
 		}
 		return a.result(t.ID)
 	case http.StatusUnprocessableEntity:
-		no := &rejection{}
-		if err := decode(text, no); errs.CodeOf(err) == errs.TooLarge {
-			return unreadable(t.ID, err)
-		} else if err != nil || no.Code == "" {
-			return failed(t.ID, errors.New("the webhook returned 422 without a rejection code in its JSON body"))
+		rejected := &rejection{}
+		if err := decode(text, rejected); errs.CodeOf(err) == errs.TooLarge {
+			return unparsableResult(t.ID, err)
+		} else if err != nil || rejected.Code == "" {
+			return failedResult(t.ID, errors.New("the webhook returned 422 without a rejection code in its JSON body"))
 		}
-		return decideAll(t, decision{Reject: no})
+		return decideAll(t, decision{Reject: rejected})
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		if len(t.Commands) > 0 {
 			return decideAll(t, decision{Retry: &retry{AfterMillis: retryAfter(response).Milliseconds(), Message: message}})
 		}
-		return unavailable(t.ID, message)
+		return unavailableResult(t.ID, message)
 	case http.StatusBadGateway, http.StatusGatewayTimeout:
-		return unavailable(t.ID, message)
+		return unavailableResult(t.ID, message)
 	}
-	return failed(t.ID, errors.New(message))
+	return failedResult(t.ID, errors.New(message))
 }
 
 // decode unmarshals a response, unless it has so many elements that decoding it would exhaust memory.
@@ -307,15 +307,15 @@ func decode(text []byte, into any) error {
 	return json.Unmarshal(text, into)
 }
 
-func unreadable(id uint64, err error) *entity.Result {
-	return failed(id, fmt.Errorf("cannot parse the webhook response: %w", err))
+func unparsableResult(id uint64, err error) *entity.Result {
+	return failedResult(id, fmt.Errorf("cannot parse the webhook response: %w", err))
 }
 
 // decideAll returns a result with the same decision for all commands of a task. A state query has no commands and
 // fails.
 func decideAll(t *entity.Task, d decision) *entity.Result {
 	if len(t.Commands) == 0 {
-		return failed(t.ID, errors.New("the webhook did not return the state"))
+		return failedResult(t.ID, errors.New("the webhook did not return the state"))
 	}
 	a := responseBody{}
 	for range t.Commands {

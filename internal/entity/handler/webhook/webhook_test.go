@@ -163,8 +163,8 @@ func TestLongHistoriesAreFoldedInParts(t *testing.T) {
 	defer s.Close()
 	decide := func() *entity.Result {
 		h := hookAt(t, s.URL, io.Discard)
-		h.config.RequestBytes, h.loads = 1000, map[uint64]*load{}
-		var l *load
+		h.config.RequestBytes, h.pending = 1000, map[uint64]*pendingTask{}
+		var l *pendingTask
 		for part := range 3 {
 			task := &entity.Task{ID: 7, Kind: "k", Key: "a", Revision: 30, More: part < 2}
 			for i := range 10 {

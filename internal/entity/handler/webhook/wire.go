@@ -13,14 +13,14 @@ import (
 
 // request is the body of a POST.
 type request struct {
-	Kind      string     `json:"kind"`
-	Key       string     `json:"key"`
-	Revision  uint64     `json:"revision"`
-	State     *state     `json:"state,omitempty"`
-	Events    []recorded `json:"events"`
-	Commands  []command  `json:"commands"`
-	WantState bool       `json:"want_state,omitempty"`
-	StateAt   uint64     `json:"state_at,omitempty"`
+	Kind      string          `json:"kind"`
+	Key       string          `json:"key"`
+	Revision  uint64          `json:"revision"`
+	State     *state          `json:"state,omitempty"`
+	Events    []recordedEvent `json:"events"`
+	Commands  []command       `json:"commands"`
+	WantState bool            `json:"want_state,omitempty"`
+	StateAt   uint64          `json:"state_at,omitempty"`
 	// EveryState requests the state after each event of a decision.
 	EveryState bool `json:"every_state,omitempty"`
 }
@@ -39,7 +39,7 @@ type state struct {
 	payload
 }
 
-type recorded struct {
+type recordedEvent struct {
 	Revision      uint64            `json:"revision"`
 	ID            string            `json:"id,omitempty"`
 	Type          string            `json:"type"`
@@ -66,9 +66,9 @@ type responseBody struct {
 }
 
 type decision struct {
-	Events []emitted `json:"events"`
-	Reply  *reply    `json:"reply"`
-	State  *state    `json:"state"`
+	Events []newEvent `json:"events"`
+	Reply  *reply     `json:"reply"`
+	State  *state     `json:"state"`
 	// EarlierStates has the state after each event but the last.
 	EarlierStates []state `json:"earlier_states"`
 
@@ -78,7 +78,7 @@ type decision struct {
 	Failure string     `json:"failure"`
 }
 
-type emitted struct {
+type newEvent struct {
 	ID            string            `json:"id"`
 	Type          string            `json:"type"`
 	SchemaVersion uint32            `json:"schema_version"`
@@ -105,7 +105,7 @@ type retry struct {
 
 const typeJSON = "application/json"
 
-func payloadOf(contentType string, data []byte) payload {
+func newPayload(contentType string, data []byte) payload {
 	if contentType == "" || jsondata.IsType(contentType) {
 		if value := jsondata.Value(data); value != nil {
 			return payload{ContentType: contentType, Data: value}
@@ -125,30 +125,30 @@ func (p *payload) bytes() (contentType string, data []byte) {
 	return contentType, p.Data
 }
 
-// requestOf builds the request body from a task's first part, its last part and its events.
-func requestOf(t *entity.Task, last *entity.Task, events [][]byte) (*request, error) {
+// newRequest builds the request body from a task's first part, its last part and its events.
+func newRequest(t *entity.Task, last *entity.Task, events [][]byte) (*request, error) {
 	q := &request{
-		Kind: t.Kind, Key: t.Key, Revision: last.Revision, Events: []recorded{}, Commands: []command{},
+		Kind: t.Kind, Key: t.Key, Revision: last.Revision, Events: []recordedEvent{}, Commands: []command{},
 		WantState: last.WantState || t.WantState, StateAt: max(t.StateAt, last.StateAt),
 		EveryState: last.EveryState || t.EveryState,
 	}
 	if t.Carried != nil {
-		q.State = &state{Type: t.Carried.Type, Version: t.Carried.Version, Revision: t.CarriedAt, payload: payloadOf(t.Carried.ContentType, t.Carried.Data)}
+		q.State = &state{Type: t.Carried.Type, Version: t.Carried.Version, Revision: t.CarriedAt, payload: newPayload(t.Carried.ContentType, t.Carried.Data)}
 	}
 	for _, raw := range events {
 		var r eventwire.Recorded
 		if err := eventwire.DecodeRecorded(raw, &r); err != nil {
 			return nil, err
 		}
-		q.Events = append(q.Events, recorded{
+		q.Events = append(q.Events, recordedEvent{
 			Revision: r.Revision, ID: r.ID, Type: r.Type, SchemaVersion: r.SchemaVersion, RecordedTime: r.RecordedTime, Metadata: r.Metadata,
-			payload: payloadOf(r.ContentType, r.Data),
+			payload: newPayload(r.ContentType, r.Data),
 		})
 	}
 	for _, c := range last.Commands {
 		one := command{ID: c.ID, Name: c.Name, ReturnState: c.ReturnState, Received: time.Unix(0, c.Received).UTC()}
 		if c.Payload != nil {
-			one.Type, one.payload = c.Payload.Type, payloadOf(c.Payload.ContentType, c.Payload.Data)
+			one.Type, one.payload = c.Payload.Type, newPayload(c.Payload.ContentType, c.Payload.Data)
 		}
 		for _, p := range c.Metadata {
 			if one.Metadata == nil {
@@ -163,15 +163,15 @@ func requestOf(t *entity.Task, last *entity.Task, events [][]byte) (*request, er
 
 // result converts a response to a result.
 func (a *responseBody) result(id uint64) *entity.Result {
-	r := &entity.Result{TaskID: id, State: a.State.of()}
+	r := &entity.Result{TaskID: id, State: a.State.toState()}
 	r.Decisions = slices.Grow(r.Decisions, len(a.Decisions))
 	for i := range a.Decisions {
-		r.Decisions = append(r.Decisions, a.Decisions[i].of())
+		r.Decisions = append(r.Decisions, a.Decisions[i].toDecision())
 	}
 	return r
 }
 
-func (s *state) of() *event.State {
+func (s *state) toState() *event.State {
 	if s == nil {
 		return nil
 	}
@@ -179,7 +179,7 @@ func (s *state) of() *event.State {
 	return &event.State{Version: s.Version, Payload: event.Payload{Type: s.Type, ContentType: contentType, Data: data}}
 }
 
-func (d *decision) of() entity.Decision {
+func (d *decision) toDecision() entity.Decision {
 	switch {
 	case d.Failure != "":
 		return entity.Decision{Verdict: entity.Failed, Message: d.Failure}
@@ -188,14 +188,14 @@ func (d *decision) of() entity.Decision {
 	case d.Retry != nil:
 		return entity.Decision{Verdict: entity.Later, Message: d.Retry.Message, After: time.Duration(d.Retry.AfterMillis) * time.Millisecond}
 	}
-	out := entity.Decision{Verdict: entity.Accepted, Delete: d.Delete, State: d.State.of()}
+	out := entity.Decision{Verdict: entity.Accepted, Delete: d.Delete, State: d.State.toState()}
 	if d.Reply != nil {
 		contentType, data := d.Reply.bytes()
 		out.Reply = &event.Payload{Type: d.Reply.Type, ContentType: contentType, Data: data}
 	}
 	out.EarlierStates = slices.Grow(out.EarlierStates, len(d.EarlierStates))
 	for i := range d.EarlierStates {
-		out.EarlierStates = append(out.EarlierStates, *d.EarlierStates[i].of())
+		out.EarlierStates = append(out.EarlierStates, *d.EarlierStates[i].toState())
 	}
 	for i := range d.Events {
 		e := &d.Events[i]

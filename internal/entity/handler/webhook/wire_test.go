@@ -14,7 +14,7 @@ func TestPayloadsKeepTheRequestJSON(t *testing.T) {
 		{"application/json", "\"Jos\xe9\"", `{"content_type":"application/json","data_base64":"Ikpvc+ki"}`},
 		{"text/plain", "1", `{"content_type":"text/plain","data_base64":"MQ=="}`},
 	} {
-		got, err := json.Marshal(payloadOf(c.contentType, []byte(c.data)))
+		got, err := json.Marshal(newPayload(c.contentType, []byte(c.data)))
 		if err != nil || string(got) != c.want || !utf8.Valid(got) {
 			t.Errorf("%q: %s, %v; want %s", c.data, got, err, c.want)
 		}

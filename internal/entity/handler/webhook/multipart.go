@@ -12,8 +12,8 @@ import (
 // An entity's events may not fit in one request. The webhook then folds them in parts: a request without commands asks
 // for the state after the first events, and the next request starts from that state.
 
-// load holds a task and its events that have not been folded yet.
-type load struct {
+// pendingTask holds a task and its events that have not been folded yet.
+type pendingTask struct {
 	folding sync.Mutex // held during a request; guards first and err
 
 	first entity.Task
@@ -24,7 +24,7 @@ type load struct {
 	bytes  int
 }
 
-func (l *load) add(events [][]byte, ignored func(event []byte) bool) {
+func (l *pendingTask) add(events [][]byte, ignored func(event []byte) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, e := range events {
@@ -36,7 +36,7 @@ func (l *load) add(events [][]byte, ignored func(event []byte) bool) {
 }
 
 // takePart removes and returns the first events that fit in limit bytes. It returns nil if all remaining events fit.
-func (l *load) takePart(limit int) (part [][]byte) {
+func (l *pendingTask) takePart(limit int) (part [][]byte) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.bytes <= limit {
@@ -53,7 +53,7 @@ func (l *load) takePart(limit int) (part [][]byte) {
 }
 
 // foldExcess has the webhook fold parts until the remaining events fit in one request.
-func (h *hook) foldExcess(l *load) {
+func (h *hook) foldExcess(l *pendingTask) {
 	l.folding.Lock()
 	defer l.folding.Unlock()
 	for l.err == nil {
@@ -71,15 +71,15 @@ func (h *hook) foldPart(t *entity.Task, events [][]byte) error {
 	if err := eventwire.ViewRecorded(events[len(events)-1], &last); err != nil {
 		return err
 	}
-	ask := &entity.Task{ID: t.ID, Kind: t.Kind, Key: t.Key, Revision: last.Revision, WantState: true}
-	q, err := requestOf(t, ask, events)
+	query := &entity.Task{ID: t.ID, Kind: t.Kind, Key: t.Key, Revision: last.Revision, WantState: true}
+	q, err := newRequest(t, query, events)
 	if err != nil {
 		return err
 	}
-	r := h.post(ask, q)
+	r := h.post(query, q)
 	switch {
 	case r.Failed:
-		return &partFailed{r}
+		return &partError{r}
 	case r.State == nil:
 		return errs.New(errs.TooLarge, "the events of %s/%s exceed the webhook's request limit of %d bytes and cannot be folded in parts, because the webhook did not return `state` for `want_state`; return it, or raise request_bytes in the webhook configuration", t.Kind, t.Key, h.config.RequestBytes).
 			With("limit", "request_bytes")
@@ -88,7 +88,7 @@ func (h *hook) foldPart(t *entity.Task, events [][]byte) error {
 	return nil
 }
 
-// partFailed wraps the failed result of a part, which becomes the result of the whole task.
-type partFailed struct{ *entity.Result }
+// partError wraps the failed result of a part, which becomes the result of the whole task.
+type partError struct{ *entity.Result }
 
-func (f *partFailed) Error() string { return f.Failure }
+func (f *partError) Error() string { return f.Failure }
