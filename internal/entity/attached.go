@@ -6,7 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Attached is the handle through which an attached handler calls the dispatcher.
+// Attached is the handle through which a handler's connection passes results and status changes to the dispatcher. Its
+// methods are safe for concurrent use and do not wait for the dispatcher.
 type Attached struct {
 	d *Dispatcher
 	a *Attachment
@@ -59,8 +60,8 @@ func (d *Dispatcher) Attach(ctx context.Context, h *Hello, handler Handler) (*At
 	}
 }
 
-// Results passes a handler's results to the dispatcher and grants it credit to send that many more commands. The
-// dispatcher takes ownership of rs.
+// Results passes a handler's task results rs to the dispatcher, which takes ownership of them. credit is the number of
+// additional commands that the handler is ready to receive.
 func (h *Attached) Results(rs []*Result, credit int) {
 	h.d.runOnLoop(func(c *Core) {
 		for _, r := range rs {
@@ -72,7 +73,8 @@ func (h *Attached) Results(rs []*Result, credit int) {
 	})
 }
 
-// Sent reports that all frames passed to Handler.Send have been sent.
+// Sent notifies the dispatcher that all frames passed to Handler.Send have been sent, so that it can read the next part
+// of each multipart load.
 func (h *Attached) Sent() { h.d.runOnLoop(func(c *Core) { c.Sent(h.a) }) }
 
 // Drain stops new tasks for the handler. A drain message follows the last task.
@@ -90,7 +92,8 @@ func (h *Attached) Lost(reason string) {
 	h.d.runOnLoop(func(c *Core) { c.Lost(h.a, reason) })
 }
 
-// Displace detaches the handlers of a kind unless they belong to service, which owns the kind in the cluster.
+// Displace detaches the handlers of a kind unless they belong to service, which the cluster has chosen to serve that
+// kind.
 func (d *Dispatcher) Displace(kind, service string) {
 	d.runOnLoop(func(c *Core) { c.Displace(kind, service) })
 }

@@ -9,18 +9,18 @@ import (
 type Attachment struct {
 	hello         *Hello
 	id            uint64
-	name          string // unique among the processes of its kinds
-	hash          uint64
-	bindings      []*binding
-	credit        int
-	tasks         map[uint64]*activeTask
-	lastResponse  int64            // time of the last result, in Unix nanoseconds
-	unresponsive  bool             // unresponsive, so other processes are preferred
-	lateEvictions map[uint64]Evict // by task ID: sessions to evict when a timed-out task returns
+	name          string                 // unique among the processes of its kinds
+	hash          uint64                 // of name, for choosing a handler by key
+	bindings      []*binding             // one for each kind in hello
+	credit        int                    // number of further commands that may be sent
+	tasks         map[uint64]*activeTask // tasks in flight, by ID
+	lastResponse  int64                  // time of the last result, in Unix nanoseconds
+	unresponsive  bool                   // silent past a timeout, so other processes are preferred
+	lateEvictions map[uint64]Evict       // by task ID: sessions to evict when a timed-out task returns
 	draining      bool
 	detached      bool
-	crashed       bool // the process crashed or its connection broke
-	dirty         bool
+	crashed       bool           // the process crashed or its connection broke
+	dirty         bool           // listed in output.dirty
 	frame         Frame          // the next frame to send
 	parts         []*LoadRequest // loads waiting for their latest part to be sent
 
@@ -30,7 +30,7 @@ type Attachment struct {
 // Name returns the name of the process, as used in logs.
 func (a *Attachment) Name() string { return a.name }
 
-// take returns the pending frame and starts a new one.
+// take returns the frame that has accumulated for the handler, and starts a new one.
 func (a *Attachment) take() Frame {
 	f := a.frame
 	a.frame = Frame{}
@@ -47,7 +47,8 @@ func (a *Attachment) sortedTasks() []*activeTask {
 	return tasks
 }
 
-// foldsLongHistory reports whether a process is folding a long history.
+// foldsLongHistory reports whether the process is busy with a long history: it has a load-only task that is not
+// overdue, or a multipart load in progress. Its silence then does not count as a hang.
 func (a *Attachment) foldsLongHistory(now time.Time) bool {
 	for _, t := range a.tasks {
 		if t.loadOnly && !t.overdue(now) {

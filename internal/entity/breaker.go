@@ -8,12 +8,13 @@ import (
 
 // breaker is a circuit breaker with exponential backoff.
 type breaker struct {
-	failures  int // consecutive
-	backoff   time.Duration
-	openUntil time.Time // zero while closed
+	failures  int           // consecutive
+	backoff   time.Duration // duration of the last open period
+	openUntil time.Time     // zero while closed
 }
 
-// fail records a failure and reports whether the breaker is open.
+// fail records a failure and reports whether the breaker is open. It opens at breakerThreshold consecutive failures,
+// and each further failure doubles the backoff.
 func (b *breaker) fail(now time.Time) bool {
 	if b.failures++; b.failures < breakerThreshold {
 		return false
@@ -37,14 +38,16 @@ type circuitBreakers struct {
 	faults *faultReporter
 }
 
-// recordSuccess records a success of a handler for one entity kind, which closes its circuit breaker for that kind.
+// recordSuccess resets and closes the circuit breaker of handler b, after it has answered a task of b's kind
+// successfully.
 func (cb *circuitBreakers) recordSuccess(b *binding) {
 	b.breaker = breaker{}
 	cb.report(b, false)
 }
 
-// recordFailure records the failure of an entity's task. An entity counts only once in a handler's failure streak, because its
-// repeated failures say nothing about other entities. The trial task of an open breaker always counts.
+// recordFailure counts a failed task in the circuit breakers of entity e and handler b. An entity counts only once in
+// the handler's run of consecutive failures, because its repeated failures say nothing about other entities. The probe
+// task of an open breaker always counts.
 func (cb *circuitBreakers) recordFailure(b *binding, e *entity) {
 	if e.breaker == nil {
 		e.breaker = &entityBreaker{}
@@ -75,12 +78,14 @@ func (cb *circuitBreakers) check(e *entity, b *binding) error {
 	return nil
 }
 
+// errBreakerOpen returns the error for a command that breaker b blocks. The format what and its args name the entity or
+// handler that b guards.
 func errBreakerOpen(b *breaker, what string, args ...any) error {
 	args = append(args, b.failures, b.openUntil.UTC().Format(time.RFC3339))
 	return errs.New(errs.Unavailable, "the circuit breaker for "+what+" is open after %d consecutive task failures; the command was not executed; retry after %s", args...).With("reason", "circuit_breaker")
 }
 
-// isOpen reports whether a binding's circuit breaker blocks a task. After the backoff, it admits one trial task and
+// isOpen reports whether a handler's circuit breaker blocks a task. After the backoff, it admits one probe task and
 // stays open until that task is answered.
 func (cb *circuitBreakers) isOpen(b *binding) bool {
 	if b.openUntil.IsZero() {
@@ -93,6 +98,8 @@ func (cb *circuitBreakers) isOpen(b *binding) bool {
 	return false
 }
 
+// report logs that a handler's circuit breaker has opened or closed, and notifies the listener. It does nothing if that
+// state was already reported.
 func (cb *circuitBreakers) report(b *binding, open bool) {
 	if b.open == open {
 		return

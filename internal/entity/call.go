@@ -9,7 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Call is a command or a state query. The memory that it refers to must not change until Done is called.
+// Call is a caller's request to an entity: a command or a state query. It also receives the result. The memory that it
+// refers to must not change until Done is called.
 type Call struct {
 	Kind, Key string
 	// Command is the name of the command, or empty for a state query.
@@ -19,8 +20,8 @@ type Call struct {
 	ID string
 	// Metadata is sorted by name and has no duplicate names.
 	Metadata []event.Pair
-	// Aside is opaque request context, such as headers, that is passed from the caller to the handler. It is not part
-	// of the command: it is not stored, and may differ on a retry.
+	// RequestContext is opaque data, such as headers, that is passed from the caller to the handler. It is not part of
+	// the command: it is not stored, and may differ on a retry.
 	Aside []byte
 	// Expected is the revision that the entity must have, if Expects is set.
 	Expected uint64
@@ -33,7 +34,7 @@ type Call struct {
 	FromEvents bool
 	// Forwarded is true if the call came from another node. It is not forwarded again.
 	Forwarded bool
-	// Losses is the number of handler processes that the command has crashed on other nodes.
+	// Crashes is the number of handler processes that the command has crashed on other nodes.
 	Losses int
 	// Received is the arrival time, and Deadline is when the caller stops waiting.
 	Received, Deadline time.Time
@@ -42,7 +43,7 @@ type Call struct {
 	// User is for the caller's own use.
 	User any
 
-	Outcome Outcome
+	Outcome Outcome // valid if Err is nil
 	Err     error
 
 	canceled atomic.Bool
@@ -59,15 +60,18 @@ func (c *Call) deadlineNanos() int64 {
 	return c.Deadline.UnixNano()
 }
 
-// Outcome is the result of a call.
+// Outcome is the result of a successful call.
 type Outcome struct {
-	Reply    *event.Payload
-	Revision uint64
-	Position position.Position
-	State    *event.State // set for ReturnState and for state queries
-	Events   int          // number of events that the command wrote
-	Repeated bool         // the command is a duplicate, and this is the outcome of the original
-	// Overtaken is true if another producer wrote to the stream while the command was being decided. State is then nil.
+	Reply    *event.Payload    // the handler's reply, if any
+	Revision uint64            // the entity's revision after the call
+	Position position.Position // log position of the event at Revision
+	State    *event.State      // set for ReturnState and for state queries
+	Events   int               // number of events that the command wrote
+	// Repeated is true if a command with the same ID had already been executed. This call then had no effect, and the
+	// other fields describe the original.
+	Repeated bool
+	// Overtaken is true if another producer wrote to a Kafka-backed stream between the decision and its commit. The
+	// events were stored nevertheless, and State is nil.
 	Overtaken bool
 }
 
@@ -93,6 +97,8 @@ type (
 
 // The bases of tasks.
 const (
+	// The bases of a task. Hot uses the handler's session as it is, Warm first adds events to it, and Cold starts a new
+	// session.
 	Hot  = handling.Hot
 	Warm = handling.Warm
 	Cold = handling.Cold
@@ -100,6 +106,7 @@ const (
 
 // The verdicts.
 const (
+	// The verdicts of a decision. Later asks for the command to be retried after a delay.
 	Accepted = handling.Accepted
 	Rejected = handling.Rejected
 	Later    = handling.Later

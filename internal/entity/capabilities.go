@@ -14,21 +14,23 @@ type (
 	FoldsOnce interface{ FoldsOnce() }
 )
 
-// capabilities records the marker interfaces that a binding's handler implements.
+// capabilities records which of the marker interfaces OneByOne and FoldsOnce a handler implements.
 type capabilities struct{ oneByOne, foldsOnce bool }
 
+// detectCapabilities records which of the marker interfaces Stateless, OneByOne and FoldsOnce h implements.
 func (b *binding) detectCapabilities(h Handler) {
 	_, b.stateless = h.(Stateless)
 	_, b.oneByOne = h.(OneByOne)
 	_, b.foldsOnce = h.(FoldsOnce)
 }
 
-// hasAllStates reports whether a commit has a state for each of its events.
+// hasAllStates reports whether the commit stores a snapshot with each of its events.
 func (w *write) hasAllStates() bool {
 	return w.commit.State != nil && len(w.commit.EarlierStates) == len(w.append[0].Events)-1
 }
 
-// errIncomplete returns the error for a decision whose events cannot all be stored with their states.
+// errIncomplete returns the error for a decision of a FoldsOnce handler that cannot be stored with a snapshot for each
+// event, because some nodes do not support that yet or the commit would be too large.
 func (cb *commitBuilder) errIncomplete() error {
 	if cb.cfg.EveryState == nil || !cb.cfg.EveryState() {
 		return errs.New(errs.Unavailable, "cannot store a state for each event of a multi-event decision until all nodes are upgraded; retry after the upgrade")

@@ -18,36 +18,37 @@ const (
 	phaseEnded                // removed from the core
 )
 
-// command is the core's state for one call.
+// command is the core's state for one command or query of the current state, from its arrival until it is answered.
 type command struct {
 	call       *Call
 	entity     *entity
 	phase      phase
-	answered   bool // the caller has its response; any remaining work only settles the log
-	suspect    bool // was in flight when a handler process crashed
-	tries      int
-	id         string // the caller's ID, or a generated one
-	digest     [32]byte
-	duplicates []*Call
+	answered   bool     // the caller has its response, although a task or write may be in flight
+	suspect    bool     // may have crashed a handler, so it is sent in a task of its own
+	tries      int      // number of its decisions that were discarded
+	id         string   // the caller's ID, or a generated one
+	digest     [32]byte // hash of the name and payload; zero until it is needed
+	duplicates []*Call  // retries with the same ID that wait for this command's outcome
 	next       *command // link in the entity's queue, task or decided list
 
-	prevPending, nextPending *command // links in Core.pending
+	prevPending, nextPending *command // links in commandTable.pending
 
 	// The fields below describe the decision.
 	write     *write // nil if the decision writes nothing
 	revision  uint64 // the entity's revision after the command
-	events    int
+	events    int    // number of events in write
 	reply     *event.Payload
-	state     *event.State
+	state     *event.State // the state to return to the caller, if requested
 	err       error
 	confirm   *Confirmation // the confirmation that covers it
 	original  *event.Known  // the original outcome, if the command is a duplicate
 	confirmed bool          // can be answered without a further confirmation
-	redo      bool          // not decided; only keeps its place among the commands to redo
-	due       time.Time
+	redo      bool          // not decided; only holds its place in a broken entity's decided queue
+	due       time.Time     // when a delayed command is retried
 }
 
-// resetDecision clears a command's decision, so that it can be decided again.
+// resetDecision discards the command's decision and counts the attempt, so that the command can be queued and decided
+// again.
 func (cmd *command) resetDecision() {
 	if !cmd.redo {
 		cmd.tries++
@@ -55,6 +56,8 @@ func (cmd *command) resetDecision() {
 	cmd.phase, cmd.write, cmd.reply, cmd.state, cmd.err, cmd.confirm, cmd.confirmed, cmd.redo = phaseQueued, nil, nil, nil, nil, nil, false, false
 }
 
+// expiryError returns the error for a command that has passed its deadline or waited too long for a handler, or nil if
+// it may continue. The code is unknown_outcome if the command may still be committed.
 func (cmd *command) expiryError(now time.Time) error {
 	late := !cmd.call.Deadline.IsZero() && now.After(cmd.call.Deadline)
 	switch {
@@ -70,7 +73,8 @@ func (cmd *command) expiryError(now time.Time) error {
 	return nil
 }
 
-// contentDigest returns the digest of a command's name and payload. It excludes the ID, because a retry may use a new one.
+// contentDigest returns the hash of the command's name and payload, and caches it. It excludes the ID, so that a
+// command that crashes handlers is recognized when it is resent with a new ID.
 func (cmd *command) contentDigest() [32]byte {
 	if cmd.digest == ([32]byte{}) {
 		cmd.digest = event.RequestDigest(cmd.call.Command, &cmd.call.Payload)
@@ -78,13 +82,14 @@ func (cmd *command) contentDigest() [32]byte {
 	return cmd.digest
 }
 
-// write is the commit of a decision, in a single allocation.
+// write is the commit that stores one decision. Its fields are the parts of an event.Call, laid out so that a typical
+// commit needs a single allocation.
 type write struct {
 	call     event.Call
 	commit   event.Commit
 	append   [1]event.Append
-	event    [1]event.Prepared
-	id       [40]byte // backing store for a short command ID
+	event    [1]event.Prepared // backing store for a decision with one event
+	id       [40]byte          // backing store for a short command ID
 	cmd      *command
 	resolved bool // the log has reported the outcome
 }
@@ -98,6 +103,7 @@ func (w *write) lastEventID() []byte {
 // commandQueue is an intrusive FIFO queue of commands.
 type commandQueue struct{ first, last *command }
 
+// push appends c to the queue.
 func (l *commandQueue) push(c *command) {
 	c.next = nil
 	if l.last == nil {
@@ -108,6 +114,7 @@ func (l *commandQueue) push(c *command) {
 	l.last = c
 }
 
+// pop removes and returns the first command, or nil if the queue is empty.
 func (l *commandQueue) pop() *command {
 	c := l.first
 	if c == nil {

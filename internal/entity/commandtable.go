@@ -23,7 +23,8 @@ type idKey struct {
 	id     string
 }
 
-// join makes a command share the outcome of an unfinished one with the same ID.
+// join attaches cmd, a retry, to first, the unfinished command with the same ID, so that both get one outcome. It fails
+// cmd if their content differs.
 func (t *commandTable) join(first, cmd *command) {
 	if first.digest != cmd.digest {
 		t.out.answer(cmd.call, errIDReused(cmd.call.ID))
@@ -32,11 +33,13 @@ func (t *commandTable) join(first, cmd *command) {
 	first.duplicates = append(first.duplicates, cmd.call)
 }
 
+// errIDReused returns the error for a command whose ID was already used with a different name or payload.
 func errIDReused(id string) error {
 	return errs.New(errs.Invalid, "command ID %q was already used with different content; use a new ID for a new command, and send retries unchanged", id).With("field", "id")
 }
 
-// end answers a command and its duplicates, unless they have already been answered, and removes it from the core.
+// end finishes a command with outcome o or error err. It answers the caller, unless that has already happened, and any
+// waiting duplicates, and then removes the command.
 func (t *commandTable) end(cmd *command, o Outcome, err error) {
 	if !cmd.answered {
 		cmd.answered, cmd.call.Outcome = true, o
@@ -53,7 +56,8 @@ func (t *commandTable) end(cmd *command, o Outcome, err error) {
 	t.drop(cmd)
 }
 
-// drop removes a command from the core. It must not be in any of its entity's queues.
+// drop removes a command from the table and from the queue counts without answering it. It must not be in any of its
+// entity's queues.
 func (t *commandTable) drop(cmd *command) {
 	cmd.phase = phaseEnded
 	t.pending.remove(cmd)
@@ -67,7 +71,8 @@ func (t *commandTable) drop(cmd *command) {
 	}
 }
 
-// pruneQueue drops canceled and answered commands from the front of the queue. It reports whether any command remains.
+// pruneQueue drops canceled and already answered commands from the front of an entity's queue, unless a duplicate waits
+// for them. It reports whether any command remains.
 func (t *commandTable) pruneQueue(e *entity) bool {
 	for first := e.queue.first; first != nil; first = e.queue.first {
 		if !first.answered && first.call.canceled.Load() {
@@ -82,14 +87,16 @@ func (t *commandTable) pruneQueue(e *entity) bool {
 	return false
 }
 
-// endCommitted answers a command whose commit is stored.
+// endCommitted answers a command whose write has been stored in the log, and records the write's position in the
+// entity.
 func (t *commandTable) endCommitted(e *entity, cmd *command) {
 	o := &cmd.write.call.Outcome
 	e.durable = o.Position
 	t.end(cmd, Outcome{Reply: cmd.reply, Revision: cmd.revision, Position: o.Position, State: cmd.state, Events: cmd.events}, nil)
 }
 
-// endDuplicate answers a command that has already been executed.
+// endDuplicate answers a command whose ID the log has already stored. o and digest are the outcome and the content hash
+// of the original. The command fails if its content differs.
 func (t *commandTable) endDuplicate(cmd *command, o *event.Outcome, digest [32]byte) {
 	if digest != cmd.digest {
 		t.end(cmd, Outcome{}, errIDReused(cmd.call.ID))
@@ -98,14 +105,15 @@ func (t *commandTable) endDuplicate(cmd *command, o *event.Outcome, digest [32]b
 	t.end(cmd, duplicateOutcome(o), nil)
 }
 
-// duplicateOutcome returns the outcome for a duplicate of the command that produced o.
+// duplicateOutcome converts the stored outcome of a commit into the outcome for a retry of its command.
 func duplicateOutcome(o *event.Outcome) Outcome {
 	s := &o.Streams[0]
 	return Outcome{Reply: o.Reply, Revision: s.LastRevision, Position: o.Position, Events: int(s.LastRevision - s.FirstRevision + 1), Repeated: true}
 }
 
-// endIfResolved answers a command of a broken entity whose write has a final outcome. It returns false if the command
-// must be decided again.
+// endIfResolved is called for each decided command of a broken entity. It answers the command if its write was stored,
+// was a duplicate or failed permanently. It returns false if the command must be decided again, because it has no write
+// or its write conflicted.
 func (t *commandTable) endIfResolved(e *entity, cmd *command) bool {
 	if cmd.write == nil {
 		return false
@@ -140,7 +148,7 @@ func mapSchemaViolation(err error) error {
 	return err
 }
 
-// expireDuplicates fails the duplicates of a command whose deadlines have passed.
+// expireDuplicates fails the retries that wait for cmd's outcome and whose own deadlines have passed.
 func (t *commandTable) expireDuplicates(cmd *command) {
 	kept := cmd.duplicates[:0]
 	for _, duplicate := range cmd.duplicates {
@@ -172,6 +180,7 @@ func (t *commandTable) halt(cause error) {
 // pendingList is an intrusive doubly linked list of commands, oldest first.
 type pendingList struct{ first, last *command }
 
+// add appends c as the newest command.
 func (l *pendingList) add(c *command) {
 	c.prevPending, c.nextPending = l.last, nil
 	if l.last == nil {
@@ -182,6 +191,7 @@ func (l *pendingList) add(c *command) {
 	l.last = c
 }
 
+// remove unlinks c, which must be in the list.
 func (l *pendingList) remove(c *command) {
 	if c.prevPending == nil {
 		l.first = c.nextPending

@@ -18,8 +18,9 @@ type commitBuilder struct {
 	stamper event.Stamper // assigns event IDs and metadata, and encodes the events
 }
 
-// accept processes an accepted decision and submits its commit, if it has one. It returns false if it discarded a write
-// that the handler has already applied to its session.
+// accept validates an accepted decision, adds the command to the entity's decided queue and, if the decision has events
+// or deletes the entity, requests its commit. An invalid decision fails the command. It returns false if it discarded a
+// write that the handler has already applied to its session.
 func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision) bool {
 	if err := cb.checkDecision(d, cmd.call.ReturnState); err != nil {
 		cb.rejectDecision(b, e, cmd, err)
@@ -69,7 +70,8 @@ func (cb *commitBuilder) rejectDecision(b *binding, e *entity, cmd *command, err
 	e.markDecided(cmd)
 }
 
-// prepare fills in the events, reply and snapshots of a commit.
+// prepare fills in commit w from decision d: the events, the command ID and reply for deduplication, and any snapshots.
+// It returns an error if an event is invalid or the commit is too large.
 func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decision, w *write) error {
 	stamp := event.Stamp{ID: cmd.id, Time: cmd.call.Received, Metadata: cmd.call.Metadata, Cause: cmd.id}
 	if b.conf.Events != nil {
@@ -100,7 +102,8 @@ func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decisio
 	return nil
 }
 
-// snapshotFor returns the snapshot to store with a commit, or nil if none is due or it does not fit in room bytes.
+// snapshotFor returns the snapshot to store with a commit that ends at revision, or nil if none is due or the state
+// exceeds room bytes. A deletion always gets a tombstone snapshot.
 func (cb *commitBuilder) snapshotFor(b *binding, e *entity, d *Decision, revision uint64, room int) *event.State {
 	if d.Delete {
 		return &event.State{Payload: event.Payload{Type: event.Tombstone}}
@@ -119,8 +122,8 @@ func (cb *commitBuilder) snapshotFor(b *binding, e *entity, d *Decision, revisio
 	return d.State
 }
 
-// addEarlierStates adds the states after the commit's other events, for a kind that stores every state. It adds none if
-// any is missing or they do not fit; they are then folded on demand.
+// addEarlierStates adds a snapshot for each of a commit's events before the last, for a kind whose snapshot interval is
+// 1. It adds none if any is missing or they do not fit; those states are then computed on demand.
 func (cb *commitBuilder) addEarlierStates(b *binding, d *Decision, w *write) {
 	if b.conf.Every != 1 || len(w.append[0].Events) == 1 || cb.cfg.EveryState == nil || !cb.cfg.EveryState() {
 		return
@@ -145,8 +148,8 @@ func (cb *commitBuilder) addEarlierStates(b *binding, d *Decision, w *write) {
 	}
 }
 
-// reportStateMismatch reports a state whose type or version was not declared. No handler could load it, so it is not
-// stored.
+// reportStateMismatch reports a state whose type or version differs from the handler's declaration. No handler could
+// load it, so it is not stored. The handler is notified only once.
 func (cb *commitBuilder) reportStateMismatch(b *binding, e *entity, state *event.State) {
 	cb.faults.count(e.kind, "state")
 	if b.stateMismatchReported {
@@ -156,8 +159,8 @@ func (cb *commitBuilder) reportStateMismatch(b *binding, e *entity, state *event
 	cb.faults.report(b, Fault{Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the state is %.80q version %d, but the handler declared %q version %d; no snapshot is stored, so loading replays all events; return the declared type and version", state.Type, state.Version, b.conf.State, b.conf.Version)})
 }
 
-// dropInvalidState drops a state that is too large to store or cache. The decision remains valid, but loading takes
-// longer.
+// dropInvalidState removes the state from a decision if it is too large or otherwise unfit to store or cache. The
+// decision remains valid, but without a snapshot the entity takes longer to load.
 func (cb *commitBuilder) dropInvalidState(e *entity, d *Decision) {
 	err := checkState(d.State, &cb.cfg.Limits)
 	if err == nil {
@@ -185,6 +188,7 @@ func (cb *commitBuilder) checkDecision(d *Decision, wantsState bool) error {
 	return nil
 }
 
+// checkState returns an error if a handler's state is malformed or exceeds state_bytes. A nil state is valid.
 func checkState(s *event.State, lim *limits.Limits) error {
 	if s == nil {
 		return nil
@@ -195,8 +199,8 @@ func checkState(s *event.State, lim *limits.Limits) error {
 	return nil
 }
 
-// badDecision converts a validation error for the caller. too_large and unsupported are actionable and keep their
-// codes; anything else becomes an internal handler fault.
+// badDecision converts an error from validating a handler's decision into the error for the command's caller. too_large
+// and unsupported are actionable and keep their codes; anything else becomes an internal handler fault.
 func badDecision(err error) error {
 	e := errs.As(err)
 	if e.Code == errs.TooLarge || e.Code == errs.Unsupported {

@@ -2,7 +2,7 @@ package entity
 
 import "github.com/gesta-db/gesta/internal/errs"
 
-// Kept is the compaction policy of an entity topic. The zero value retains all events.
+// Compaction is the compaction policy of an entity topic. The zero value retains all events.
 type Kept struct {
 	// Newest is true if only the newest event of each stream is retained.
 	Newest bool
@@ -12,7 +12,8 @@ type Kept struct {
 	Version uint32
 }
 
-// checkCompaction rejects a handler that could not load a kind's entities from the compacted topic.
+// checkCompaction returns an error if the topic of kind k is compacted in a way that prevents handler h from loading
+// its entities.
 func (d *Dispatcher) checkCompaction(k *KindConfig, h *Hello) error {
 	if d.cfg.Kept == nil {
 		return nil

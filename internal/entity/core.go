@@ -55,10 +55,10 @@ func New(cfg Config) *Core {
 	}
 }
 
-// At sets the current time for the following calls.
+// At sets the time that the core uses as the current time until the next call of At.
 func (c *Core) At(now time.Time) { c.now = now }
 
-// Take returns and clears the pending I/O.
+// Take returns the I/O that the core has requested since the previous call, for the caller to perform.
 func (c *Core) Take() Step {
 	c.drainIfIdle()
 	return c.out.take()
@@ -86,7 +86,8 @@ func (c *Core) Committed(call *event.Call) { c.exec.committed(call) }
 // Confirmed processes a confirmation from Step.Confirms after the caller has set its result.
 func (c *Core) Confirmed(q *Confirmation) { c.exec.confirmed(q) }
 
-// Sent reports that all frames taken for a handler have been sent, and resumes its multipart loads.
+// Sent notifies the core that all frames taken for a have been sent to its handler, so that the next part of each
+// multipart load can be read.
 func (c *Core) Sent(a *Attachment) { c.out.resumeParts(a) }
 
 // Tick performs time-based work: it retries delayed commands, enforces deadlines and timeouts, and evicts idle
@@ -106,8 +107,8 @@ func (c *Core) Tick() {
 	}
 }
 
-// redirectWaiting fails waiting calls with the reason Moved if their kind has no handler here but has one on another
-// node.
+// redirectWaiting fails the calls that are waiting for a handler with ReasonMoved, if their kind has no handler on this
+// node but has one on another.
 func (c *Core) redirectWaiting() {
 	if c.cfg.Elsewhere == nil {
 		return

@@ -10,24 +10,27 @@ import (
 // crashTracker records the commands that were in flight when processes crashed. It is safe for concurrent use, because
 // the gateway queries it when it forwards commands.
 type crashTracker struct {
-	nonEmpty atomic.Bool // fast path: almost always false
+	nonEmpty atomic.Bool // whether there are any records; lets the common case skip the lock
 	mu       sync.Mutex
 	records  map[crashSubject]*crashRecord
 }
 
-// crashSubject identifies an entity or, if key is empty, all commands of a kind with one name, since they share code.
+// crashSubject is the key of a crash record. It identifies either one entity (kind and key), or all commands of a kind
+// that have one name (kind and command), since they run the same code.
 type crashSubject struct{ kind, key, command string }
 
-// crashRecord is the crash history of a subject.
+// crashRecord is the recent history of handler crashes that involved one entity or one command name.
 type crashRecord struct {
-	// streak counts the tasks lost since the last answered one. For an entity, loading it may be the cause.
+	// streak counts the tasks lost in crashes since the last answered one. For an entity, a long streak suggests that
+	// folding its events is the cause.
 	streak   int
-	last     time.Time
-	builds   []string // builds of the crashed processes
-	commands map[[32]byte]int
+	last     time.Time        // time of the last crash
+	builds   []string         // builds of the crashed processes
+	commands map[[32]byte]int // crashes per command, by content digest
 }
 
-// add records the loss of a task with the given command digests.
+// add records that a process of the given build crashed during a task for subj. commands are the content digests of the
+// task's commands.
 func (t *crashTracker) add(subj crashSubject, build string, now time.Time, commands ...[32]byte) {
 	t.update(subj, now, func(r *crashRecord) {
 		r.streak++
@@ -40,11 +43,14 @@ func (t *crashTracker) add(subj crashSubject, build string, now time.Time, comma
 	})
 }
 
-// raise raises a command's crash count to at least n, as reported by another node.
+// raise sets the crash count of a command, identified by its content digest, to at least n. Other nodes report such
+// counts when they forward the command.
 func (t *crashTracker) raise(subj crashSubject, command [32]byte, n int, now time.Time) {
 	t.update(subj, now, func(r *crashRecord) { r.commands[command] = max(r.commands[command], n) })
 }
 
+// update calls f with the record of subj while holding the lock. It starts a new record if there is none or the old one
+// has expired.
 func (t *crashTracker) update(subj crashSubject, now time.Time, f func(*crashRecord)) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -59,7 +65,8 @@ func (t *crashTracker) update(subj crashSubject, now time.Time, f func(*crashRec
 	t.nonEmpty.Store(true)
 }
 
-// evictIfFull evicts expired records, and arbitrary ones as necessary, if the tracker is full.
+// evictIfFull makes room for one more record if the tracker is full, by deleting expired records and, if necessary,
+// arbitrary ones. The caller must hold t.mu.
 func (t *crashTracker) evictIfFull(now time.Time) {
 	if t.records == nil {
 		t.records = map[crashSubject]*crashRecord{}
@@ -74,17 +81,18 @@ func (t *crashTracker) evictIfFull(now time.Time) {
 	}
 }
 
-// crashStats summarizes the crashes that concern one command.
+// crashStats summarizes the recent handler crashes that concern one command, its entity and its name.
 type crashStats struct {
-	nameCrashes   int // crashes during commands with its name since one was answered
-	lastNameCrash time.Time
-	crashes       int // crashes during this command
-	streak        int // consecutive lost tasks of its entity
-	last          time.Time
+	nameCrashes   int       // crashes during commands with its name since one was answered
+	lastNameCrash time.Time // time of the last of those
+	crashes       int       // crashes during this command, identified by its content
+	streak        int       // consecutive tasks of its entity that were lost in crashes
+	last          time.Time // time of the last crash that involved its entity
 }
 
-// lookup returns the recent handler crashes attributed to a command, or the zero value if there are none. name is the
-// command's name. command returns its hash, and is called only if subj has recent crashes.
+// lookup returns the recent handler crashes that concern a command, or the zero value if there are none. subj is the
+// command's entity, and name is its name or empty. command returns its content digest, which is computed only if the
+// entity has recent crashes.
 func (t *crashTracker) lookup(subj crashSubject, name string, command func() [32]byte, now time.Time) (found crashStats) {
 	if !t.nonEmpty.Load() {
 		return found
@@ -100,7 +108,8 @@ func (t *crashTracker) lookup(subj crashSubject, name string, command func() [32
 	return found
 }
 
-// clear forgets the crashes of a command that has been answered, and resets the streaks of its entity and name.
+// clear deletes the crash count of a command that a handler has now answered, and resets the streaks of its entity
+// (subj) and its name. command is its content digest.
 func (t *crashTracker) clear(subj crashSubject, name string, command [32]byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -114,7 +123,8 @@ func (t *crashTracker) clear(subj crashSubject, name string, command [32]byte) {
 	t.nonEmpty.Store(len(t.records) > 0)
 }
 
-// clearReplacedBuilds forgets the crashes of a kind that occurred only in builds which are no longer attached.
+// clearReplacedBuilds deletes the crash records of a kind that involve only builds which are no longer attached,
+// because the new code may have fixed the cause.
 func (t *crashTracker) clearReplacedBuilds(k *kind) {
 	if !t.nonEmpty.Load() {
 		return
@@ -129,16 +139,17 @@ func (t *crashTracker) clearReplacedBuilds(k *kind) {
 	t.nonEmpty.Store(len(t.records) > 0)
 }
 
-// suspicious reports whether a command must be tried in isolation.
+// suspicious reports whether the crashes make the command a suspect, which must be sent in a task of its own.
 func (s *crashStats) suspicious() bool {
 	return s.crashes > 0 || s.streak >= maxCrashes || s.nameCrashes > 0
 }
 
-// quarantine returns the end of a command's quarantine, or the zero time if there is none. entity is true if the
-// quarantine covers the whole entity.
+// quarantine returns the time until which the command is rejected because of repeated crashes, or the zero time if it
+// may be tried. entity is true if the quarantine covers all calls for its entity.
 func (s *crashStats) quarantine(now time.Time) (until time.Time, entity bool) {
 	n := s.crashes - maxCrashes
-	if streak := s.streak - maxCrashes - 1; streak > n { // allow one more, since the first losses may be a command's fault
+	// Allow one more, since the first crashes may be a command's fault.
+	if streak := s.streak - maxCrashes - 1; streak > n {
 		n, entity = streak, true
 	}
 	if n < 0 {

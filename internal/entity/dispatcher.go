@@ -19,7 +19,8 @@ type Log interface {
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
 	// Shard returns the shard of an entity's stream.
 	Shard(topic, key []byte) uint32
-	// Look returns the heads of streams on one shard and the outcomes of command IDs. It is linearizable.
+	// Lookup fills in each request with the newest revision of its stream and the outcomes of its command IDs. All
+	// streams must be on the given shard. It is linearizable.
 	Look(ctx context.Context, shard uint32, looks []*event.Lookup) error
 	// Command returns the latest outcome and request digest for a command ID. It uses only local data, so it can miss a
 	// committed command. It does not retain its arguments.
@@ -39,23 +40,24 @@ type Handler interface {
 	End(err error)
 }
 
-// Dispatcher runs a Core on one goroutine and performs its I/O.
+// Dispatcher runs a Core on one goroutine, called the loop, and performs its I/O. Its exported methods are safe for
+// concurrent use.
 type Dispatcher struct {
 	cfg   Config
 	log   Log
 	clock clock.Clock
 
-	core       *Core
+	core       *Core // used only by the loop, except for its crashTracker
 	submitters submitters
 
 	mu      sync.Mutex
-	inbox   inbox
-	spare   inbox
-	stopped error
+	inbox   inbox // guarded by mu
+	spare   inbox // an emptied inbox whose slices the loop reuses
+	stopped error // guarded by mu; the error for calls after shutdown
 
-	wake   chan struct{}
+	wake   chan struct{} // signals the loop that the inbox has input
 	stop   chan struct{}
-	reads  chan func()
+	reads  chan func() // log reads for the reader goroutines
 	group  sync.WaitGroup
 	once   sync.Once
 	ctx    context.Context
@@ -65,7 +67,7 @@ type Dispatcher struct {
 	configs  sync.Map // kind name → current *KindConfig
 }
 
-// inbox collects input for the loop from other goroutines.
+// inbox collects the calls and completed I/O that other goroutines pass to the dispatcher's loop.
 type inbox struct {
 	calls     []*Call
 	committed []*event.Call
@@ -74,6 +76,7 @@ type inbox struct {
 	funcs     []func(*Core)
 }
 
+// empty reports whether the inbox holds no input.
 func (in *inbox) empty() bool {
 	return len(in.calls)+len(in.committed)+len(in.loaded)+len(in.confirmed)+len(in.funcs) == 0
 }
@@ -81,7 +84,7 @@ func (in *inbox) empty() bool {
 // numReaders is the number of pooled goroutines that read from the log.
 const numReaders = 8
 
-// Open starts a dispatcher.
+// Open starts a dispatcher that stores events in log. Close stops it.
 func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
 	d := &Dispatcher{cfg: cfg, log: log, clock: cl, core: New(cfg), wake: make(chan struct{}, 1), stop: make(chan struct{}), reads: make(chan func(), 1024)}
 	d.core.configured = func(k *KindConfig) { d.configs.Store(k.Name, k) }
@@ -97,7 +100,8 @@ func Open(cfg Config, log Log, cl clock.Clock) *Dispatcher {
 	return d
 }
 
-// Execute queues calls. Commands for one entity are decided in this order. Known duplicates are answered immediately.
+// Execute queues calls and returns without waiting; each call's Done receives the result. Commands for one entity are
+// decided in this order. Known duplicates are answered immediately.
 func (d *Dispatcher) Execute(calls []*Call) {
 	queued := make([]*Call, 0, len(calls))
 	var buf [512]byte
@@ -110,8 +114,8 @@ func (d *Dispatcher) Execute(calls []*Call) {
 	d.post(func(in *inbox) { in.calls = append(in.calls, queued...) })
 }
 
-// answerDuplicate answers a command that has already been executed, and reports whether it did. It can miss a
-// duplicate, which the log then detects. names is a scratch buffer that avoids allocating for the lookup.
+// answerDuplicate answers a command whose ID the local log already has, and reports whether it did. It can miss a
+// duplicate, which the log then detects on commit. names is a scratch buffer that avoids allocating for the lookup.
 func (d *Dispatcher) answerDuplicate(call *Call, names *[]byte) bool {
 	b := append(append(append((*names)[:0], call.Kind...), call.Key...), call.ID...)
 	*names = b
@@ -134,7 +138,7 @@ func (d *Dispatcher) answerDuplicate(call *Call, names *[]byte) bool {
 	return true
 }
 
-// Fold queues a query for the state at a revision.
+// Fold queues a query for an entity's state at revision at. The call's Done receives the result.
 func (d *Dispatcher) Fold(call *Call, at uint64) {
 	if !d.runOnLoop(func(c *Core) { c.Fold(call, at) }) {
 		call.Err = d.stopErr()
@@ -142,7 +146,7 @@ func (d *Dispatcher) Fold(call *Call, at uint64) {
 	}
 }
 
-// post adds to the inbox and wakes the loop. After shutdown, it fails the posted calls instead.
+// post calls put to add input to the inbox, and wakes the loop. After shutdown, it fails the added calls instead.
 func (d *Dispatcher) post(put func(*inbox)) {
 	d.mu.Lock()
 	put(&d.inbox)
@@ -165,7 +169,8 @@ func (d *Dispatcher) post(put func(*inbox)) {
 	}
 }
 
-// runOnLoop runs f on the loop's goroutine. It returns false if the dispatcher has stopped.
+// runOnLoop queues f to run on the loop's goroutine, and does not wait for it. It returns false if the dispatcher has
+// stopped.
 func (d *Dispatcher) runOnLoop(f func(*Core)) bool {
 	d.mu.Lock()
 	if d.stopped != nil {
@@ -181,12 +186,15 @@ func (d *Dispatcher) runOnLoop(f func(*Core)) bool {
 	return true
 }
 
+// stopErr returns the error for calls after shutdown, or nil while the dispatcher is running.
 func (d *Dispatcher) stopErr() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.stopped
 }
 
+// loop is the goroutine that owns the core. Until Close, it passes the time and the inbox to the core, and performs the
+// resulting I/O.
 func (d *Dispatcher) loop() {
 	tick := time.NewTicker(TickInterval)
 	defer tick.Stop()
@@ -212,7 +220,7 @@ func (d *Dispatcher) loop() {
 	}
 }
 
-// take swaps the inbox for an empty one.
+// take returns the input that has accumulated in the inbox, and replaces it with an empty one.
 func (d *Dispatcher) take() inbox {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -222,6 +230,7 @@ func (d *Dispatcher) take() inbox {
 	return in
 }
 
+// feed passes the contents of an inbox to the core, and keeps its slices for reuse.
 func (d *Dispatcher) feed(in *inbox) {
 	for _, call := range in.committed {
 		d.core.Committed(call)
@@ -246,7 +255,7 @@ func (d *Dispatcher) feed(in *inbox) {
 	d.spare = inbox{in.calls[:0], in.committed[:0], in.loaded[:0], in.confirmed[:0], in.funcs[:0]}
 }
 
-// perform carries out a step. Commits go first, because the log is on the critical path.
+// perform starts the I/O that the core requested in a Step. Commits go first, because the log is on the critical path.
 func (d *Dispatcher) perform(s Step) {
 	if len(s.Commits) > 0 {
 		d.submitters.add(s.Commits)
@@ -272,12 +281,12 @@ func (d *Dispatcher) perform(s Step) {
 	}
 }
 
-// redispatch hands off a call whose entity has moved to another node, and reports whether it did.
+// redispatch forwards a call that failed because its kind is now served on another node, and reports whether it did.
 func (d *Dispatcher) redispatch(call *Call) bool {
 	return d.cfg.Redispatch != nil && !call.Forwarded && errs.As(call.Err).Details["reason"] == Moved && d.cfg.Redispatch(call)
 }
 
-// runRead runs f on a pooled reader, or on a new goroutine if the readers' queue is full.
+// runRead runs f, which reads from the log, on a pooled goroutine, or on a new one if the pool's queue is full.
 func (d *Dispatcher) runRead(f func()) {
 	select {
 	case d.reads <- f:
@@ -286,6 +295,7 @@ func (d *Dispatcher) runRead(f func()) {
 	}
 }
 
+// readLoop is a pooled goroutine that runs the log reads queued by runRead until Close.
 func (d *Dispatcher) readLoop() {
 	for {
 		select {
@@ -297,11 +307,13 @@ func (d *Dispatcher) readLoop() {
 	}
 }
 
-// committed is the completion callback of every commit.
+// committed passes the outcome of a commit to the loop. The log calls it for every submitted commit.
 func (d *Dispatcher) committed(call *event.Call) {
 	d.post(func(in *inbox) { in.committed = append(in.committed, call) })
 }
 
+// load reads the requested snapshot and events from the log, migrates the events for their handler, and passes the
+// request back to the loop.
 func (d *Dispatcher) load(l *LoadRequest) {
 	spec := l.Spec
 	spec.Barrier = l.Barrier
@@ -311,7 +323,7 @@ func (d *Dispatcher) load(l *LoadRequest) {
 	d.post(func(in *inbox) { in.loaded = append(in.loaded, l) })
 }
 
-// byShard groups confirmations by shard.
+// byShard groups confirmations by the shard of their entity, so that each group needs only one linearizable read.
 func (d *Dispatcher) byShard(qs []*Confirmation) (groups [][]*Confirmation) {
 	index := map[uint32]int{}
 	for _, q := range qs {
@@ -326,7 +338,7 @@ func (d *Dispatcher) byShard(qs []*Confirmation) (groups [][]*Confirmation) {
 	return groups
 }
 
-// confirm checks the confirmations of one shard with a single barrier.
+// confirm performs confirmations, all for one shard, with a single linearizable read, and passes them back to the loop.
 func (d *Dispatcher) confirm(qs []*Confirmation) {
 	lookups := make([]*event.Lookup, len(qs))
 	for i, q := range qs {
@@ -339,7 +351,8 @@ func (d *Dispatcher) confirm(qs []*Confirmation) {
 	d.post(func(in *inbox) { in.confirmed = append(in.confirmed, qs...) })
 }
 
-// halt fails all unfinished calls. Commits in flight get an unknown outcome.
+// halt runs on the loop at shutdown. It fails all unfinished calls and closes the handlers' connections. Commits in
+// flight get an unknown outcome.
 func (d *Dispatcher) halt() {
 	cause := errs.New(errs.Unavailable, "the node is shutting down; the command was not executed; retry, or use another node").With("reason", "draining")
 	d.mu.Lock()
@@ -368,7 +381,7 @@ func (d *Dispatcher) halt() {
 	}
 }
 
-// Drain drains all handlers as soon as no command is in flight.
+// Drain asks all handlers to detach as soon as no call is pending. reason is sent to them.
 func (d *Dispatcher) Drain(reason string) {
 	d.runOnLoop(func(c *Core) { c.DrainWhenIdle(reason) })
 }

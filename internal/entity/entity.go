@@ -9,52 +9,54 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// entity is the in-memory state of an entity that has work pending or is cached by a handler.
+// entity is the in-memory state of an entity. It exists while the entity has work, a session, a cached state or recent
+// failures.
 type entity struct {
 	kind     *kind
 	key      string
 	keyBytes []byte // key as a byte slice
-	hash     uint64
+	hash     uint64 // of key; determines the handler and the submitter
 
-	binding      *binding // the handler that has the session
-	epoch        uint64   // kind.epoch when home was chosen
-	session      uint64   // 0 if the next task must be cold
-	staleSession uint64   // equals session if the session lacks events from other writers, so the next task is warm
+	binding      *binding // the handler chosen for the entity, which has its session
+	epoch        uint64   // kind.epoch when binding was chosen
+	session      uint64   // ID of the session, or 0 if there is none
+	staleSession uint64   // equals session if that lacks events from other writers
 	// revision is the session's revision, including decisions that are not stored yet.
 	revision         uint64
 	durable          position.Position // position of the newest event known to be stored
 	snapshotAt       uint64            // revision of the newest stored or pending snapshot
-	deleted          bool
-	tombstone        []byte         // ID of the event that deleted the entity
-	requiredVersions []eventVersion // event versions in the stream that some handlers cannot read
-	cachedState      *event.State   // the state at revision, cached for a stateless handler
-	cachedBytes      int64
+	deleted          bool              // the event at revision is a tombstone
+	tombstone        []byte            // ID of the event that deleted the entity
+	requiredVersions []eventVersion    // event versions in the stream that some handlers cannot read
+	cachedState      *event.State      // the state at revision, cached for a stateless handler
+	cachedBytes      int64             // size of cachedState
 
 	queue           commandQueue   // commands waiting to be sent
 	task            *activeTask    // the task in flight
 	loading         *LoadRequest   // the load in progress
-	decided         commandQueue   // unanswered commands, in order of decision
-	pendingWrites   int            // number of writes in decided without an outcome
-	lastWrite       *command       // the newest write without an outcome
+	decided         commandQueue   // decided but unanswered commands, in order of decision
+	pendingWrites   int            // number of writes in decided without an outcome from the log
+	lastWrite       *command       // the command with the newest of those writes
 	confirm         *Confirmation  // the confirmation in progress
-	broken          bool           // an earlier write was lost, so later commands must be decided again
+	broken          bool           // decisions rest on an invalid state; see recovery.go
 	barrier         bool           // the next load must be linearizable
-	verifying       bool           // its snapshot is being verified
+	verifying       bool           // its snapshot is being verified, for check_replay
 	verifiedAt      uint64         // revision of the last verified snapshot
-	awaitsCapacity  bool           // listed in binding.ready
+	awaitsCapacity  bool           // listed in binding.waiting
 	awaitsHandler   bool           // listed in kind.waiting
 	awaitsTrial     bool           // listed in kind.suspects
 	breaker         *entityBreaker // nil if the last task succeeded
-	slowToFold      bool           // the handler timed out while folding its events
+	slowToFold      bool           // a handler timed out while folding its events
 	missingSessions int            // consecutive times that the handler lacked the session
 	numCommands     int            // number of unfinished commands
 	idle            bool           // listed in kind.idle
 	removed         bool           // removed from the kind; the next command creates a new entity
-	lastUsed        time.Time
-	prev            *entity
+	lastUsed        time.Time      // when it became idle
+	prev            *entity        // links in kind.idle
 	next            *entity
 }
 
+// size returns the estimated memory use of the entity in bytes, excluding its cached state.
 func (e *entity) size() int64 { return entityBytes + int64(2*len(e.key)) }
 
 // hasWork reports whether the entity has any work pending or in flight.
@@ -62,36 +64,40 @@ func (e *entity) hasWork() bool {
 	return e.task != nil || e.loading != nil || e.confirm != nil || e.queue.first != nil || e.decided.first != nil || e.numCommands > 0
 }
 
-// hasStaleSession reports whether the handler still holds the entity's state in memory (a session), but that state lacks
-// events that other writers have appended since.
+// hasStaleSession reports whether the handler's in-memory copy of the entity's state lacks events that other writers
+// have appended since. The next task must include those events.
 func (e *entity) hasStaleSession() bool { return e.session != 0 && e.session == e.staleSession }
 
+// crashSubject returns the key under which handler crashes are recorded for the entity.
 func (e *entity) crashSubject() crashSubject { return crashSubject{kind: e.kind.name, key: e.key} }
 
-// markActive removes an entity from the idle list.
+// markActive removes the entity from its kind's idle list, so that it is not evicted while it has work.
 func (e *entity) markActive() {
 	if e.idle {
 		e.kind.idle.remove(e)
 	}
 }
 
-// awaitHandler makes an entity wait until the kind's handlers change.
+// awaitHandler adds the entity to its kind's waiting list. It resumes when a handler attaches or detaches.
 func (e *entity) awaitHandler() {
 	e.awaitsHandler = true
 	e.kind.waiting = append(e.kind.waiting, e)
 }
 
-// invalidatePlacement forces the entity's handler to be chosen again for its current needs.
+// invalidatePlacement makes the entity choose its handler again before its next task, because the current one does not
+// support its next command or cannot read its events.
 func (e *entity) invalidatePlacement() { e.epoch = 0 }
 
-// markDecided appends a command to the entity's decided queue.
+// markDecided appends a command to the entity's decided queue, where it waits until it is safe to answer, and records
+// the entity's revision after the decision.
 func (e *entity) markDecided(cmd *command) {
 	cmd.phase, cmd.revision = phaseDecided, e.revision
 	e.decided.push(cmd)
 }
 
-// requeue returns a task's commands to the front of the entity's queue. For a broken entity, it appends them to the
-// decided queue instead, behind the commands that must be decided again first.
+// requeue takes back the commands of a task whose result will not be used, and puts them at the front of the entity's
+// queue. For a broken entity it appends them to the decided queue instead, behind the earlier commands that recovery
+// must requeue first.
 func (e *entity) requeue(l *commandQueue) {
 	if e.broken {
 		for cmd := l.pop(); cmd != nil; cmd = l.pop() {
@@ -106,6 +112,7 @@ func (e *entity) requeue(l *commandQueue) {
 	e.queue.pushFront(l)
 }
 
+// nextWrite returns the first command in the entity's decided queue that has a write, or nil if there is none.
 func (e *entity) nextWrite() *command {
 	for cmd := e.decided.first; cmd != nil; cmd = cmd.next {
 		if cmd.write != nil {
@@ -115,12 +122,13 @@ func (e *entity) nextWrite() *command {
 	return nil
 }
 
-// readOutcome returns the outcome of a command that wrote nothing.
+// readOutcome returns the outcome for a command or state query that wrote no events.
 func (e *entity) readOutcome(cmd *command) Outcome {
 	return Outcome{Reply: cmd.reply, Revision: cmd.revision, Position: e.durable, State: cmd.state}
 }
 
-// precheck returns the error for a command that fails without consulting the handler, or nil.
+// precheck returns the error for a call that can be failed without asking the handler: the entity is deleted, has no
+// events to query, or is not at the expected revision. Otherwise it returns nil.
 func (e *entity) precheck(b *binding, cmd *command) error {
 	switch {
 	case e.deleted && (cmd.call.Command == "" || !b.conf.NewLife):

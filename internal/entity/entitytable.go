@@ -19,6 +19,7 @@ type entityTable struct {
 	bytes int64            // their estimated size
 }
 
+// kind returns the kind with the given name, and creates it if there is none.
 func (t *entityTable) kind(name string) *kind {
 	k := t.kinds[name]
 	if k == nil {
@@ -28,7 +29,7 @@ func (t *entityTable) kind(name string) *kind {
 	return k
 }
 
-// removeKindIfUnused removes a kind that has no handlers, commands or entities.
+// removeKindIfUnused removes a kind from memory if it has no handlers, unfinished calls or entities.
 func (t *entityTable) removeKindIfUnused(k *kind) {
 	if k.attached == 0 && k.queued == 0 && len(k.entities) == 0 {
 		t.faults.logSuppressed(k)
@@ -36,6 +37,7 @@ func (t *entityTable) removeKindIfUnused(k *kind) {
 	}
 }
 
+// newEntity adds an entity that has not been loaded yet to a kind.
 func (t *entityTable) newEntity(k *kind, key string) *entity {
 	key = strings.Clone(key) // do not pin a large request buffer
 	e := &entity{kind: k, key: key, keyBytes: []byte(key), hash: hashOf(key)}
@@ -45,7 +47,9 @@ func (t *entityTable) newEntity(k *kind, key string) *entity {
 	return e
 }
 
-// bindingFor returns the binding that serves an entity. An entity that moves loses its session.
+// bindingFor returns the handler that must receive an entity's next command, or nil if none is suitable. It chooses
+// again if the kind's handlers have changed. An entity that moves to another handler loses its session and cached
+// state.
 func (t *entityTable) bindingFor(e *entity) *binding {
 	if e.binding != nil && e.epoch == e.kind.epoch && !e.binding.attachment.detached {
 		return e.binding
@@ -69,7 +73,8 @@ func (t *entityTable) cacheState(e *entity, s *event.State) {
 	t.bytes += e.cachedBytes
 }
 
-// markIdle adds an entity without work to the idle list, or removes it if nothing is cached for it.
+// markIdle makes an entity eligible for eviction if it has no work. If it also has no session, cached state or recent
+// failures, it is removed immediately.
 func (t *entityTable) markIdle(e *entity) {
 	switch {
 	case e.idle || e.removed || e.hasWork():
@@ -82,7 +87,8 @@ func (t *entityTable) markIdle(e *entity) {
 	}
 }
 
-// remove removes an entity from memory and evicts its session.
+// remove removes an entity from memory and drops its session. reason is "idle" or "budget" for an eviction, which is
+// reported to the metrics, and empty otherwise.
 func (t *entityTable) remove(e *entity, reason string) {
 	e.markActive()
 	e.removed = true
@@ -106,7 +112,7 @@ func (t *entityTable) dropSession(e *entity) {
 	e.session = 0
 }
 
-// evictOverBudget evicts the least recently used idle entities until memory is within the budget.
+// evictOverBudget evicts the least recently used idle entities until the total size is within entity_cache_bytes.
 func (t *entityTable) evictOverBudget() {
 	for t.bytes > t.cfg.Limits.EntityCacheBytes {
 		var oldest *entity
@@ -138,6 +144,7 @@ func (t *entityTable) evictIdle() {
 // idleList is an intrusive list of idle entities, least recently used first.
 type idleList struct{ first, last *entity }
 
+// add appends e as the most recently used entity.
 func (l *idleList) add(e *entity) {
 	e.idle, e.prev, e.next = true, l.last, nil
 	if l.last == nil {
@@ -148,6 +155,7 @@ func (l *idleList) add(e *entity) {
 	l.last = e
 }
 
+// remove unlinks e, which must be in the list.
 func (l *idleList) remove(e *entity) {
 	if e.prev == nil {
 		l.first = e.next

@@ -12,7 +12,8 @@ import (
 // reads. An unreadable event that a handler produced indicates a faulty deployment, so the build is rejected. An
 // unreadable event that was appended directly says nothing about the build, and blocks only its own entity.
 
-// versionIndex caches the event versions in each kind's topic.
+// versionIndex caches the event types and versions that occur in each kind's topic, so that attaching a handler scans
+// only new events. It is safe for concurrent use.
 type versionIndex struct {
 	mu    sync.Mutex
 	kinds map[string]*topicVersions
@@ -25,11 +26,13 @@ type topicVersions struct {
 	scannedTo string                // the position up to which the topic has been scanned
 }
 
+// eventVersion identifies an event type at one schema version.
 type eventVersion struct {
 	typ     string
 	version uint32
 }
 
+// forKind returns the cached versions of a kind's topic, and creates an empty set if there is none.
 func (v *versionIndex) forKind(kind string) *topicVersions {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -44,6 +47,8 @@ func (v *versionIndex) forKind(kind string) *topicVersions {
 	return t
 }
 
+// add records that the topic has an event of type typ and version v. e is the encoded event, which shows whether a
+// handler produced it. The caller must hold t.mu.
 func (t *topicVersions) add(typ []byte, v uint32, e []byte) {
 	if t.seen[eventVersion{string(typ), v}] { // this lookup does not allocate
 		return
@@ -51,7 +56,8 @@ func (t *topicVersions) add(typ []byte, v uint32, e []byte) {
 	t.seen[eventVersion{string(typ), v}] = event.Caused(e)
 }
 
-// checkReadable rejects a handler that cannot read events produced by earlier handlers of its kind, and lists them.
+// checkReadable scans the topic of kind k, and returns an error that lists the event versions which earlier handlers
+// produced and handler h cannot read. Unreadable events that were appended directly are only logged.
 func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello) error {
 	if k.Events == nil {
 		return nil

@@ -5,8 +5,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// executor runs the lifecycle of each entity: it queues commands, loads the entity, sends tasks, processes their results
-// and answers the callers in order. It maintains the queues and the in-flight state in each entity.
+// executor runs the lifecycle of each entity: it queues commands, loads the entity, sends tasks, processes their
+// results and answers the callers in order. It maintains the queues and the in-flight state in each entity.
 type executor struct {
 	*env
 	out      *output
@@ -21,7 +21,8 @@ type executor struct {
 	delayed []*command // commands whose handler asked for a later retry
 }
 
-// execute queues a command or a state query.
+// execute adds a call to its entity's queue and advances the entity. It fails the call if a queue is full, and joins it
+// to an unfinished command with the same ID.
 func (x *executor) execute(call *Call) {
 	k := x.entities.kind(call.Kind)
 	if err := k.admit(call); err != nil {
@@ -58,7 +59,9 @@ func (x *executor) execute(call *Call) {
 	x.advance(e)
 }
 
-// advance takes the next step for an entity, unless it is blocked. It is safe to call at any time.
+// advance starts the next step for an entity's queued commands: it chooses a handler, and then loads the entity or
+// sends a task. If the entity must wait for a handler or for capacity, it joins the matching waiting list. It is safe
+// to call at any time, and does nothing while a step is in flight.
 func (x *executor) advance(e *entity) {
 	if e.broken {
 		x.recoverEntity(e)
@@ -102,7 +105,8 @@ func (x *executor) advance(e *entity) {
 	// Otherwise, wait until the decided commands are stored, because a load sees only stored events.
 }
 
-// await makes an entity wait for a suitable handler. It rejects a command that none of the attached handlers supports.
+// await handles an entity for which no handler is suitable. It fails the next command if handlers are attached but none
+// supports it, and otherwise makes the entity wait.
 func (x *executor) await(e *entity) {
 	if first := e.queue.first; len(e.kind.bindings) > 0 && !e.kind.supports(first.call.Command) {
 		e.queue.pop()
@@ -113,7 +117,8 @@ func (x *executor) await(e *entity) {
 	e.awaitHandler()
 }
 
-// failQueued fails all queued commands of an entity.
+// failQueued fails all commands in an entity's queue with err. Commands that are in a task or already decided are not
+// affected.
 func (x *executor) failQueued(e *entity, err error) {
 	for cmd := e.queue.pop(); cmd != nil; cmd = e.queue.pop() {
 		x.commands.end(cmd, Outcome{}, err)
@@ -121,7 +126,8 @@ func (x *executor) failQueued(e *entity, err error) {
 	x.entities.markIdle(e)
 }
 
-// requeueDelayed requeues the commands whose retry delay has elapsed.
+// requeueDelayed returns commands to their entities' queues once the retry delay that the handler requested has
+// elapsed.
 func (x *executor) requeueDelayed() {
 	kept := x.delayed[:0]
 	for _, cmd := range x.delayed {
@@ -137,7 +143,8 @@ func (x *executor) requeueDelayed() {
 	x.delayed = kept
 }
 
-// expire fails the calls whose deadline has passed or that have waited too long for a handler.
+// expire answers the commands that have passed their deadline or waited too long for a handler. A task or write in
+// flight for them continues.
 func (x *executor) expire() {
 	stuck := map[*kind]bool{}
 	for cmd, next := x.commands.pending.first, (*command)(nil); cmd != nil; cmd = next {
@@ -161,7 +168,8 @@ func (x *executor) expire() {
 	}
 }
 
-// pruneWaiting drops the answered commands of entities that are waiting for a handler.
+// pruneWaiting drops expired commands from the entities of a kind that are waiting for a handler. An entity with no
+// commands left stops waiting.
 func (x *executor) pruneWaiting(k *kind) {
 	waiting := k.waiting
 	k.waiting = nil

@@ -9,7 +9,7 @@ type faultReporter struct {
 	out *output
 }
 
-// report sends a fault to the handler, logs it and counts it.
+// report notifies handler b that one of its results was invalid, and logs and counts the fault.
 func (r *faultReporter) report(b *binding, f Fault) {
 	const maxFaults = 64 // per frame, in case every result is invalid
 	a := b.attachment
@@ -21,6 +21,7 @@ func (r *faultReporter) report(b *binding, f Fault) {
 	r.count(b.kind, "result")
 }
 
+// count reports a fault to the metrics. fault is one of the categories listed at Listener.Faulted.
 func (r *faultReporter) count(k *kind, fault string) {
 	if notify := r.cfg.Listener.Faulted; notify != nil {
 		notify(k.name, fault)
@@ -29,8 +30,8 @@ func (r *faultReporter) count(k *kind, fault string) {
 
 // logLimiter rate-limits the fault messages of a kind. A broken handler can fail thousands of times per second.
 type logLimiter struct {
-	since time.Time
-	n     int
+	since time.Time // start of the current window
+	n     int       // messages in the window, including suppressed ones
 }
 
 // warn logs a fault unless the rate limit is exceeded. logSuppressed later reports how many were dropped.
@@ -43,6 +44,7 @@ func (r *faultReporter) warn(k *kind, text string, args ...any) {
 	}
 }
 
+// logSuppressed logs how many fault messages of a kind the rate limit has dropped, if any, and starts a new window.
 func (r *faultReporter) logSuppressed(k *kind) {
 	if left := k.faultLog.n - maxLogLines; left > 0 {
 		r.cfg.Logger.Warn("suppressed further handler fault messages", "kind", k.name, "left_out", left, "since", k.faultLog.since)
@@ -50,6 +52,7 @@ func (r *faultReporter) logSuppressed(k *kind) {
 	k.faultLog.n = 0
 }
 
+// logFailure logs and counts a handler's failure, timeout or crash on an entity.
 func (r *faultReporter) logFailure(e *entity, err error) {
 	r.warn(e.kind, "handler failed", "key", e.key, "error", err)
 	r.count(e.kind, "failure")

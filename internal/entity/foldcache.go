@@ -10,30 +10,33 @@ import (
 )
 
 const (
+	// maxFoldCacheEntries and maxFoldCacheBytes limit the size of a foldCache.
 	maxFoldCacheEntries = 4096
 	maxFoldCacheBytes   = 16 * limits.MiB
 	// verifiedEntryBytes is the approximate size of one entry of foldCacheEntry.verified.
 	verifiedEntryBytes = 32
-	// statelessScanWindow is how long a scan of consecutive revisions may build on one result of a stateless handler.
+	// statelessScanWindow is how long reads of consecutive revisions may each continue from the previous result of a
+	// stateless handler. It is short because that handler's code can be replaced without notice.
 	statelessScanWindow = time.Second
 )
 
-// foldCache holds a foldCacheEntry for recently read entities and evicts the oldest first. It only saves work: a read
-// completes without it.
+// foldCache remembers the last computed state and the verified snapshots of entities whose past states were read
+// recently. It evicts the oldest entry first. It only saves work: a read completes without it.
 type foldCache struct {
 	entries map[foldCacheKey]*foldCacheEntry
 	order   []foldCacheKey // oldest first
 	bytes   int
 }
 
+// foldCacheKey identifies a foldCacheEntry by handler and entity key.
 type foldCacheKey struct {
 	binding *binding
 	key     string
 }
 
-// foldCacheEntry records what past-state reads have established about one entity. It is valid for one attached handler and
-// one set of migrations, because together they define the fold. The code behind a stateless (HTTP) handler can be
-// replaced while it stays attached, so verification results are never recorded for one.
+// foldCacheEntry records the results of past-state reads of one entity. It is valid for one attached handler and one
+// set of migrations, because together they determine the computed states. The code behind a stateless (HTTP) handler
+// can be replaced while it stays attached, so verification results are never recorded for one.
 type foldCacheEntry struct {
 	foldCacheKey
 	migrations Migrations
@@ -45,16 +48,19 @@ type foldCacheEntry struct {
 	stale        bool            // a snapshot failed verification, so no snapshot of the entity is used
 }
 
-// foldedState is a state that a handler computed for a read.
+// foldedState is the cached result of a past-state read. A read of a later revision can continue from it instead of
+// from a snapshot.
 type foldedState struct {
 	revision   uint64
 	position   position.Position
 	state      *event.State
-	fromEvents bool      // computed from events alone, without a snapshot
-	chainStart time.Time // when the oldest cached state that this one derives from was computed
+	fromEvents bool // computed from events alone, without a snapshot
+	// chainStart is when the first state in this one's chain was computed. A read that continues from a cached state
+	// inherits the time, so that statelessScanWindow limits the age of the whole chain.
+	chainStart time.Time
 }
 
-// get returns the memo of an entity, and creates it if there is none.
+// get returns the entry for a handler and an entity key, and creates it if there is none.
 func (c *foldCache) get(b *binding, key string) *foldCacheEntry {
 	k := foldCacheKey{b, key}
 	m := c.entries[k]
@@ -69,7 +75,8 @@ func (c *foldCache) get(b *binding, key string) *foldCacheEntry {
 	return m
 }
 
-// reset replaces a memo with an empty one. Reads in flight keep the old memo, so their results are discarded.
+// reset replaces an entry with an empty one for new migrations, and returns it. Reads in flight keep the old entry, so
+// their results are discarded.
 func (c *foldCache) reset(old *foldCacheEntry, migrations Migrations) *foldCacheEntry {
 	m := &foldCacheEntry{foldCacheKey: old.foldCacheKey, migrations: migrations, size: old.size}
 	if c.entries[m.foldCacheKey] == old {
@@ -79,7 +86,8 @@ func (c *foldCache) reset(old *foldCacheEntry, migrations Migrations) *foldCache
 	return m
 }
 
-// updateSize updates the cache's size after a memo has changed, and evicts memos until the cache is within its limits.
+// updateSize recomputes the size of an entry that has changed, and evicts the oldest entries until the cache is within
+// its limits.
 func (c *foldCache) updateSize(m *foldCacheEntry) {
 	if c.entries[m.foldCacheKey] != m {
 		return
@@ -97,7 +105,8 @@ func (c *foldCache) updateSize(m *foldCacheEntry) {
 	}
 }
 
-// cachedBase returns the previous result for the entity if the read may continue from it, or else the zero value.
+// cachedBase returns the cached result of an earlier read of the entity if this read may continue from it, or else the
+// zero value.
 func (f *fold) cachedBase(now time.Time) foldedState {
 	last, b := f.cacheEntry.last, f.cacheEntry.binding
 	switch {
@@ -109,8 +118,9 @@ func (f *fold) cachedBase(now time.Time) foldedState {
 	return last
 }
 
-// chooseBase makes a read continue from the previous result if that is at most one snapshot interval behind, or if
-// no snapshot is closer. Otherwise the read starts from a snapshot, so its cost does not depend on earlier reads.
+// chooseBase makes a read continue from the cached result of an earlier read, by adjusting spec, if that result is at
+// most one snapshot interval behind or no snapshot is closer. Otherwise the read starts from a snapshot, so its cost
+// does not depend on earlier reads.
 func (f *fold) chooseBase(spec *event.LoadSpec, now time.Time) {
 	last, every := f.cachedBase(now), f.cacheEntry.binding.conf.Every
 	if f.fromEvents || every == 0 || f.revision-last.revision <= every || f.noCloserSnapshot {
@@ -118,8 +128,9 @@ func (f *fold) chooseBase(spec *event.LoadSpec, now time.Time) {
 	}
 }
 
-// applyCache checks the first load of a past-state read against the entity's cached results (f.memo), and lets the load
-// start from the cached state if that is still valid. It returns false if the read must restart from a different base.
+// applyCache compares the first load of a past-state read with the cached result of an earlier read. If the read was
+// planned to continue from that result and it is still valid, it becomes the load's starting state. applyCache returns
+// false if the read must be planned again, because the cached result is outdated or is closer than the snapshot found.
 func (fr *foldRunner) applyCache(f *fold, l *LoadRequest) bool {
 	if f.cacheEntry == nil || l.taskID != 0 || l.Err != nil {
 		return true
@@ -137,14 +148,15 @@ func (fr *foldRunner) applyCache(f *fold, l *LoadRequest) bool {
 	case changed || !f.cachedStart.precedes(&l.Result):
 		f.skipCached = true
 		return false
-	case l.Result.Base == f.cachedStart.revision: // otherwise the entity was deleted in between, and the load starts there
+	case l.Result.Base == f.cachedStart.revision:
+		// Otherwise the entity was deleted in between, and the load starts there.
 		l.Result.Carried, f.verifiedBase = f.cachedStart.state, f.cachedStart.revision
 	}
 	return true
 }
 
-// precedes reports whether the loaded events continue the stream that the state was computed from. They do not after
-// the topic was deleted, whether or not it was created again.
+// precedes reports whether the loaded events continue the stream that the cached state was computed from. They do not
+// after the topic was deleted, whether or not it was created again.
 func (s *foldedState) precedes(got *event.Loaded) bool {
 	if len(got.Events) == 0 {
 		return got.Position == s.position
@@ -153,7 +165,8 @@ func (s *foldedState) precedes(got *event.Loaded) bool {
 	return eventwire.ViewRecorded(got.Events[0], &v) == nil && !v.Begins
 }
 
-// cacheResult records the result of a read.
+// cacheResult stores the state that a past-state read computed, so that a read of a later revision can continue from
+// it.
 func (fr *foldRunner) cacheResult(f *fold, o *Outcome) {
 	since := fr.now
 	if f.cachedStart.state != nil {

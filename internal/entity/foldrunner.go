@@ -7,13 +7,13 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// fold is a request to a handler to compute a state from stored events: a caller's read, or a check of a snapshot. It
-// uses no session and writes nothing.
+// fold is a job that has a handler compute an entity's state at one revision from stored events. It is either a read,
+// for a caller, or a check, which verifies a stored snapshot. It uses no session and writes nothing.
 type fold struct {
 	call             *Call
 	kind             *kind
 	binding          *binding // the handler of the current attempt
-	revision         uint64   // the revision
+	revision         uint64   // the revision whose state is computed
 	fromEvents       bool     // start from the first event, not from a snapshot
 	finished         bool
 	crashes          int            // handler processes that crashed while working on it
@@ -22,13 +22,13 @@ type fold struct {
 
 	// Fields of a check (snapshotcheck.go).
 	want  *event.State                // the snapshot to reproduce
-	early bool                        // it checks the early snapshot
+	early bool                        // it checks the early snapshot; see KindConfig.earlyLimit
 	done  func(o *Outcome, err error) // receives the result; nil for a read
 
 	// Fields of a read.
 	verifiedBase     uint64          // the revision of a base state that needs no further verification
 	trustSnapshots   bool            // the early events are gone, so snapshots are authoritative
-	cacheEntry       *foldCacheEntry // nil for a handler that folds only once
+	cacheEntry       *foldCacheEntry // nil for a FoldsOnce handler
 	cachedStart      foldedState     // the cached result that the current attempt continues from, if any
 	skipCached       bool            // the cached result turned out to be unusable
 	noCloserSnapshot bool            // no snapshot is closer to the revision than the cached result
@@ -48,7 +48,8 @@ type foldRunner struct {
 	cache  foldCache
 }
 
-// query queues a query for the state at a revision.
+// query starts a past-state read: a fold that answers call with the entity's state at revision at. It fails the call if
+// the kind's queue is full.
 func (fr *foldRunner) query(call *Call, at uint64) {
 	k := fr.entities.kind(call.Kind)
 	if k.queued >= k.queueLimit() {
@@ -61,6 +62,8 @@ func (fr *foldRunner) query(call *Call, at uint64) {
 	fr.start(f)
 }
 
+// start starts or restarts a fold: it chooses a handler and requests the first load. If there is no suitable handler or
+// no capacity, the fold joins the matching waiting list.
 func (fr *foldRunner) start(f *fold) {
 	if f.finished || fr.crashes.nonEmpty.Load() && !fr.mayStart(f) {
 		return
@@ -79,7 +82,8 @@ func (fr *foldRunner) start(f *fold) {
 	}
 }
 
-// plan prepares an attempt on a handler and returns its first load.
+// plan prepares a fold for an attempt on handler b, and returns the specification of its first load. The load starts
+// from a snapshot, a cached result or the first event.
 func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
 	spec := event.LoadSpec{Topic: f.kind.topic, Key: []byte(f.call.Key), AtMost: f.revision, Accept: b.conf.States, Bytes: maxPartBytes}
 	f.binding, f.cacheEntry, f.cachedStart = b, nil, foldedState{}
@@ -99,6 +103,8 @@ func (fr *foldRunner) plan(f *fold, b *binding) event.LoadSpec {
 	return spec
 }
 
+// end finishes a fold with outcome o or error err, unless it is already finished. A read answers its caller, and a
+// check calls its done function.
 func (fr *foldRunner) end(f *fold, o *Outcome, err error) {
 	if f.finished {
 		return
@@ -117,6 +123,9 @@ func (fr *foldRunner) end(f *fold, o *Outcome, err error) {
 	fr.entities.removeKindIfUnused(f.kind)
 }
 
+// loaded processes the result of a fold's load: it sends the events to the handler, or restarts, verifies or ends the
+// fold. It reports whether the load has released its credit and concurrency slot, which it keeps while more parts
+// follow.
 func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	f, got := l.fold, &l.Result
 	restart := !fr.applyCache(f, l)
@@ -168,15 +177,15 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 	return true
 }
 
-// abortParts sends an empty final part for a multipart fold that is no longer needed, because the handler keeps its
-// partial state until then.
+// abortParts sends an empty final part for a multipart load that its fold has abandoned, because the handler keeps its
+// partial state until the last part arrives.
 func (fr *foldRunner) abortParts(l *LoadRequest) {
 	if l.taskID != 0 && !l.binding.attachment.detached {
 		fr.emit(l.binding, &fold{call: l.fold.call, kind: l.fold.kind, finished: true}, &Task{ID: l.taskID, Kind: l.fold.kind.name, Key: l.fold.call.Key, Follows: true})
 	}
 }
 
-// send sends a fold's task, or its last part.
+// send sends the loaded events, or their last part, to the handler, with a request for the resulting state.
 func (fr *foldRunner) send(l *LoadRequest) {
 	f, got := l.fold, &l.Result
 	t := &Task{ID: l.taskID, Kind: f.kind.name, Key: f.call.Key, Revision: got.Revision, Events: got.Events, WantState: true, Follows: l.taskID != 0}
@@ -188,6 +197,8 @@ func (fr *foldRunner) send(l *LoadRequest) {
 	fr.emit(l.binding, f, t)
 }
 
+// emit sends task t to handler b on behalf of a fold, and records it as in flight. The task takes one credit and one
+// concurrency slot.
 func (fr *foldRunner) emit(b *binding, f *fold, t *Task) {
 	b.attachment.tasks[t.ID] = &activeTask{id: t.ID, binding: b, fold: f, startedAt: fr.now.UnixNano()}
 	b.attachment.credit--
@@ -195,6 +206,8 @@ func (fr *foldRunner) emit(b *binding, f *fold, t *Task) {
 	fr.out.emit(b.attachment, t)
 }
 
+// processResult ends a fold with the state or the failure that its handler returned, and caches the state for later
+// reads.
 func (fr *foldRunner) processResult(t *activeTask, r *Result) {
 	f := t.fold
 	switch {

@@ -37,14 +37,16 @@ const (
 	maxQueue                = 1 << 20
 )
 
-// Hello identifies a handler process and the kinds that it serves. It is validated and has its defaults filled in.
+// Hello is the validated form of a handler's first message, with defaults filled in. It identifies the process and
+// declares the kinds that it serves.
 type Hello struct {
+	// Service names the application, Build the version of its code, and Process this instance.
 	Service, Build, Process string
-	Credit                  int
+	Credit                  int // initial number of commands that may be sent to the handler
 	Kinds                   []KindConfig
 }
 
-// KindConfig is a handler's configuration for one kind.
+// KindConfig is the configuration that a handler declares for one entity kind.
 type KindConfig struct {
 	Name string
 	// Commands lists the supported commands. nil accepts any command.
@@ -57,15 +59,15 @@ type KindConfig struct {
 	State   string
 	Version uint32
 	States  event.States
-	// Every is the snapshot interval in events. 0 disables snapshots.
+	// SnapshotInterval is the number of events between snapshots. 0 disables snapshots.
 	Every       uint64
-	Idle        time.Duration
-	Timeout     time.Duration
-	NewLife     bool
-	CheckReplay bool
-	Concurrency int
-	Queue       int
-	EntityQueue int
+	Idle        time.Duration // how long an entity without work stays in memory
+	Timeout     time.Duration // how long the handler may take for a task
+	NewLife     bool          // a command may recreate a deleted entity
+	CheckReplay bool          // verify a snapshot before commands are decided on it
+	Concurrency int           // maximum tasks and loads in flight
+	Queue       int           // maximum unfinished calls for the kind
+	EntityQueue int           // maximum unfinished commands for one entity
 	// Schema describes the kind's Protobuf messages. It is nil if the handler sent no descriptors.
 	Schema *schema.Set
 
@@ -81,7 +83,7 @@ type EventType struct {
 	Type     string
 }
 
-// writes reports whether s is not nil and has the type and version that the handler writes.
+// writes reports whether s is not nil and has the state type and version that the handler produces.
 func (k *KindConfig) writes(s *event.State) bool {
 	return s != nil && s.Type == k.State && s.Version == k.Version
 }
@@ -151,6 +153,8 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 	return h, nil
 }
 
+// readKind validates the declaration of one kind in a Hello message and fills in its defaults. field is its path, for
+// errors.
 func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 	if err := event.CheckTopic(m.GetName()); err != nil {
 		return nil, invalidField(field+".name", "%v", err)
@@ -177,6 +181,8 @@ func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 	return k, k.readBounds(m, field)
 }
 
+// readNames validates the commands and events that m declares, and copies them into k. field is the path of m, for
+// errors.
 func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 	if len(m.Commands) > maxNames || len(m.Events) > maxNames {
 		return invalidField(field, "has %d commands and %d events; the maximum is %d of each", len(m.Commands), len(m.Events), maxNames)
@@ -206,6 +212,7 @@ func (k *KindConfig) readNames(m *gestav1.EntityKind, field string) error {
 	return k.readIgnored(m.Ignored, field+".ignored")
 }
 
+// readIgnored validates the event types that the handler skips, and copies them into k. k.Events must already be set.
 func (k *KindConfig) readIgnored(ignored []*gestav1.EventType, field string) error {
 	if len(ignored) > maxNames {
 		return invalidField(field, "has %d events; the maximum is %d", len(ignored), maxNames)
@@ -228,6 +235,7 @@ func (k *KindConfig) readIgnored(ignored []*gestav1.EventType, field string) err
 	return nil
 }
 
+// readBounds validates the timeouts and queue limits that m declares, and copies them or their defaults into k.
 func (k *KindConfig) readBounds(m *gestav1.EntityKind, field string) (err error) {
 	k.Idle, k.Timeout = defaultIdle, defaultTimeout
 	if m.Idle != nil {
@@ -250,6 +258,7 @@ func (k *KindConfig) readBounds(m *gestav1.EntityKind, field string) (err error)
 	return err
 }
 
+// boundedValue returns v, or byDefault if v is 0. It returns an error that names field if v exceeds limit.
 func boundedValue(field string, v uint32, byDefault, limit int) (int, error) {
 	if v == 0 {
 		return byDefault, nil
@@ -260,6 +269,7 @@ func boundedValue(field string, v uint32, byDefault, limit int) (int, error) {
 	return int(v), nil
 }
 
+// invalidField returns an errs.Invalid error whose message starts with the name of the offending field.
 func invalidField(field, format string, args ...any) error {
 	return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
 }

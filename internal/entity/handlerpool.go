@@ -26,7 +26,8 @@ type handlerPool struct {
 	configured  func(*KindConfig) // called when a kind's configuration is set
 }
 
-// Attach registers a handler. It returns errs.Exists if another service serves one of its kinds.
+// Attach registers a handler process for the kinds in its Hello, and resumes the work that was waiting for one. It
+// returns errs.Exists if another service serves one of the kinds.
 func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 	for i := range h.Kinds {
 		if k := p.entities.kinds[h.Kinds[i].Name]; k != nil && k.attached > 0 && k.service != h.Service {
@@ -56,8 +57,8 @@ func (p *handlerPool) Attach(h *Hello) (*Attachment, error) {
 	return a, nil
 }
 
-// uniqueName returns a name for a process that no other process of its kinds has. A process that reattaches with the
-// same Hello.Process keeps its name, and therefore its keys.
+// uniqueName returns a name for a process that no other process of its kinds has. Entities are placed by that name, so
+// a process that reattaches with the same Hello.Process gets the same entities again.
 func (p *handlerPool) uniqueName(a *Attachment) string {
 	name := a.hello.Process
 	if name == "" {
@@ -73,7 +74,9 @@ func (p *handlerPool) uniqueName(a *Attachment) string {
 	return name
 }
 
-// Result processes a handler's result.
+// Result processes a result from handler a. It looks up the task, passes the result to the executor or the foldRunner,
+// and starts work that was waiting for the task's concurrency slot. A result for a task that is not in flight is
+// reported as a fault.
 func (p *handlerPool) Result(a *Attachment, r *Result) {
 	lastResponse := a.lastResponse
 	if a.lastResponse = p.now.UnixNano(); a.unresponsive && !a.detached {
@@ -89,7 +92,8 @@ func (p *handlerPool) Result(a *Attachment, r *Result) {
 	}
 	t.remove()
 	defer p.exec.nextTrial(t.binding.kind)
-	if r.Lost && (!r.Away || lastResponse <= t.startedAt) { // a slow task is not a hang if other tasks were answered meanwhile
+	// A slow task is not a hang if other tasks were answered meanwhile.
+	if r.Lost && (!r.Away || lastResponse <= t.startedAt) {
 		p.crashes.recordCrash(t, &crashCharges{})
 	}
 	switch {
@@ -136,12 +140,14 @@ func (p *handlerPool) Drain(a *Attachment, reason string) {
 	p.out.markDirty(a)
 }
 
-// DrainWhenIdle drains all handlers as soon as no command or fold is pending.
+// DrainWhenIdle arranges for all handlers to be drained as soon as no command or fold is pending. It is used before the
+// node shuts down. reason is sent to the handlers.
 func (p *handlerPool) DrainWhenIdle(reason string) {
 	p.drainReason = reason
 	p.drainIfIdle()
 }
 
+// drainIfIdle drains all handlers if DrainWhenIdle has been called and no command or fold is pending.
 func (p *handlerPool) drainIfIdle() {
 	if p.drainReason == "" || p.commands.pending.first != nil || len(p.folds.active) > 0 {
 		return
@@ -151,6 +157,7 @@ func (p *handlerPool) drainIfIdle() {
 	}
 }
 
+// unbind removes a handler from the candidates of its kinds, and moves the work that waits for it to other handlers.
 func (p *handlerPool) unbind(a *Attachment) {
 	for _, b := range a.bindings {
 		b.kind.bindings = slices.DeleteFunc(b.kind.bindings, func(o *binding) bool { return o == b })
@@ -211,7 +218,8 @@ func (p *handlerPool) Detach(a *Attachment, reason string) {
 	p.notifyAttached()
 }
 
-// Displace detaches the handlers of a kind unless they belong to service, which owns the kind in the cluster.
+// Displace detaches the handlers of a kind unless they belong to service. It resolves the case in which two services
+// attached for one kind on different nodes, and the cluster chose service.
 func (p *handlerPool) Displace(kind, service string) {
 	k := p.entities.kinds[kind]
 	if k == nil || k.attached == 0 || k.service == service {
@@ -226,13 +234,13 @@ func (p *handlerPool) Displace(kind, service string) {
 	}
 }
 
-// ErrServed returns the error for the service other, which tried to attach to a kind that the service by already
-// serves.
+// ErrServed returns the error for a handler of service other that tried to attach for a kind, while the service named
+// by already serves that kind.
 func ErrServed(kind, by, other string) error {
 	return errs.New(errs.Exists, "entity kind %s is already served by service %s, so service %s cannot attach; stop the first service, or rename the kind", kind, by, other).With("kind", kind).With("service", by)
 }
 
-// requeueTask requeues the work of a task whose handler is gone.
+// requeueTask takes a task back from a handler that has detached or crashed, and schedules its commands or fold again.
 func (p *handlerPool) requeueTask(t *activeTask) {
 	t.remove()
 	if t.fold != nil {
@@ -245,8 +253,9 @@ func (p *handlerPool) requeueTask(t *activeTask) {
 	p.exec.advance(e)
 }
 
-// rebalance makes every entity of a kind choose its handler again, and resumes those that were waiting for one. The
-// kind takes the configuration of its newest handler, or keeps its configuration if it has none.
+// rebalance is called when a kind's handlers change. It makes every entity of the kind choose its handler again, and
+// resumes the work that was waiting for one. The kind takes the configuration of its newest handler, or keeps its
+// configuration if it has none.
 func (p *handlerPool) rebalance(k *kind) {
 	k.epoch++
 	if n := len(k.bindings); n > 0 {
@@ -266,7 +275,8 @@ func (p *handlerPool) rebalance(k *kind) {
 	}
 }
 
-// reassign rebalances the kinds of a process. Work that is waiting for its credit is reassigned immediately.
+// reassign rebalances each kind of a process that has become available or unavailable. Work that is waiting for that
+// process's capacity chooses a handler again immediately.
 func (p *handlerPool) reassign(a *Attachment) {
 	for _, b := range a.bindings {
 		ready, folds := b.waiting, b.folds
@@ -289,8 +299,8 @@ func (p *handlerPool) scheduleAttachment(a *Attachment) {
 	}
 }
 
-// scheduleKind resumes the work that is waiting for a concurrency slot of a kind. It visits all handlers in turn,
-// starting with the one that follows after.
+// scheduleKind resumes the work that is waiting for a concurrency slot of after's kind. For fairness it visits the
+// kind's handlers in round-robin order, so that after, which freed the slot, comes last.
 func (p *handlerPool) scheduleKind(after *binding) {
 	bindings := after.kind.bindings
 	at := slices.Index(bindings, after)
@@ -299,13 +309,15 @@ func (p *handlerPool) scheduleKind(after *binding) {
 	}
 }
 
-// scheduleAfterLoad reassigns the resources of a finished load: its concurrency slot to any handler of the kind, and
-// its credit to any kind of the handler.
+// scheduleAfterLoad resumes waiting work after a load has released its resources. Its concurrency slot can go to any
+// handler of the kind, and its credit to any kind of the handler.
 func (p *handlerPool) scheduleAfterLoad(l *LoadRequest) {
 	p.scheduleKind(l.binding)
 	p.scheduleAttachment(l.binding.attachment)
 }
 
+// scheduleBinding resumes the folds and then the entities that wait for a handler, for as long as it has credit and the
+// kind has a free concurrency slot.
 func (p *handlerPool) scheduleBinding(b *binding) {
 	for len(b.folds) > 0 && b.hasCapacity() {
 		f := b.folds[0]
@@ -323,6 +335,7 @@ func (p *handlerPool) scheduleBinding(b *binding) {
 	}
 }
 
+// notifyAttached reports the number of attached handlers to the listener.
 func (p *handlerPool) notifyAttached() {
 	if notify := p.cfg.Listener.Attached; notify != nil {
 		notify(len(p.attachments))

@@ -8,6 +8,7 @@ import (
 )
 
 const (
+	// Content types of payloads.
 	typeJSON     = "application/json"
 	typeProtobuf = "application/protobuf"
 )
@@ -30,8 +31,8 @@ func (b *binding) encodePayload(call *Call, typ string) (*event.Payload, error) 
 	return &event.Payload{ContentType: typeProtobuf, Type: typ, Data: data}, err
 }
 
-// InJSON converts the reply and the state of a call's outcome to JSON if they are Protobuf messages that the kind's
-// newest handler has described. It leaves other payloads unchanged.
+// ConvertToJSON converts the reply and the state in a call's outcome to JSON, if they are Protobuf messages for which
+// the kind's newest handler has sent descriptors. It leaves other payloads unchanged.
 func (d *Dispatcher) InJSON(call *Call) {
 	conf, ok := d.configs.Load(call.Kind)
 	if !ok {
@@ -51,14 +52,15 @@ func (d *Dispatcher) InJSON(call *Call) {
 	}
 }
 
-// AllowsNewLife reports whether the newest handler of a kind allows deleted entities to be recreated.
+// AllowsNewLife reports whether the newest handler of a kind allows deleted entities to be recreated (the new_life
+// option).
 func (d *Dispatcher) AllowsNewLife(kind string) bool {
 	conf, ok := d.configs.Load(kind)
 	return ok && conf.(*KindConfig).NewLife
 }
 
-// Writes returns the type and version of the states that the newest handler of a kind writes, or zero values if
-// unknown.
+// StateType returns the type and version of the states that the newest handler of a kind produces, or zero values if no
+// handler has attached for the kind.
 func (d *Dispatcher) Writes(kind string) (state string, version uint32) {
 	if k, ok := d.configs.Load(kind); ok {
 		return k.(*KindConfig).State, k.(*KindConfig).Version
@@ -66,7 +68,7 @@ func (d *Dispatcher) Writes(kind string) (state string, version uint32) {
 	return "", 0
 }
 
-// Described returns the Protobuf messages of a kind's events, as described by its newest handler.
+// DescribedEvents returns the Protobuf descriptors of a kind's event types, as sent by its newest handler.
 func (d *Dispatcher) Described(kind string) (all []*gestav1.DescribedEvent) {
 	k, ok := d.configs.Load(kind)
 	if !ok {
@@ -98,6 +100,8 @@ func (d *Dispatcher) StateInJSON(kind string, s *event.State) (*event.State, boo
 	return as, isJSON(as.ContentType)
 }
 
+// payloadAsJSON converts a Protobuf payload to JSON with the descriptors in s. It returns p unchanged if p is already
+// JSON or cannot be decoded.
 func payloadAsJSON(s *schema.Set, p event.Payload) event.Payload {
 	if isJSON(p.ContentType) {
 		return p

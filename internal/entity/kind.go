@@ -7,33 +7,37 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// kind is the runtime state of an entity kind.
+// kind is the runtime state of an entity kind: its handlers, its entities in memory, and the work that waits for a
+// handler.
 type kind struct {
 	name        string
-	topic       []byte
-	service     string
-	servedSince time.Time   // when the service began serving it on this node
-	conf        *KindConfig // from the newest binding; nil before the first
-	bindings    []*binding  // one for each attachment that is not draining
-	attached    int         // number of attachments, including draining ones
-	epoch       uint64      // incremented when bindings change
-	entities    map[string]*entity
-	idle        idleList
-	waiting     []*entity // entities waiting for a suitable handler
-	folds       []*fold   // likewise for folds
-	queued      int       // number of unfinished commands
-	inFlight    int       // number of active tasks and loads
+	topic       []byte             // name as a byte slice
+	service     string             // the service whose handlers serve the kind
+	servedSince time.Time          // when the service began serving it on this node
+	conf        *KindConfig        // from the newest binding; nil before the first
+	bindings    []*binding         // one for each attachment that is not draining
+	attached    int                // number of attachments, including draining ones
+	epoch       uint64             // incremented when handlers change, so that entities choose theirs again
+	entities    map[string]*entity // by key
+	idle        idleList           // entities without work
+	waiting     []*entity          // entities waiting for a suitable handler
+	folds       []*fold            // likewise for folds
+	queued      int                // number of unfinished commands and past-state reads
+	inFlight    int                // concurrency slots in use: tasks and loads in flight
 
 	trial     *command  // the suspect on trial, which blocks the other suspects
 	trialEnds time.Time // when the trial stops blocking them
 	suspects  []*entity // entities whose next command is a suspect waiting for its trial
-	crashed   int       // processes that crashed with work in flight while others remained, since the last attach
+	// crashed counts the processes that crashed with work in flight while others remained, since a handler last
+	// attached.
+	crashed   int
 	crashedAt time.Time // time of the last such crash
 
 	faultLog logLimiter
 }
 
-// binding connects an attachment to one of the kinds that it serves.
+// binding pairs an attached handler process with one of the kinds that it serves. It holds the handler's configuration
+// and circuit breaker for that kind, and the work that waits for the handler's capacity.
 type binding struct {
 	attachment *Attachment
 	kind       *kind
@@ -41,8 +45,8 @@ type binding struct {
 	waiting    []*entity // entities waiting for credit or a concurrency slot
 	folds      []*fold   // likewise for folds
 	breaker
-	streak uint64 // identifies the current failure streak
-	open   bool   // the breaker state that was last reported
+	streak uint64 // ID of the current run of consecutive failures
+	open   bool   // whether the breaker was last reported as open
 	// stateMismatchReported is true once the handler has been notified that its states differ from the declared type or
 	// version.
 	stateMismatchReported bool
@@ -51,6 +55,7 @@ type binding struct {
 	capabilities
 }
 
+// queueLimit returns the maximum number of unfinished calls for the kind.
 func (k *kind) queueLimit() int {
 	if k.conf == nil {
 		return defaultQueue
@@ -58,6 +63,7 @@ func (k *kind) queueLimit() int {
 	return k.conf.Queue
 }
 
+// entityQueueLimit returns the maximum number of unfinished commands for one entity of the kind.
 func (k *kind) entityQueueLimit() int {
 	if k.conf == nil {
 		return defaultEntityQueue
@@ -65,6 +71,7 @@ func (k *kind) entityQueueLimit() int {
 	return k.conf.EntityQueue
 }
 
+// concurrency returns the maximum number of tasks and loads that the kind may have in flight.
 func (k *kind) concurrency() int {
 	if k.conf == nil {
 		return defaultConcurrency
@@ -72,7 +79,8 @@ func (k *kind) concurrency() int {
 	return k.conf.Concurrency
 }
 
-// admit rejects a call if the kind's queue is full or no handler supports the command.
+// admit returns an error if a new call cannot be queued, because the kind's queue is full or none of its attached
+// handlers supports the command.
 func (k *kind) admit(call *Call) error {
 	switch {
 	case k.queued >= k.queueLimit():
@@ -83,12 +91,13 @@ func (k *kind) admit(call *Call) error {
 	return errNoCommand(k, call.Command)
 }
 
-// hasCapacity reports whether there is credit and a concurrency slot for a new task.
+// hasCapacity reports whether a new task may be started: the handler has credit left, and the kind has a free
+// concurrency slot.
 func (b *binding) hasCapacity() bool {
 	return b.attachment.credit > 0 && b.kind.inFlight < b.kind.concurrency()
 }
 
-// hasPeers reports whether the kind has another process that is not stalled.
+// hasPeers reports whether the binding's kind has another handler process that is responsive.
 func (b *binding) hasPeers() bool {
 	return slices.ContainsFunc(b.kind.bindings, func(o *binding) bool { return o != b && !o.attachment.unresponsive })
 }

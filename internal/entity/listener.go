@@ -8,7 +8,7 @@ type Listener struct {
 	Executed func(kind string, took time.Duration, repeated bool, err error)
 	// Loaded is called after an entity is loaded, with the number of events and the duration.
 	Loaded func(kind string, events int, took time.Duration)
-	// Forgotten is called when an entity is evicted from memory, with the reason "idle" or "budget".
+	// Evicted is called when an entity is evicted from memory, with the reason "idle" or "budget".
 	Forgotten func(kind, reason string)
 	// Reset is called when an entity must be reloaded from the log.
 	Reset func(kind string)

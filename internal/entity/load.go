@@ -7,32 +7,35 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// LoadRequest is a request to read part of an entity's history.
+// LoadRequest asks the core's caller to read a snapshot and events of an entity from the log, for a task or for a fold.
+// The caller sets Result or Err and passes the request to Core.Loaded. A multipart load reuses one request for all
+// parts.
 type LoadRequest struct {
 	Spec event.LoadSpec
-	// Barrier requests a linearizable read, because an earlier read was stale.
+	// Barrier requests a linearizable read, which includes every write acknowledged before it started.
 	Barrier bool
-	// Result and Err are set by the reader.
+	// Result and Err are set by the caller that performs the read.
 	Result event.Loaded
 	Err    error
 
-	entity      *entity // nil for a fold
-	fold        *fold
-	binding     *binding
-	taskID      uint64 // ID of the multipart task, or 0 until the first part is sent
-	session     uint64
-	warmSession uint64 // the session that lacks only these events, or 0
+	entity      *entity  // nil for a fold
+	fold        *fold    // nil for an entity's load
+	binding     *binding // the handler that will receive the events
+	taskID      uint64   // ID of the multipart task, or 0 until the first part is sent
+	session     uint64   // the session that the multipart task starts
+	warmSession uint64   // the existing session that lacks only these events, or 0
 	startedAt   time.Time
-	events      int
+	events      int // number of events read so far
 
 	migrations Migrations // those applied to Result; nil if the handler gets events as stored
 }
 
-// trimmed reports whether the events that a load was to continue with have been deleted. It must restart from a
-// snapshot.
+// trimmed reports whether a load that continues after some revision failed because retention has deleted the next
+// events. It must restart from a snapshot.
 func (l *LoadRequest) trimmed() bool { return l.Spec.After > 0 && errs.CodeOf(l.Err) == errs.Trimmed }
 
-// release releases the credit and the concurrency slot of a load.
+// release returns the handler's credit and the kind's concurrency slot that were reserved for the load, and marks its
+// entity as no longer loading.
 func (l *LoadRequest) release() {
 	l.binding.kind.inFlight--
 	if l.binding.attachment.credit++; l.entity != nil {
@@ -40,13 +43,14 @@ func (l *LoadRequest) release() {
 	}
 }
 
-// needsReplayCheck reports whether a load starts from a snapshot that check_replay must verify first. A snapshot of another
-// state version cannot be recomputed.
+// needsReplayCheck reports whether an entity's load starts from a snapshot that must first be verified, because the
+// kind has the check_replay option. A snapshot of another state version cannot be recomputed and is not verified.
 func (l *LoadRequest) needsReplayCheck() bool {
 	return l.binding.conf.CheckReplay && l.taskID == 0 && l.entity.verifiedAt != l.Result.Base && l.binding.conf.writes(l.Result.Carried)
 }
 
-// load starts reading an entity. It acquires the task's credit first, so that the loaded data does not wait in memory.
+// load requests the snapshot and events that handler b needs for an entity, or only the missing events if its session
+// is stale. It reserves credit and a concurrency slot first, so that the loaded data does not wait in memory.
 func (x *executor) load(e *entity, b *binding) {
 	l := &LoadRequest{entity: e, binding: b, Barrier: e.barrier, startedAt: x.now, Spec: event.LoadSpec{Topic: e.kind.topic, Key: e.keyBytes, Accept: b.conf.States, Bytes: maxPartBytes}}
 	if e.hasStaleSession() {
@@ -58,7 +62,9 @@ func (x *executor) load(e *entity, b *binding) {
 	x.out.step.Loads = append(x.out.step.Loads, l)
 }
 
-// loaded processes the result of a load.
+// loaded processes the result of an entity's load. Normally it sends the events to the handler, as one part of a
+// multipart load or with the queued commands. It starts over if the handler has changed or cannot read the events, and
+// fails the queued commands if the read failed.
 func (x *executor) loaded(l *LoadRequest) {
 	e := l.entity
 	keepsBinding := l.keepsBinding()
@@ -116,7 +122,8 @@ func (x *executor) loaded(l *LoadRequest) {
 	x.sendLoaded(e, l.binding, l)
 }
 
-// reassignUnreadable reassigns an entity to a handler that can read its events.
+// reassignUnreadable abandons a load that found event versions which its handler cannot read, and looks for a handler
+// that can.
 func (x *executor) reassignUnreadable(l *LoadRequest, unreadable []eventVersion) {
 	e := l.entity
 	l.release()
@@ -126,7 +133,8 @@ func (x *executor) reassignUnreadable(l *LoadRequest, unreadable []eventVersion)
 	x.advance(e)
 }
 
-// verifySnapshot verifies an entity's newest snapshot by recomputing it from the previous one.
+// verifySnapshot implements the check_replay option. It recomputes the snapshot that load l found from the previous
+// snapshot. The entity continues if they match, and its queued commands fail otherwise.
 func (x *executor) verifySnapshot(e *entity, l *LoadRequest) {
 	e.verifying = true
 	call := &Call{Kind: e.kind.name, Key: e.key, Received: x.now, Deadline: x.now.Add(l.binding.conf.Timeout)}
@@ -146,6 +154,8 @@ func (x *executor) verifySnapshot(e *entity, l *LoadRequest) {
 	})
 }
 
+// sendLoaded sends the result of a completed load to handler b. The task normally includes the entity's queued
+// commands, but a long history is sent without them (longhistory.go).
 func (x *executor) sendLoaded(e *entity, b *binding, l *LoadRequest) {
 	switch {
 	case l.warmSession != 0:

@@ -5,8 +5,8 @@ import "slices"
 // Folding a long history can take longer than a caller is willing to wait. It is therefore sent as a separate task
 // without commands, so that the handler keeps its progress for the next caller.
 
-// keepsBinding reports whether an entity stays with the handler for which it is being loaded. Once a part has been
-// sent, rebalancing does not move it.
+// keepsBinding reports whether the entity is still assigned to the handler for which it is being loaded. Once a part
+// has been sent, it renews that assignment after a rebalance, so that the handler's progress is not lost.
 func (l *LoadRequest) keepsBinding() bool {
 	e, k := l.entity, l.entity.kind
 	switch {
@@ -18,7 +18,8 @@ func (l *LoadRequest) keepsBinding() bool {
 	return e.epoch == k.epoch
 }
 
-// sendHistory sends the whole loaded history, or its last part, as a task without commands.
+// sendHistory sends an entity's loaded events, or their last part, as a task without commands. The handler keeps the
+// resulting session even if the callers give up in the meantime.
 func (x *executor) sendHistory(e *entity, b *binding, t *Task) {
 	if t.ID == 0 {
 		t.ID = x.newID()
@@ -31,7 +32,8 @@ func (x *executor) sendHistory(e *entity, b *binding, t *Task) {
 	x.out.emit(b.attachment, t)
 }
 
-// historyFolded processes the result of a task without commands.
+// historyFolded processes the result of a task that only loaded an entity's history (sendHistory), and continues with
+// the entity's queued commands.
 func (x *executor) historyFolded(t *activeTask, r *Result) {
 	e := t.entity
 	switch {

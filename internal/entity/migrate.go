@@ -12,7 +12,7 @@ type Migrations interface {
 	// For migrates a recorded event, whose view is v, to the first type and version that reads accepts, and updates v.
 	// It returns the event unchanged if reads already accepts it or no migration leads to an accepted version.
 	For(recorded []byte, v *eventwire.View, reads func(typ []byte, version uint32) bool) ([]byte, error)
-	// Leads reports whether For can migrate a type and version to one that reads accepts.
+	// Leads reports whether a chain of migrations converts events of a type and version to one that reads accepts.
 	Leads(topic, typ []byte, version uint32, reads func(typ []byte, version uint32) bool) bool
 }
 

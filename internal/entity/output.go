@@ -2,7 +2,7 @@ package entity
 
 import "github.com/gesta-db/gesta/internal/event"
 
-// Step lists the I/O that the core needs its caller to perform.
+// Step lists the I/O that the core needs its caller to perform. Core.Take returns it.
 type Step struct {
 	// Send lists the attachments with a pending frame, which Attachment.take returns.
 	Send []*Attachment
@@ -12,13 +12,14 @@ type Step struct {
 	Loads []*LoadRequest
 	// Confirms must be checked against the log and passed to Confirmed.
 	Confirms []*Confirmation
-	// Done lists the completed calls.
+	// Done lists the calls that have their outcome or error. The caller must invoke their Done callbacks.
 	Done []*Call
-	// End lists the attachments that the core has detached.
+	// End lists the attachments that the core has detached. The caller must close their connections.
 	End []Detachment
 }
 
-// Detachment is a detached attachment and the reason for detaching it.
+// Detachment identifies a handler that the core has detached on its own initiative, and the error to close its
+// connection with.
 type Detachment struct {
 	Attachment *Attachment
 	Err        error
@@ -45,7 +46,7 @@ func (o *output) take() Step {
 	return out
 }
 
-// answer completes a call with err.
+// answer completes a call with err, or with the outcome already set in it if err is nil, and reports it to the metrics.
 func (o *output) answer(call *Call, err error) {
 	call.Err = err
 	if notify := o.cfg.Listener.Executed; notify != nil {
@@ -54,7 +55,7 @@ func (o *output) answer(call *Call, err error) {
 	o.step.Done = append(o.step.Done, call)
 }
 
-// markDirty records that an attachment has a pending frame.
+// markDirty records that an attachment's frame has content, so that the next Step lists the attachment in Send.
 func (o *output) markDirty(a *Attachment) {
 	if !a.dirty {
 		a.dirty = true
@@ -62,11 +63,13 @@ func (o *output) markDirty(a *Attachment) {
 	}
 }
 
+// emit adds a task to the next frame for a handler.
 func (o *output) emit(a *Attachment, t *Task) {
 	a.frame.Tasks = append(a.frame.Tasks, t)
 	o.markDirty(a)
 }
 
+// evict instructs handler a to discard the given session of entity e, unless the handler has detached.
 func (o *output) evict(a *Attachment, e *entity, session uint64) {
 	if !a.detached {
 		a.frame.Evicts = append(a.frame.Evicts, Evict{Kind: e.kind.name, Key: e.key, Session: session})
@@ -74,14 +77,16 @@ func (o *output) evict(a *Attachment, e *entity, session uint64) {
 	}
 }
 
-// evictLoaded evicts the session of an unfinished multipart load, if there is one.
+// evictLoaded instructs the handler to discard the partial state that it has built from an abandoned multipart load. It
+// does nothing if no part was sent.
 func (o *output) evictLoaded(l *LoadRequest) {
 	if l.taskID != 0 {
 		o.evict(l.binding.attachment, l.entity, l.session)
 	}
 }
 
-// evictLate evicts the session of a task that was answered after it had been taken from the handler.
+// evictLate handles a result that arrives after its task timed out or was reassigned: it instructs the handler to
+// discard that task's session.
 func (o *output) evictLate(a *Attachment, task uint64) {
 	if e, ok := a.lateEvictions[task]; ok {
 		delete(a.lateEvictions, task)
@@ -90,7 +95,8 @@ func (o *output) evictLate(a *Attachment, task uint64) {
 	}
 }
 
-// sendPart sends one part of a load. The next part is read once this one has been sent.
+// sendPart sends the events that a multipart load has just read, as a task t that announces more parts. The next part
+// is read once this one has been sent (resumeParts).
 func (o *output) sendPart(l *LoadRequest, t *Task) {
 	t.More, t.Events = true, l.Result.Events
 	if l.taskID == 0 {

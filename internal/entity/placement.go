@@ -16,14 +16,15 @@ import (
 // routed to a build that can serve it. The checks run where they are free: for a command when it is added to a task,
 // and for events when they are loaded.
 
-// requirements lists the requirements that an entity currently places on a handler.
+// requirements lists the capabilities that a handler must have to serve an entity's next task.
 type requirements struct {
 	command string         // the command to support, if any
 	events  []eventVersion // the event versions to read
 }
 
-// choose selects the handler for a key by rendezvous hashing, so that a joining or leaving handler moves only its own
-// keys. It considers handlers that meet n, and prefers those that are not stalled. It returns nil if there is none.
+// choose selects the handler for an entity's key hash by rendezvous hashing, so that a joining or leaving handler moves
+// only its own keys. It considers handlers that meet the requirements n, and prefers responsive ones. It returns nil if
+// there is none.
 func (k *kind) choose(hash uint64, n requirements) *binding {
 	var best *binding
 	var bestScore uint64
@@ -55,29 +56,32 @@ func mix(x uint64) uint64 {
 	return x ^ x>>31
 }
 
+// meets reports whether the handler supports the command in n and can load all of its event versions.
 func (k *KindConfig) meets(n requirements) bool {
 	_, supported := k.command(n.command)
 	return supported && !slices.ContainsFunc(n.events, func(v eventVersion) bool { return !k.canLoad([]byte(v.typ), v.version) })
 }
 
-// canLoad reports whether the handler accepts an event directly or after migration.
+// canLoad reports whether the handler folds or skips events of a type and version, either as stored or after a schema
+// migration.
 func (k *KindConfig) canLoad(typ []byte, version uint32) bool {
 	return k.accepts(typ, version) || k.migrations != nil && k.migrations().Leads([]byte(k.Name), typ, version, k.accepts)
 }
 
-// accepts reports whether the handler folds or skips an event.
+// accepts reports whether the handler has declared that it folds or skips events of a type and version.
 func (k *KindConfig) accepts(typ []byte, version uint32) bool {
 	return k.reads(typ, version) || k.ignores(typ, version)
 }
 
-// command returns the types of a command, and whether the handler supports it. The empty name, a state query, is always
-// supported.
+// command returns the message types of the named command, and whether the handler supports it. The empty name, a state
+// query, is always supported.
 func (k *KindConfig) command(name string) (CommandType, bool) {
 	t, ok := k.Commands[name]
 	return t, ok || k.Commands == nil || name == ""
 }
 
-// unreadableVersions returns the distinct versions among already migrated events that the handler does not accept.
+// unreadableVersions returns the distinct types and versions among encoded events that the handler neither folds nor
+// skips. The events must already be migrated.
 func (k *KindConfig) unreadableVersions(events [][]byte) (missing []eventVersion) {
 	if k.Events == nil {
 		return nil
@@ -98,7 +102,7 @@ func (k *KindConfig) unreadableVersions(events [][]byte) (missing []eventVersion
 	return missing
 }
 
-// formatVersions returns a sorted, truncated list of versions.
+// formatVersions formats event versions as a sorted, comma-separated list for a message. A long list is truncated.
 func formatVersions(versions []eventVersion) string {
 	texts := make([]string, len(versions))
 	for i, v := range versions {
@@ -127,6 +131,7 @@ func (k *kind) supports(command string) bool {
 	return false
 }
 
+// errNoCommand returns the error for a command that no handler of the kind supports. It lists the supported commands.
 func errNoCommand(k *kind, command string) error {
 	names := map[string]bool{}
 	for _, b := range k.bindings {
@@ -138,7 +143,8 @@ func errNoCommand(k *kind, command string) error {
 		With("field", "command")
 }
 
-// errNoHandler returns the error that explains why no handler can serve an entity with the given event versions.
+// errNoHandler returns the error for a call that gave up waiting for a handler. It names the cause: none is attached,
+// none reads the event versions in requires, or the last process is protected from a suspect.
 func errNoHandler(k *kind, key string, requires []eventVersion) error {
 	if len(k.bindings) == 0 {
 		return errs.New(errs.Unavailable, "no handler is attached for entity kind %s; nothing was executed; start a handler to run commands or compute states (see docs/concepts/entities-and-snapshots.md)", k.name).With("reason", "no_handler").With("kind", k.name)

@@ -26,9 +26,9 @@ const (
 	minNameQuarantine = 5 * time.Second
 	// crashWindow is how long crashes are remembered after the last one.
 	crashWindow = time.Hour
-	// maxSuspects limits the number of crash records.
+	// maxSuspects limits the number of records in a crashTracker.
 	maxSuspects = 16_384
-	// trialDuration is how long a suspect blocks the next one. Most crashes happen immediately.
+	// trialDuration is the longest time that the retry of one suspect delays the next. Most crashes happen immediately.
 	trialDuration = 50 * time.Millisecond
 	// lastProcessProtection is how long suspects are kept away from a kind's last process after several others have
 	// crashed.
@@ -44,18 +44,21 @@ type crashMonitor struct {
 	crashTracker
 }
 
-// isSuspect reports whether a command must be sent in a task of its own.
+// isSuspect reports whether a command may have crashed a handler and must be sent in a task of its own. It also stores
+// the answer in cmd.suspect.
 func (m *crashMonitor) isSuspect(cmd *command) bool {
 	s := m.statsOf(cmd)
 	cmd.suspect = s.suspicious()
 	return cmd.suspect
 }
 
+// statsOf returns the recent handler crashes that concern a command.
 func (m *crashMonitor) statsOf(cmd *command) crashStats {
 	return m.lookup(cmd.entity.crashSubject(), cmd.call.Command, cmd.contentDigest, m.now)
 }
 
-// quarantineError returns the error for a quarantined command, or nil if it may be tried.
+// quarantineError returns the error for a command if it, its entity or its name is quarantined according to its crash
+// statistics s. It returns nil if the command may be tried.
 func (m *crashMonitor) quarantineError(cmd *command, s *crashStats) error {
 	until, whole := s.quarantine(m.now)
 	at := until.UTC().Format(time.RFC3339)
@@ -71,21 +74,29 @@ func (m *crashMonitor) quarantineError(cmd *command, s *crashStats) error {
 	return errCommandQuarantined(cmd.entity.kind.name, cmd.entity.key, cmd.call.Command, s.crashes, at)
 }
 
+// errNameQuarantined returns the error for a command that is rejected until the given time, because commands with its
+// name have crashed that many handler processes.
 func errNameQuarantined(cmd *command, crashes int, until string) error {
 	return errs.New(errs.Unavailable, "%d handler processes of entity kind %s crashed or hung while executing %s, and no command with that name has completed since; the command was not executed; check the handler logs; one such command will be allowed at %s to test for recovery", crashes, cmd.entity.kind.name, cmd.call.Command, until).
 		With("reason", "circuit_breaker")
 }
 
+// errEntityQuarantined returns the error for a call that is rejected until the given time, because the last streak
+// tasks of its entity each crashed a handler.
 func errEntityQuarantined(kind, key string, streak int, until string) error {
 	return errs.New(errs.Unavailable, "the handler process crashed or hung on the last %d tasks for %s/%s; the command was not executed; the entity is quarantined until %s, or until a different handler build replaces this one", streak, kind, key, until).
 		With("reason", "circuit_breaker")
 }
 
+// errLastProcessProtected returns the error for a suspect that was not sent because it might crash the kind's last
+// handler process.
 func errLastProcessProtected(kind, key string) error {
 	return errs.New(errs.Unavailable, "several handler processes of entity kind %s just crashed, possibly because of this command for %s/%s; it was not executed, to protect the last process; check the handler logs and start more processes", kind, kind, key).
 		With("reason", "handler_lost").With("kind", kind)
 }
 
+// errCommandQuarantined returns the error for a command, or a state query if command is empty, that is rejected until
+// the given time because it crashed that many handler processes.
 func errCommandQuarantined(kind, key, command string, crashes int, until string) error {
 	what := "executing " + command
 	if command == "" {
@@ -95,8 +106,9 @@ func errCommandQuarantined(kind, key, command string, crashes int, until string)
 		With("reason", "handler_failed").With(Losses, strconv.Itoa(crashes))
 }
 
-// admitSuspect reports whether an entity's next command may be sent. It rejects quarantined commands, and admits one
-// suspect per kind at a time.
+// admitSuspect reports whether an entity's next command may be sent, given recent handler crashes. It fails a
+// quarantined command. It makes a suspect wait while another of the kind is on trial or only one process is left, and
+// otherwise starts its trial.
 func (x *executor) admitSuspect(e *entity) bool {
 	if !x.crashes.nonEmpty.Load() {
 		return true
@@ -127,7 +139,8 @@ func (x *executor) admitSuspect(e *entity) bool {
 	return true
 }
 
-// trialActive reports whether a suspect on trial is blocking the others.
+// trialActive reports whether a suspect is being retried and has neither been decided nor used up trialDuration. The
+// kind's other suspects wait meanwhile, so that a crash identifies its cause.
 func (k *kind) trialActive(now time.Time) bool {
 	return k.trial != nil && k.trial.phase <= phaseInTask && now.Before(k.trialEnds)
 }
@@ -138,7 +151,7 @@ func (k *kind) protectsLastProcess(now time.Time) bool {
 	return len(k.bindings) == 1 && k.crashed >= maxCrashes && now.Sub(k.crashedAt) < lastProcessProtection
 }
 
-// nextTrial resumes waiting suspects until the next trial starts.
+// nextTrial resumes the entities of a kind whose next command is a waiting suspect, until one of them starts a trial.
 func (x *executor) nextTrial(k *kind) {
 	for len(k.suspects) > 0 && !k.trialActive(x.now) {
 		e := k.suspects[0]
@@ -151,14 +164,15 @@ func (x *executor) nextTrial(k *kind) {
 	}
 }
 
-// crashCharges tracks the charges made for one crash, across all tasks of the process.
+// crashCharges tracks the commands that one crash has been attributed to, across all tasks of the crashed process, so
+// that the crash counts against at most one suspect and only once per command name.
 type crashCharges struct {
-	suspected bool
+	suspected bool     // a suspect has been charged
 	names     []string // command names that have been charged
 }
 
-// recordCrash records a task that was in flight when its process crashed or hung. If the process had several suspects,
-// only the first is charged.
+// recordCrash attributes a crash or hang to a task that was in flight: to its entity, its commands and their names.
+// charges is shared by all tasks of the process. If the process had several suspects, only the first is charged.
 func (m *crashMonitor) recordCrash(t *activeTask, charges *crashCharges) {
 	if t.entity == nil && t.fold.finished {
 		return
@@ -192,7 +206,8 @@ func (m *crashMonitor) recordCrash(t *activeTask, charges *crashCharges) {
 	m.faults.logFailure(t.entity, errs.New(errs.Internal, "process %s crashed or hung while the task was in flight", t.binding.attachment.name))
 }
 
-// recordLoadCrash records a multipart load that was in progress when its process crashed.
+// recordLoadCrash attributes a crash to the entity whose multipart load the process was receiving. It does nothing if
+// the process did not crash or no part was sent.
 func (m *crashMonitor) recordLoadCrash(l *LoadRequest) {
 	if l.taskID == 0 || !l.binding.attachment.crashed {
 		return
@@ -205,21 +220,21 @@ func (m *crashMonitor) recordLoadCrash(l *LoadRequest) {
 	}
 }
 
-// Losses returns the number of handler processes that a call's command has crashed, including those reported by other
-// nodes.
+// CrashCount returns the number of handler processes that a call's command has crashed, including those reported by
+// other nodes. The gateway sends it along when it forwards the call.
 func (d *Dispatcher) Losses(call *Call) int {
 	contents := func() [32]byte { return event.RequestDigest(call.Command, &call.Payload) }
 	s := d.core.crashes.lookup(crashSubject{kind: call.Kind, key: call.Key}, "", contents, d.clock.Now())
 	return s.crashes
 }
 
-// Lost records the crash count that another node reported for a call.
+// RecordCrashes records that, according to another node, a call's command has crashed that many handler processes.
 func (d *Dispatcher) Lost(call *Call, crashes int) {
 	d.core.crashes.raise(crashSubject{kind: call.Kind, key: call.Key}, event.RequestDigest(call.Command, &call.Payload), crashes, d.clock.Now())
 }
 
-// mayStart reports whether a fold may start, given that loading the entity may crash processes. Otherwise it fails
-// the fold or makes it wait.
+// mayStart reports whether a fold may be sent, given the handler crashes recorded for its entity. If not, it has failed
+// the fold as quarantined, or made it wait to protect the kind's last process.
 func (fr *foldRunner) mayStart(f *fold) bool {
 	s := fr.crashes.lookup(crashSubject{kind: f.kind.name, key: f.call.Key}, "", func() (none [32]byte) { return none }, fr.now)
 	until, _ := s.quarantine(fr.now)
@@ -238,7 +253,8 @@ func (fr *foldRunner) mayStart(f *fold) bool {
 	return false
 }
 
-// countCrash counts a crash for each of the process's kinds that still has other processes.
+// countCrash counts the crash of a process in each of its kinds that still has other processes, for
+// kind.protectsLastProcess.
 func (m *crashMonitor) countCrash(a *Attachment) {
 	for _, b := range a.bindings {
 		if k := b.kind; len(k.bindings) > 0 {

@@ -1,11 +1,14 @@
 package entity
 
-// invalidate makes an entity reload from the log, because a decision was not stored or another writer appended events.
+// invalidate discards an entity's state, because a write was not stored or another writer appended events. The entity
+// is reloaded from the log, and its unanswered commands are decided again.
 func (x *executor) invalidate(e *entity) {
 	e.staleSession = 0
 	x.markBroken(e)
 }
 
+// markBroken stops an entity from accepting results or sending tasks, because its decisions rest on an invalid state,
+// and starts its recovery.
 func (x *executor) markBroken(e *entity) {
 	if notify := x.cfg.Listener.Reset; notify != nil {
 		notify(e.kind.name)
@@ -15,8 +18,9 @@ func (x *executor) markBroken(e *entity) {
 	x.recoverEntity(e)
 }
 
-// markSessionStale handles events from other writers. If nothing else is in flight, the session is still valid and only needs
-// those events. Commands decided on the stale state are decided again.
+// markSessionStale handles a confirmation that found events from other writers. Commands decided on the outdated state
+// are decided again. If nothing else is in flight, the handler's session is kept and only needs those events; otherwise
+// the entity is reloaded.
 func (x *executor) markSessionStale(q *Confirmation) {
 	e := q.entity
 	if e.session == 0 || e.task != nil || e.loading != nil || e.pendingWrites > 0 || q.revision != e.revision || q.Head < e.revision {
@@ -27,7 +31,8 @@ func (x *executor) markSessionStale(q *Confirmation) {
 	x.markBroken(e)
 }
 
-// recoverEntity requeues the decided commands of a broken entity, once nothing is in flight for it.
+// recoverEntity makes a broken entity usable again, once nothing is in flight for it. It answers the decided commands
+// whose writes have a final outcome, and requeues the others in their original order.
 func (x *executor) recoverEntity(e *entity) {
 	if e.pendingWrites > 0 || e.task != nil || e.loading != nil || e.confirm != nil {
 		return

@@ -18,8 +18,9 @@ const (
 	maxCodeBytes      = 256
 )
 
-// rejectionError converts a handler's rejection to an error. A rejection with the code "invalid" and a field becomes
-// errs.Invalid, so that a malformed command has the same code whether the server or the handler detects it.
+// rejectionError converts a handler's rejection of a command to the error for the caller. A rejection with the code
+// "invalid" and a field becomes errs.Invalid, so that a malformed command has the same code whether the server or the
+// handler detects it.
 func rejectionError(d *Decision) error {
 	code := truncate(d.Code, maxCodeBytes)
 	e := &errs.Error{Code: errs.Rejected, Message: truncate(d.Message, maxRejectionBytes/2), Details: make(map[string]string, min(len(d.Details), maxDetails)+1)}

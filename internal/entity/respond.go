@@ -2,7 +2,8 @@ package entity
 
 import "github.com/gesta-db/gesta/internal/event"
 
-// respond answers the decided commands in order, as far as the writes that they depend on are stored.
+// respond answers the commands in an entity's decided queue, in order. It stops at the first whose write is not stored
+// yet, or that writes nothing and still needs a confirmation, which it requests.
 func (x *executor) respond(e *entity) {
 	if e.broken {
 		x.recoverEntity(e)
@@ -26,7 +27,8 @@ func (x *executor) respond(e *entity) {
 	}
 }
 
-// committed processes the outcome of a commit.
+// committed processes the log's outcome for a write. If the write failed, was a duplicate or was interleaved with
+// another producer's, the entity's state is invalid and must be reloaded.
 func (x *executor) committed(call *event.Call) {
 	w := call.User.(*write)
 	w.resolved = true
@@ -42,18 +44,20 @@ func (x *executor) committed(call *event.Call) {
 	x.advance(e)
 }
 
-// Confirmation is a linearizable check that an entity is still at the revision on which some non-writing responses were
-// decided.
+// Confirmation asks the core's caller for a linearizable read of an entity's newest revision. Responses that write
+// nothing are valid only if it is the revision on which they were decided. The same read finds command IDs that were
+// used before. The caller fills in the Lookup or Err and passes the request to Core.Confirmed.
 type Confirmation struct {
 	event.Lookup
 	Err error // set by the reader
 
 	entity   *entity
-	revision uint64
-	commands []*command
+	revision uint64     // the revision on which the commands were decided
+	commands []*command // in the order of Lookup.IDs
 }
 
-// requestConfirm starts a confirmation for the non-writing commands at the front of the decided queue.
+// requestConfirm requests one confirmation for all commands without a write at the front of the entity's decided queue,
+// unless one is already in flight.
 func (x *executor) requestConfirm(e *entity) {
 	if e.confirm != nil {
 		return
@@ -96,7 +100,7 @@ func (x *executor) confirmed(q *Confirmation) {
 			x.markSessionStale(q)
 			return
 		case !next.write.resolved:
-			return // its outcome decides; settle then confirms again
+			return // its outcome decides; respond then confirms again
 		}
 	}
 	for _, cmd := range q.commands {
@@ -105,7 +109,8 @@ func (x *executor) confirmed(q *Confirmation) {
 	x.respond(e)
 }
 
-// answerDuplicates answers the commands whose IDs were used before with their original outcomes.
+// answerDuplicates answers the commands for which a confirmation found that their ID was used before. They get the
+// outcome of the original instead of their new decision.
 func (x *executor) answerDuplicates(q *Confirmation) {
 	for i := range q.Known {
 		k := &q.Known[i]

@@ -7,7 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// processResult processes the result of an entity's task.
+// processResult validates a handler's result for an entity's task and processes its decisions in order. If a decision
+// is discarded or deletes the entity, the commands after it are requeued.
 func (x *executor) processResult(t *activeTask, r *Result) {
 	e, want := t.entity, t.numCommands
 	query := t.commands.first.call.Command == ""
@@ -61,7 +62,9 @@ func (x *executor) processResult(t *activeTask, r *Result) {
 	x.updateSession(t, r, last, wrote)
 }
 
-// updateSession checks the session that the handler reports against the entity's revision, and drops it if they differ.
+// updateSession records whether the handler kept the entity's session after a task. It drops the session if the entity
+// is deleted or the handler's revision is wrong. For a stateless handler it caches last, the state after the task's
+// last write, if wrote is true.
 func (x *executor) updateSession(t *activeTask, r *Result, last *event.State, wrote bool) {
 	e := t.entity
 	switch {
@@ -83,8 +86,8 @@ func (x *executor) updateSession(t *activeTask, r *Result, last *event.State, wr
 	}
 }
 
-// processState records the state that a handler returned for a state query. The query is answered only after the events
-// behind that state are known to be committed.
+// processState records the state that a handler returned for a state query. The query then waits in the decided queue,
+// because the state may include writes that are not stored yet.
 func (x *executor) processState(t *activeTask, s *event.State) {
 	cmd := t.commands.pop()
 	if err := checkState(s, &x.cfg.Limits); err != nil {
@@ -94,8 +97,8 @@ func (x *executor) processState(t *activeTask, s *event.State) {
 	t.entity.markDecided(cmd)
 }
 
-// processDecision processes one decision. It returns false if it discarded a decision that the handler has already
-// applied to its session.
+// processDecision applies a handler's decision d to cmd according to its verdict. It returns false if it discarded a
+// decision that the handler has already applied to its session, which makes the session invalid.
 func (x *executor) processDecision(b *binding, e *entity, cmd *command, d *Decision) bool {
 	switch d.Verdict {
 	case Accepted:
@@ -117,7 +120,8 @@ func (x *executor) processDecision(b *binding, e *entity, cmd *command, d *Decis
 	return true
 }
 
-// handleMissing resends a task as a cold task because the handler lacks its session.
+// handleMissing handles a result in which the handler reports that it no longer has the task's session. The commands
+// are requeued and the entity is loaded again, up to maxMissingSessions times in a row.
 func (x *executor) handleMissing(t *activeTask) {
 	if t.entity.missingSessions++; t.entity.missingSessions > maxMissingSessions {
 		t.entity.missingSessions = 0
@@ -128,21 +132,22 @@ func (x *executor) handleMissing(t *activeTask) {
 	t.entity.requeue(&t.commands)
 }
 
-// rejectResult fails a task whose result is malformed.
+// rejectResult fails all commands of a task whose result is malformed, and notifies the handler. format and args
+// describe the defect.
 func (x *executor) rejectResult(t *activeTask, format string, args ...any) {
 	err := errs.New(errs.Internal, "the handler's result "+format, args...).With("reason", "handler_fault")
 	x.faults.report(t.binding, Fault{TaskID: t.id, Kind: t.entity.kind.name, Key: t.entity.key, Err: err})
 	x.endTask(t, err)
 }
 
-// failTask logs and ends a task that failed as a whole.
+// failTask logs a task that failed as a whole or timed out, and fails its commands with err.
 func (x *executor) failTask(t *activeTask, err error) {
 	x.faults.logFailure(t.entity, err)
 	x.endTask(t, err)
 }
 
-// endTask fails a task's commands with err without writing anything, and drops the session, which can no longer be
-// trusted.
+// endTask fails a task's commands with err without writing anything, and counts the failure in the circuit breakers. It
+// drops the session, which can no longer be trusted.
 func (x *executor) endTask(t *activeTask, err error) {
 	x.breakers.recordFailure(t.binding, t.entity)
 	x.entities.dropSession(t.entity)
@@ -153,7 +158,7 @@ func (x *executor) endTask(t *activeTask, err error) {
 	}
 }
 
-// errTaskFailed returns the error for the callers of a task that failed as a whole.
+// errTaskFailed returns the error for the callers of a task whose result reports that the whole task failed.
 func errTaskFailed(r *Result) error {
 	if e := errs.As(r.Err); r.Err != nil && e.Code == errs.TooLarge {
 		return e

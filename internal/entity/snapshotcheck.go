@@ -16,14 +16,17 @@ import (
 // therefore verifies two:
 //
 //   - its base snapshot, from the snapshot before it, which detects a change made after the base was written;
-//   - the early snapshot, from the first event, which detects a change made before the base was written. The base passes
-//     in that case although it is wrong, because commands built it on the snapshots of the old fold.
+//   - the early snapshot, from the first event, which detects a change made before the base was written. The base
+//     passes in that case although it is wrong, because commands built it on the snapshots of the old fold.
 
-// earlyLimit returns the highest revision that the early snapshot can have: two snapshot intervals.
+// earlyLimit returns the highest revision of the early snapshot: the newest snapshot within the first two snapshot
+// intervals of a stream. Recomputing that snapshot from the first event cheaply detects that the handler's fold logic
+// has changed.
 func (k *KindConfig) earlyLimit() uint64 { return 2 * cmp.Or(k.Every, defaultSnapshotInterval) }
 
-// needsVerification reports whether a read's first load starts from a snapshot that must be verified before use.
-// Snapshots of older state versions cannot be recomputed, and neither can those of a handler that folds only once.
+// needsVerification reports whether the first load of a past-state read starts from a snapshot that must be recomputed
+// and compared before use. Snapshots of older state versions cannot be recomputed, and neither can those of a FoldsOnce
+// handler.
 func (f *fold) needsVerification(l *LoadRequest) bool {
 	if f.cacheEntry == nil || f.trustSnapshots || l.taskID != 0 {
 		return false
@@ -31,9 +34,10 @@ func (f *fold) needsVerification(l *LoadRequest) bool {
 	return l.binding.conf.writes(l.Result.Carried) && f.verifiedBase != l.Result.Base && !f.cacheEntry.verified[l.Result.Base]
 }
 
-// verify checks the snapshot that a read would start from, and then restarts the read. After a mismatch the read folds
-// all events, or fails if the kind has check_replay. Such a kind needs no early check, because its commands never
-// build on a snapshot that fails verification.
+// verify checks that the handler still reproduces the snapshot that a read would start from, and one near the start of
+// the stream, and then restarts the read. After a mismatch the read folds all events, or fails if the kind has
+// check_replay. Such a kind needs no second check, because its commands never build on a snapshot that fails
+// verification.
 func (fr *foldRunner) verify(f *fold, got *event.Loaded) {
 	entry, base := f.cacheEntry, got.Base
 	strict := f.kind.conf != nil && f.kind.conf.CheckReplay
@@ -72,7 +76,8 @@ func (fr *foldRunner) verify(f *fold, got *event.Loaded) {
 	})
 }
 
-// record stores the result of a verification; early reports whether it included the early snapshot.
+// record stores whether the snapshot at revision was reproduced (same). early reports whether the verification also
+// covered the snapshot near the start of the stream.
 func (m *foldCacheEntry) record(revision uint64, same, early bool) {
 	if !same {
 		m.stale, m.verified = true, nil
@@ -84,8 +89,8 @@ func (m *foldCacheEntry) record(revision uint64, same, early bool) {
 	m.verified[revision], m.earlyChecked = true, m.earlyChecked || early
 }
 
-// recompute runs a check on behalf of a call and reports whether it reproduced its snapshot. A snapshot that cannot be
-// recomputed counts as reproduced.
+// recompute starts check, a fold that recomputes a stored snapshot, with the entity and deadline of call. It later
+// calls done with whether the result equals the snapshot. A snapshot that cannot be recomputed counts as equal.
 func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, err error)) {
 	check.call = &Call{Kind: call.Kind, Key: call.Key, Received: call.Received, Deadline: call.Deadline}
 	check.done = func(o *Outcome, err error) {
@@ -102,8 +107,9 @@ func (fr *foldRunner) recompute(call *Call, check *fold, done func(same bool, er
 	fr.start(check)
 }
 
-// inconclusive reports whether an error only means that a check is impossible. The early check covers events that the
-// read itself does not need, so their absence, or a handler that can no longer fold them, must not fail the read.
+// inconclusive reports whether err only means that this check cannot recompute its snapshot, so that the read which
+// needs the check may continue. The check near the start of the stream covers events that the read itself does not
+// need, so their absence, or a handler that can no longer fold them, must not fail the read.
 func (f *fold) inconclusive(err error) bool {
 	e := errs.As(err)
 	if e.Code == errs.Trimmed {
@@ -113,10 +119,12 @@ func (f *fold) inconclusive(err error) bool {
 	return f.early && (e.Code == errs.NotFound || e.Code == errs.Gone || reason == "handler_failed" || reason == "unreadable")
 }
 
-// seeksEarlySnapshot reports whether an early check has yet to find its snapshot.
+// seeksEarlySnapshot reports whether the fold checks a snapshot near the start of the stream and has yet to load that
+// snapshot.
 func (f *fold) seeksEarlySnapshot() bool { return f.early && f.want == nil }
 
-// verifyEarlySnapshot continues an early check with the snapshot that its first load found, or ends it if there is none.
+// verifyEarlySnapshot continues the check of a snapshot near the start of the stream: it recomputes the snapshot that
+// load l found from the first event. It ends the check if there is no snapshot of the current state version.
 func (fr *foldRunner) verifyEarlySnapshot(f *fold, l *LoadRequest) {
 	if !l.binding.conf.writes(l.Result.Carried) {
 		fr.end(f, nil, nil)
@@ -126,10 +134,13 @@ func (fr *foldRunner) verifyEarlySnapshot(f *fold, l *LoadRequest) {
 	fr.start(f)
 }
 
+// errReplay returns the error for a call whose entity has a snapshot at revision that the handler does not reproduce
+// from the events.
 func errReplay(call *Call, revision uint64) error {
 	return errs.New(errs.Internal, "the snapshot at revision %d of %s/%s does not match the fold of the events before it: the handler's fold has changed or is not deterministic; increase the state version", revision, call.Kind, call.Key).With("reason", "replay")
 }
 
+// sameVersion reports whether two states have the same type and version, so that their data can be compared.
 func sameVersion(a, b *event.State) bool { return a.Type == b.Type && a.Version == b.Version }
 
 // sameData reports whether two states are equal. JSON is compared by value, since imported states and some encoders
@@ -143,6 +154,7 @@ func sameData(a, b *event.State) bool {
 	return okX && okY && reflect.DeepEqual(x, y)
 }
 
+// jsonValue decodes a state's data, preserving the text of numbers. ok is false if the state is not valid JSON.
 func jsonValue(s *event.State) (v any, ok bool) {
 	if !strings.Contains(s.ContentType, "json") || !json.Valid(s.Data) {
 		return nil, false

@@ -5,22 +5,22 @@ import (
 	"time"
 )
 
-// Stats describes the current load of the runtime.
+// Stats is a snapshot of the runtime's counters, for metrics and status reports.
 type Stats struct {
-	Entities int
-	Bytes    int64
-	Pending  int
-	InHand   int
-	Handlers int
-	Serving  []Serving
+	Entities int       // entities in memory
+	Bytes    int64     // their estimated size
+	Pending  int       // unfinished calls
+	InHand   int       // tasks and loads in flight
+	Handlers int       // attached processes, including draining ones
+	Serving  []Serving // the kinds that have a handler
 }
 
-// Serving describes a kind that a service serves on this node.
+// Serving describes an entity kind that has handlers attached to this node, and the service that they belong to.
 type Serving struct {
 	Kind, Service string
-	Processes     int // excluding draining ones
-	Since         time.Time
-	NewLife       bool // deleted entities may be recreated
+	Processes     int       // number of handler processes, excluding draining ones
+	Since         time.Time // when the service began serving the kind on this node
+	NewLife       bool      // deleted entities may be recreated
 	// State and Version identify the states that the newest handler writes. Reads lists the versions that all handlers
 	// read.
 	State   string
@@ -44,7 +44,8 @@ func (c *Core) Stats() Stats {
 	return s
 }
 
-// commonStateVersions returns the versions of the newest handler's state type that all handlers can read.
+// commonStateVersions returns the versions of the newest handler's state type that all of the kind's handlers can load
+// from a snapshot.
 func (k *kind) commonStateVersions() []uint32 {
 	return slices.DeleteFunc(slices.Clone(k.conf.States.Versions), func(v uint32) bool {
 		return slices.ContainsFunc(k.bindings, func(b *binding) bool { return !b.conf.States.Has(k.conf.State, v) })

@@ -7,8 +7,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// submitters pass commits to the log, each for a subset of the entities. The log looks up stream heads and IDs while it
-// accepts a commit, and that must not block the dispatcher's goroutine, which all entities share.
+// submitters is a pool of goroutines that pass commits to the log, each for a subset of the entities. The log looks up
+// stream heads and IDs while it accepts a commit, and that must not block the dispatcher's loop, which all entities
+// share.
 type submitters []*submitter
 
 // submitter has a goroutine that submits commits in the order in which they were added.
@@ -17,17 +18,18 @@ type submitter struct {
 	done func(*event.Call)
 
 	mu      sync.Mutex
-	commits []*event.Call
-	spare   []*event.Call
+	commits []*event.Call // guarded by mu
+	spare   []*event.Call // an emptied slice that run reuses
 	wake    chan struct{}
 }
 
-// maxSubmitters is enough to perform lookups faster than a shard can commit.
+// maxSubmitters limits the submitters of a dispatcher. That many perform lookups faster than a shard can commit.
 const maxSubmitters = 4
 
 // defaultSubmitters returns one submitter per two CPUs, since storing a commit takes at least as long as its lookups.
 func defaultSubmitters() int { return min(max(runtime.GOMAXPROCS(0)/2, 1), maxSubmitters) }
 
+// newSubmitters returns n submitters, which are not running yet. The log calls done with the outcome of each commit.
 func newSubmitters(n int, log Log, done func(*event.Call)) submitters {
 	s := make(submitters, n)
 	for i := range s {
@@ -52,6 +54,7 @@ func (s submitters) add(commits []*event.Call) {
 	}
 }
 
+// add queues commits and wakes the submitter's goroutine.
 func (s *submitter) add(commits ...*event.Call) {
 	if len(commits) == 0 {
 		return
@@ -82,6 +85,7 @@ func (s *submitter) run(stop <-chan struct{}) {
 	}
 }
 
+// take removes and returns the queued commits.
 func (s *submitter) take() []*event.Call {
 	s.mu.Lock()
 	defer s.mu.Unlock()

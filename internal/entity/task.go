@@ -12,7 +12,7 @@ type activeTask struct {
 	id          uint64
 	binding     *binding
 	entity      *entity // nil for a fold
-	fold        *fold
+	fold        *fold   // nil for an entity's task
 	session     uint64
 	startedAt   int64 // Unix nanoseconds
 	commands    commandQueue
@@ -22,8 +22,8 @@ type activeTask struct {
 	loadOnly    bool // the task has no commands and only loads the entity
 }
 
-// overdue reports whether a task has timed out. A load-only task gets more time, because no response depends on it
-// directly.
+// overdue reports whether the task has exceeded its kind's timeout. A task that only loads a long history gets
+// maxTimeout instead, because no response depends on it directly.
 func (t *activeTask) overdue(now time.Time) bool {
 	allowed := t.binding.conf.Timeout
 	if t.loadOnly {
@@ -32,7 +32,8 @@ func (t *activeTask) overdue(now time.Time) bool {
 	return now.UnixNano()-t.startedAt >= int64(allowed)
 }
 
-// remove removes a task from the active tasks. Its commands stay in t.commands.
+// remove takes the task out of flight and frees its concurrency slot. Its commands stay in t.commands, for the caller
+// to process or requeue.
 func (t *activeTask) remove() {
 	delete(t.binding.attachment.tasks, t.id)
 	t.binding.kind.inFlight--
@@ -41,8 +42,8 @@ func (t *activeTask) remove() {
 	}
 }
 
-// abandonSession ends the session of a task that the handler is still working on. The session is evicted when the
-// handler answers.
+// abandonSession ends the session of a task that timed out or was reassigned while the handler is still working on it.
+// The handler is instructed to discard the session when its late result arrives.
 func (t *activeTask) abandonSession() {
 	a := t.binding.attachment
 	if a.lateEvictions == nil {
@@ -54,13 +55,14 @@ func (t *activeTask) abandonSession() {
 	t.entity.session = 0
 }
 
-// coldTask returns a task that starts a session from a loaded or cached state.
+// coldTask returns a task that makes the handler start a new session from base, which holds a snapshot or cached state
+// and the events after it.
 func coldTask(e *entity, session uint64, base *event.Loaded) *Task {
 	return &Task{Kind: e.kind.name, Key: e.key, Session: session, Revision: e.revision, Base: Cold, Carried: base.Carried, CarriedAt: base.Base, Events: base.Events}
 }
 
-// sendTask fills a task with an entity's queued commands and sends it. If no command needs the handler, it sends
-// nothing, and drops the session unless the task is hot.
+// sendTask adds an entity's queued commands to t and sends it to handler b. If no command needs the handler, it sends
+// nothing, and drops the session if that depended on the events or state in t.
 func (x *executor) sendTask(e *entity, b *binding, t *Task) {
 	active := &activeTask{binding: b, entity: e, session: t.Session, startedAt: x.now.UnixNano(), hasEvents: len(t.Events) > 0}
 	x.fill(e, b, t, active)
@@ -88,7 +90,8 @@ func (x *executor) sendTask(e *entity, b *binding, t *Task) {
 	x.respond(e) // for commands that were decided without the handler
 }
 
-// fill moves commands from the queue into a task. It decides those that need no handler itself.
+// fill moves commands from the entity's queue into task t and its record active, up to the task limits and the
+// handler's credit. Commands that fail precheck or cannot be encoded go straight to the decided queue.
 func (x *executor) fill(e *entity, b *binding, t *Task, active *activeTask) {
 	room := min(maxTaskCommands, b.attachment.credit)
 	if b.oneByOne {
@@ -129,7 +132,8 @@ func (x *executor) fill(e *entity, b *binding, t *Task, active *activeTask) {
 	}
 }
 
-// handlerCommand builds the handler's view of a command, generating an ID if it has none.
+// handlerCommand returns the message that presents cmd to handler b, with the given encoded payload. It generates an ID
+// if the caller supplied none.
 func (x *executor) handlerCommand(cmd *command, b *binding, payload *event.Payload) *Command {
 	call := cmd.call
 	if cmd.id == "" {

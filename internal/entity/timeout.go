@@ -11,7 +11,7 @@ import (
 // A single-threaded process that hangs on one command cannot answer any other. Its tasks and entities therefore move to
 // other processes until it responds again.
 
-// checkTimeouts ends the tasks that their handlers have not answered in time.
+// checkTimeouts ends the tasks that their handlers have not answered within the kind's timeout.
 func (p *handlerPool) checkTimeouts() {
 	for _, a := range slices.Clone(p.attachments) {
 		var late []*activeTask
@@ -27,8 +27,9 @@ func (p *handlerPool) checkTimeouts() {
 	}
 }
 
-// endOverdue ends overdue tasks. A process that has answered nothing since the first of them was sent is either hung or
-// folding a long history. In both cases, its entities move to other processes.
+// endOverdue fails late, the overdue tasks of process a, oldest first. A process that has answered nothing since the
+// first of them was sent is either hung or folding a long history. In both cases, its entities move to other processes.
+// A hang also counts as a crash.
 func (p *handlerPool) endOverdue(a *Attachment, late []*activeTask) {
 	silent := a.lastResponse <= late[0].startedAt
 	hangs, charges := silent && !a.foldsLongHistory(p.now), crashCharges{}
@@ -43,6 +44,8 @@ func (p *handlerPool) endOverdue(a *Attachment, late []*activeTask) {
 	}
 }
 
+// timeOutTask fails the commands or the fold of a task that its handler did not answer in time. The commands of a
+// broken entity are requeued instead.
 func (p *handlerPool) timeOutTask(t *activeTask) {
 	t.remove()
 	err := errs.New(errs.Unavailable, "handler %s did not respond within %v; nothing was written; retry, or check the handler", t.binding.attachment.name, t.binding.conf.Timeout.Round(time.Millisecond)).With("reason", "handler_timeout")
@@ -63,8 +66,8 @@ func (p *handlerPool) timeOutTask(t *activeTask) {
 	p.scheduleKind(t.binding)
 }
 
-// markUnresponsive moves the entities of an unresponsive process to its peers, if it has any. It sends the process an empty task
-// to detect its recovery. A process in which only one command hangs answers that immediately.
+// markUnresponsive moves the entities of an unresponsive process to its peers, if it has any. It sends the process an
+// empty task to detect its recovery. A process in which only one command hangs answers that immediately.
 func (p *handlerPool) markUnresponsive(a *Attachment) {
 	if a.unresponsive || !slices.ContainsFunc(a.bindings, (*binding).hasPeers) {
 		return
@@ -84,7 +87,7 @@ func (p *handlerPool) markUnresponsive(a *Attachment) {
 	}
 }
 
-// markResponsive makes a stalled process eligible for its entities again.
+// markResponsive makes a process that was unresponsive, and has now sent a result, eligible for its entities again.
 func (p *handlerPool) markResponsive(a *Attachment) {
 	a.unresponsive = false
 	p.reassign(a)

@@ -24,9 +24,9 @@ type link struct {
 	attachment *entity.Attached // set before the first Receive
 
 	mu     sync.Mutex
-	frames []entity.Frame
-	ended  error
-	closed bool // no more frames are accepted
+	frames []entity.Frame // queued for Receive
+	ended  error          // the error that Receive returns after the last frame
+	closed bool           // no more frames are accepted
 	wake   chan struct{}
 }
 
@@ -54,6 +54,8 @@ func (l *link) Send(f entity.Frame) {
 // End ends the attachment from the dispatcher's side.
 func (l *link) End(err error) { l.end(err) }
 
+// end stops accepting frames. Receive returns err once it has returned the queued ones. Only the first call has an
+// effect.
 func (l *link) end(err error) {
 	l.mu.Lock()
 	if !l.closed {
@@ -63,6 +65,7 @@ func (l *link) end(err error) {
 	l.signal()
 }
 
+// signal wakes a blocked Receive, without blocking.
 func (l *link) signal() {
 	select {
 	case l.wake <- struct{}{}:

@@ -86,6 +86,7 @@ func frameError(err error) error {
 	return err
 }
 
+// errMalformedFrame returns the error for a frame that cannot be decoded.
 func errMalformedFrame() error {
 	return errs.New(errs.Invalid, "a frame is not a valid gesta.v1.HandlerFrame: use code generated from runtime.proto").
 		With("field", "frame")

@@ -24,10 +24,11 @@ import (
 
 // Stream carries frames to and from one process.
 type Stream interface {
+	// Context returns a context that is canceled when the stream ends.
 	Context() context.Context
 	// Recv returns the next frame, which is valid until free is called. It returns io.EOF at the end.
 	Recv() (frame []byte, free func(), err error)
-	// Room returns a buffer for a frame of about n bytes.
+	// Room returns an empty buffer with capacity for a frame of about n bytes.
 	Room(n int) *[]byte
 	// Send sends a frame and takes ownership of its buffer. It may block.
 	Send(frame *[]byte) error
@@ -49,13 +50,14 @@ type process struct {
 	stream Stream
 
 	mu     sync.Mutex
-	frames []entity.Frame
-	ended  error
+	frames []entity.Frame // queued for sendLoop
+	ended  error          // the error passed to End
 	closed bool
 	wake   chan struct{}
 }
 
-// Serve serves one stream until it ends.
+// Serve attaches the handler that sends its hello on stream, and relays frames in both directions until the stream
+// ends. It returns nil if the handler disconnected gracefully.
 func Serve(stream Stream, attach Attach) error {
 	b, free, err := stream.Recv()
 	if errors.Is(err, io.EOF) {
@@ -92,6 +94,7 @@ func Serve(stream Stream, attach Attach) error {
 	return err
 }
 
+// readHello decodes the first frame of a stream, which must contain the handler's Hello message.
 func readHello(b []byte) (*gestav1.Hello, error) {
 	f, err := decodeFrame(b)
 	if err != nil {
@@ -154,6 +157,7 @@ func (p *process) End(err error) {
 	p.wakeSender()
 }
 
+// wakeSender signals sendLoop that there is work, without blocking.
 func (p *process) wakeSender() {
 	select {
 	case p.wake <- struct{}{}:
@@ -183,12 +187,16 @@ func (p *process) sendLoop(a *entity.Attached, ended <-chan error) error {
 	}
 }
 
+// finished reports whether End has been called and all queued frames have been sent, and returns the error passed to
+// End.
 func (p *process) finished() (bool, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.closed && len(p.frames) == 0, p.ended
 }
 
+// flush encodes and sends the queued frames, merged or split into messages of about frameBytes. If they include parts
+// of a multipart task, it then asks the dispatcher for the next parts.
 func (p *process) flush(a *entity.Attached) error {
 	p.mu.Lock()
 	frames := p.frames

@@ -31,10 +31,11 @@ type Config struct {
 	// RequestBytes limits the size of the events in one request. Longer histories are folded in parts.
 	RequestBytes int
 
-	kinds map[string]*entity.KindConfig
+	kinds map[string]*entity.KindConfig // the validated kinds of Hello, by name
 }
 
 const (
+	// Defaults and limits for the configuration.
 	defaultInFlight = 64
 	maxInFlight     = 1024
 	defaultTimeout  = 10 * time.Second
@@ -50,6 +51,7 @@ type configFile struct {
 	Handlers []handlerConfig `json:"handlers"`
 }
 
+// handlerConfig is the JSON form of one webhook's Config.
 type handlerConfig struct {
 	URL           string          `json:"url"`
 	Authorization string          `json:"authorization"`
@@ -89,11 +91,13 @@ func Parse(text []byte, lim *limits.Limits) ([]Config, error) {
 	return all, nil
 }
 
+// invalidField returns an errs.Invalid error whose message starts with the name of the offending field.
 func invalidField(field, format string, args ...any) error {
 	return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
 }
 
-// config validates a handler. prefix is the path to its fields, for error messages.
+// config validates the handler's settings and returns them as a Config with defaults filled in. prefix is the path to
+// its fields, for error messages.
 func (h *handlerConfig) config(prefix string, lim *limits.Limits) (c Config, err error) {
 	c = Config{URL: h.URL, Authorization: h.Authorization, InFlight: cmp.Or(h.InFlight, defaultInFlight), Timeout: defaultTimeout, RequestBytes: cmp.Or(h.RequestBytes, defaultRequestBytes), Hello: &gestav1.Hello{}}
 	if u, err := url.Parse(c.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {

@@ -12,18 +12,20 @@ import (
 // An entity's events may not fit in one request. The webhook then folds them in parts: a request without commands asks
 // for the state after the first events, and the next request starts from that state.
 
-// pendingTask holds a task and its events that have not been folded yet.
+// pendingTask collects the parts of a task until its last part arrives. It holds the events that the webhook has not
+// folded yet.
 type pendingTask struct {
 	folding sync.Mutex // held during a request; guards first and err
 
-	first entity.Task
-	err   error // set if folding a part failed
+	first entity.Task // the first part; its base state advances as events are folded
+	err   error       // set if folding a part failed
 
-	mu     sync.Mutex
+	mu     sync.Mutex // guards events and bytes
 	events [][]byte
 	bytes  int
 }
 
+// add appends encoded events, except those for which ignored returns true.
 func (l *pendingTask) add(events [][]byte, ignored func(event []byte) bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -52,7 +54,8 @@ func (l *pendingTask) takePart(limit int) (part [][]byte) {
 	return part
 }
 
-// foldExcess has the webhook fold parts until the remaining events fit in one request.
+// foldExcess has the webhook fold a task's oldest events, one request at a time, until the remaining events fit in one
+// request. It records a failure in l.err.
 func (h *hook) foldExcess(l *pendingTask) {
 	l.folding.Lock()
 	defer l.folding.Unlock()
@@ -65,7 +68,7 @@ func (h *hook) foldExcess(l *pendingTask) {
 	}
 }
 
-// foldPart has the webhook fold events, and makes the resulting state the task's base.
+// foldPart sends events to the webhook without commands, and makes the returned state the starting state of task t.
 func (h *hook) foldPart(t *entity.Task, events [][]byte) error {
 	var last eventwire.View
 	if err := eventwire.ViewRecorded(events[len(events)-1], &last); err != nil {
@@ -91,4 +94,5 @@ func (h *hook) foldPart(t *entity.Task, events [][]byte) error {
 // partError wraps the failed result of a part, which becomes the result of the whole task.
 type partError struct{ *entity.Result }
 
+// Error returns the reason for the failure.
 func (f *partError) Error() string { return f.Failure }

@@ -72,14 +72,16 @@ type hook struct {
 	ctx        context.Context // canceled when the attachment ends; the Handler methods take no context
 	attachment *entity.Attached
 	attached   chan struct{} // closed when out is set
-	ended      chan error
+	ended      chan error    // receives the reason when the dispatcher ends the attachment
 	running    sync.WaitGroup
 
 	mu      sync.Mutex
-	closed  bool // no more work may be started
-	pending map[uint64]*pendingTask
+	closed  bool                    // no more work may be started
+	pending map[uint64]*pendingTask // multipart tasks whose last part has not arrived, by task ID
 }
 
+// serve attaches the webhook and blocks until the attachment ends or ctx is done. It then cancels the requests in
+// flight, detaches and returns the cause.
 func (h *hook) serve(ctx context.Context, attach Attach) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -132,6 +134,7 @@ func (h *hook) Send(f entity.Frame) {
 	}
 }
 
+// spawn runs work on a new goroutine that serve waits for, unless the attachment has ended.
 func (h *hook) spawn(work func()) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -140,7 +143,7 @@ func (h *hook) spawn(work func()) {
 	}
 }
 
-// sent asks the dispatcher for the next parts.
+// sent notifies the dispatcher that the parts received so far have been processed, so that it reads the next ones.
 func (h *hook) sent() {
 	select {
 	case <-h.attached:
@@ -160,7 +163,8 @@ func (h *hook) discardParts(evicts []entity.Evict) {
 	}
 }
 
-// collect adds a task's events to its load, which is retained until the last part arrives.
+// collect adds the events of t, a task or one of its parts, to the task's pendingTask and returns that. It is retained
+// until the last part arrives.
 func (h *hook) collect(t *entity.Task) *pendingTask {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -181,7 +185,7 @@ func (h *hook) collect(t *entity.Task) *pendingTask {
 // Stateless implements entity.Stateless, because a webhook keeps no sessions.
 func (h *hook) Stateless() {}
 
-// End ends the attachment.
+// End makes serve end the attachment and return err.
 func (h *hook) End(err error) {
 	select {
 	case h.ended <- err:
@@ -189,7 +193,8 @@ func (h *hook) End(err error) {
 	}
 }
 
-// runTask executes a task and submits its result.
+// runTask executes a task whose last part has arrived, passes its result to the dispatcher and returns the credit that
+// it used.
 func (h *hook) runTask(l *pendingTask, last *entity.Task) {
 	r := h.decide(l, last)
 	r.TaskID = last.ID
@@ -200,6 +205,8 @@ func (h *hook) runTask(l *pendingTask, last *entity.Task) {
 	}
 }
 
+// decide sends a task to the webhook and returns its result. l holds the task's events, and last is its final part,
+// which has the commands.
 func (h *hook) decide(l *pendingTask, last *entity.Task) *entity.Result {
 	if len(last.Commands) == 0 && !last.WantState {
 		return &entity.Result{} // the dispatcher aborted this multipart task
@@ -217,6 +224,7 @@ func (h *hook) decide(l *pendingTask, last *entity.Task) *entity.Result {
 	return h.post(last, q)
 }
 
+// failedResult returns the result for task id that failed as a whole with err.
 func failedResult(id uint64, err error) *entity.Result {
 	return &entity.Result{TaskID: id, Failed: true, Failure: err.Error()}
 }
@@ -307,6 +315,7 @@ func decode(text []byte, into any) error {
 	return json.Unmarshal(text, into)
 }
 
+// unparsableResult returns the failed result for task id whose response could not be decoded.
 func unparsableResult(id uint64, err error) *entity.Result {
 	return failedResult(id, fmt.Errorf("cannot parse the webhook response: %w", err))
 }

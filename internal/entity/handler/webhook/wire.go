@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// request is the body of a POST.
+// request is the JSON body of a POST to the webhook: an entity's state and later events, and the commands to decide.
 type request struct {
 	Kind      string          `json:"kind"`
 	Key       string          `json:"key"`
@@ -20,7 +20,8 @@ type request struct {
 	Events    []recordedEvent `json:"events"`
 	Commands  []command       `json:"commands"`
 	WantState bool            `json:"want_state,omitempty"`
-	StateAt   uint64          `json:"state_at,omitempty"`
+	// StateAt is the revision at which a snapshot is due. The first decision that reaches it must include its state.
+	StateAt uint64 `json:"state_at,omitempty"`
 	// EveryState requests the state after each event of a decision.
 	EveryState bool `json:"every_state,omitempty"`
 }
@@ -32,6 +33,7 @@ type payload struct {
 	Base64      []byte          `json:"data_base64,omitempty"`
 }
 
+// state is the JSON form of an entity's state.
 type state struct {
 	Type     string `json:"type,omitempty"`
 	Version  uint32 `json:"version,omitempty"`
@@ -39,6 +41,7 @@ type state struct {
 	payload
 }
 
+// recordedEvent is the JSON form of a stored event that the webhook must fold.
 type recordedEvent struct {
 	Revision      uint64            `json:"revision"`
 	ID            string            `json:"id,omitempty"`
@@ -49,6 +52,7 @@ type recordedEvent struct {
 	payload
 }
 
+// command is the JSON form of a command that the webhook must decide.
 type command struct {
 	ID          string            `json:"id"`
 	Name        string            `json:"name"`
@@ -59,12 +63,13 @@ type command struct {
 	payload
 }
 
-// responseBody is the body of a response.
+// responseBody is the JSON body of a successful response: one decision for each command, or the requested state.
 type responseBody struct {
 	Decisions []decision `json:"decisions"`
 	State     *state     `json:"state"`
 }
 
+// decision is the webhook's response to one command. It accepts the command unless Reject, Retry or Failure is set.
 type decision struct {
 	Events []newEvent `json:"events"`
 	Reply  *reply     `json:"reply"`
@@ -78,6 +83,7 @@ type decision struct {
 	Failure string     `json:"failure"`
 }
 
+// newEvent is the JSON form of an event that a decision appends.
 type newEvent struct {
 	ID            string            `json:"id"`
 	Type          string            `json:"type"`
@@ -87,17 +93,20 @@ type newEvent struct {
 	payload
 }
 
+// reply is the JSON form of the value that a decision returns to the command's caller.
 type reply struct {
 	Type string `json:"type"`
 	payload
 }
 
+// rejection is the JSON form of a decision that rejects a command for a business reason.
 type rejection struct {
 	Code    string            `json:"code"`
 	Message string            `json:"message"`
 	Details map[string]string `json:"details"`
 }
 
+// retry is the JSON form of a decision that asks for the command to be sent again after a delay.
 type retry struct {
 	AfterMillis int64  `json:"after_ms"`
 	Message     string `json:"message"`
@@ -105,6 +114,8 @@ type retry struct {
 
 const typeJSON = "application/json"
 
+// newPayload returns the JSON form of data: inline if it is valid JSON with a JSON content type, and in base64
+// otherwise.
 func newPayload(contentType string, data []byte) payload {
 	if contentType == "" || jsondata.IsType(contentType) {
 		if value := jsondata.Value(data); value != nil {
@@ -161,7 +172,7 @@ func newRequest(t *entity.Task, last *entity.Task, events [][]byte) (*request, e
 	return q, nil
 }
 
-// result converts a response to a result.
+// result converts the response to the dispatcher's result for task id.
 func (a *responseBody) result(id uint64) *entity.Result {
 	r := &entity.Result{TaskID: id, State: a.State.toState()}
 	r.Decisions = slices.Grow(r.Decisions, len(a.Decisions))
@@ -171,6 +182,7 @@ func (a *responseBody) result(id uint64) *entity.Result {
 	return r
 }
 
+// toState converts the JSON form to a state. It returns nil if s is nil.
 func (s *state) toState() *event.State {
 	if s == nil {
 		return nil
@@ -179,6 +191,7 @@ func (s *state) toState() *event.State {
 	return &event.State{Version: s.Version, Payload: event.Payload{Type: s.Type, ContentType: contentType, Data: data}}
 }
 
+// toDecision converts the JSON form to the dispatcher's decision, and encodes its events.
 func (d *decision) toDecision() entity.Decision {
 	switch {
 	case d.Failure != "":
