@@ -22,6 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Attach registers a handler. The gateway provides it.
@@ -44,11 +45,8 @@ func Serve(ctx context.Context, c Config, attach Attach, log *slog.Logger) {
 		if err := h.serve(ctx, attach); err != nil && ctx.Err() == nil {
 			log.Warn("reattaching webhook handler", "reason", err)
 		}
-		pause := time.NewTimer(reattachDelay)
-		select {
-		case <-pause.C:
-		case <-ctx.Done():
-			pause.Stop()
+		if retry.Sleep(ctx, reattachDelay) != nil {
+			return
 		}
 	}
 }
@@ -298,7 +296,7 @@ func parseResponse(t *entity.Task, response *http.Response, text []byte) *entity
 		return decideAll(t, decision{Reject: rejected})
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable:
 		if len(t.Commands) > 0 {
-			return decideAll(t, decision{Retry: &retry{AfterMillis: retryAfter(response).Milliseconds(), Message: message}})
+			return decideAll(t, decision{Retry: &retryLater{AfterMillis: retryAfter(response).Milliseconds(), Message: message}})
 		}
 		return unavailableResult(t.ID, message)
 	case http.StatusBadGateway, http.StatusGatewayTimeout:

@@ -77,10 +77,10 @@ type decision struct {
 	// EarlierStates has the state after each event but the last.
 	EarlierStates []state `json:"earlier_states"`
 
-	Delete  bool       `json:"delete"`
-	Reject  *rejection `json:"reject"`
-	Retry   *retry     `json:"retry"`
-	Failure string     `json:"failure"`
+	Delete  bool        `json:"delete"`
+	Reject  *rejection  `json:"reject"`
+	Retry   *retryLater `json:"retry"`
+	Failure string      `json:"failure"`
 }
 
 // newEvent is the JSON form of an event that a decision appends.
@@ -106,8 +106,8 @@ type rejection struct {
 	Details map[string]string `json:"details"`
 }
 
-// retry is the JSON form of a decision that asks for the command to be sent again after a delay.
-type retry struct {
+// retryLater is the JSON form of a decision that asks for the command to be sent again after a delay.
+type retryLater struct {
 	AfterMillis int64  `json:"after_ms"`
 	Message     string `json:"message"`
 }
