@@ -66,10 +66,10 @@ func within[T any](t *testing.T, what string, c <-chan T) (v T) {
 
 // Other entities are served while a Submit is blocked.
 func TestSlowSubmitBlocksNoOtherEntity(t *testing.T) {
-	looking, found := make(chan struct{}, 2), make(chan struct{})
+	submitting, found := make(chan struct{}, 2), make(chan struct{})
 	find := sync.OnceFunc(func() { close(found) })
 	log := &slowLog{submit: func(calls []*event.Call, done func(*event.Call)) {
-		looking <- struct{}{}
+		submitting <- struct{}{}
 		<-found
 		for _, c := range calls {
 			c.Outcome.Streams = []event.StreamOutcome{{FirstRevision: 1, LastRevision: 1}}
@@ -92,7 +92,7 @@ func TestSlowSubmitBlocksNoOtherEntity(t *testing.T) {
 		d.Execute([]*Call{{Kind: "k", Key: key, Command: "do", Received: now, Deadline: now.Add(time.Hour), Done: func(c *Call) { answered <- c }}})
 	}
 	execute("a")
-	within(t, "the commit of a", looking)
+	within(t, "the commit of a", submitting)
 	execute("b")
 	for range 2 {
 		within(t, "a question to the handler", h.asked)
