@@ -17,6 +17,7 @@ type checker struct {
 	lines    lines
 }
 
+// refuse records a problem with the field at path.
 func (c *checker) refuse(line int, path, format string, args ...any) {
 	c.problems.Add(Problem{File: c.file, Line: line, Field: path, What: fmt.Sprintf(format, args...)})
 }
@@ -50,6 +51,8 @@ func (c *checker) value(path string, n *yaml.Node, s *shape) any {
 	return nil
 }
 
+// scalar converts a YAML scalar to the JSON value that shape s expects. It records a problem and returns nil if it
+// cannot.
 func (c *checker) scalar(path string, n *yaml.Node, s *shape) any {
 	empty := n.Tag == "!!null" || n.Value == ""
 	switch {
@@ -110,6 +113,8 @@ func truncatedByComment(n *yaml.Node) bool {
 	return plain && n.LineComment != "" && strings.Count(n.Value, `"`)%2+strings.Count(n.Value, "'")%2 == 1
 }
 
+// number converts a YAML scalar to an integer within the bounds of s. It records a problem and returns nil if it
+// cannot.
 func (c *checker) number(path string, n *yaml.Node, s *shape) any {
 	if len(n.Value) > 1 && n.Value[0] == '0' {
 		c.refuse(n.Line, path, "is %.60q, which YAML may parse as octal; remove the leading 0", n.Value)
@@ -131,6 +136,7 @@ func (c *checker) number(path string, n *yaml.Node, s *shape) any {
 	return i
 }
 
+// list converts a YAML sequence whose items have shape s.
 func (c *checker) list(path string, n *yaml.Node, s *shape) any {
 	all := make([]any, 0, len(n.Content))
 	for i, item := range n.Content {
@@ -207,6 +213,7 @@ func emptyParent(name string, fields []field, empty []member) string {
 	return ""
 }
 
+// named converts a YAML mapping with arbitrary keys whose values have shape s.
 func (c *checker) named(path string, n *yaml.Node, s *shape) any {
 	found := map[string]any{}
 	for _, m := range c.members(path, n) {
@@ -215,6 +222,7 @@ func (c *checker) named(path string, n *yaml.Node, s *shape) any {
 	return found
 }
 
+// join appends a name to a field path.
 func join(path, name string) string {
 	if path == "" {
 		return name

@@ -23,6 +23,7 @@ func fillDefaults(v reflect.Value) {
 	}
 }
 
+// set parses the text of a default tag into a field.
 func set(f reflect.Value, to string) {
 	if _, is := f.Interface().(Duration); is {
 		d, _ := ParseDuration(to)

@@ -32,6 +32,7 @@ func fields(spec json.RawMessage) map[string]json.RawMessage {
 	return all
 }
 
+// differences compares two specs that fields has flattened.
 func differences(a, b map[string]json.RawMessage) []Difference {
 	all := maps.Clone(a)
 	maps.Copy(all, b)

@@ -57,6 +57,7 @@ func (r *reader) checkExpansion(n *yaml.Node) (key *yaml.Node, err error) {
 	return key, err
 }
 
+// add accounts for a node and its descendants, following aliases. pathLength is the length of the node's field path.
 func (e *expansion) add(n *yaml.Node, depth, pathLength int) error {
 	if n.Kind == yaml.AliasNode {
 		n = n.Alias
@@ -81,6 +82,7 @@ func (e *expansion) add(n *yaml.Node, depth, pathLength int) error {
 	return nil
 }
 
+// check returns an error if the totals or the current depth exceed a limit.
 func (e *expansion) check(depth int) error {
 	const tooLarge = "is too large: with its aliases expanded, the resource has over %d %s, " +
 		"which is a fixed limit; %s"

@@ -62,6 +62,7 @@ func sameServer(a, b Text) bool {
 	return err == nil && one.Host != "" && hostOf(one) == hostOf(other)
 }
 
+// hostOf returns a database URL's lowercase host and its port, which defaults to that of the scheme.
 func hostOf(u *url.URL) string {
 	if u.Port() != "" {
 		return strings.ToLower(u.Host)

@@ -74,6 +74,7 @@ func (i *Issuer) check(refuse refuseFunc) {
 
 var windowsPath = regexp.MustCompile(`^[A-Za-z]:[\\/]`)
 
+// isWebURL reports whether at is an HTTP or HTTPS URL without credentials or a fragment.
 func isWebURL(at *url.URL) bool {
 	return (at.Scheme == "https" || at.Scheme == "http") && at.Host != "" && at.User == nil && at.Fragment == ""
 }

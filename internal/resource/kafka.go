@@ -127,6 +127,7 @@ type KafkaTopic struct {
 // kafkaTopicName matches valid Kafka topic names.
 var kafkaTopicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
+// checkKafkaTopic reports an invalid Kafka topic name as a problem with the given field.
 func checkKafkaTopic(refuse refuseFunc, field, name string) {
 	if err := CheckKafkaTopic(name); err != nil {
 		refuse(field, "%s", err)

@@ -46,6 +46,7 @@ func ParseKafkaFrom(text string) (f KafkaFrom, err error) {
 	return f, nil
 }
 
+// parseOffsets parses a list of partition:offset pairs, such as 0:1200,1:990.
 func parseOffsets(text string) (map[int32]int64, error) {
 	all := map[int32]int64{}
 	for one := range strings.SplitSeq(text, ",") {

@@ -67,6 +67,7 @@ func Read(files ...File) ([]*Declaration, error) {
 	return r.found, r.problems.sorted().Err()
 }
 
+// reader holds the state of one call to Read.
 type reader struct {
 	problems Problems
 	found    []*Declaration
@@ -75,6 +76,7 @@ type reader struct {
 	remaining int
 }
 
+// file parses all YAML documents in a file. It stops at the first syntax error.
 func (r *reader) file(f File) {
 	refuse := func(line int, format string, args ...any) {
 		r.problems.Add(Problem{File: f.Name, Line: line, What: fmt.Sprintf(format, args...)})
@@ -115,6 +117,7 @@ func (r *reader) file(f File) {
 // byteOrderMarks matches byte order marks at the start of a line, which result from concatenating files.
 var byteOrderMarks = regexp.MustCompile(`(?m)^\x{feff}`)
 
+// surrogatePairs matches a JSON surrogate pair escape, with all backslashes that precede it.
 var surrogatePairs = regexp.MustCompile(`(\\+)u([dD][89abAB][0-9a-fA-F]{2})\\u([dD][c-fC-F][0-9a-fA-F]{2})`)
 
 // normalize prepares text for the YAML parser. It replaces JSON surrogate pair escapes with their characters, and tab
@@ -157,6 +160,7 @@ var commonFields = []field{
 	{name: "was", shape: &shape{scalar: text}},
 }
 
+// document validates one YAML document and, if it is valid, adds its resource to r.found.
 func (r *reader) document(file string, n *yaml.Node) {
 	c := checker{file: file, problems: &r.problems, lines: lines{"": n.Line}}
 	switch n.Kind {
@@ -273,6 +277,7 @@ const (
 	KindSchema       = "schema"
 )
 
+// indexOf returns the index of the named kind in kinds, or -1.
 func indexOf(name string) int {
 	return slices.IndexFunc(kinds, func(k kind) bool { return k.name == name })
 }

@@ -37,7 +37,7 @@ func hide(field string, t Text) Text {
 	return t
 }
 
-// Hide returns a spec with its inline passwords redacted.
+// Hide returns a spec for display, in which each inline password or other credential is replaced with Hidden.
 func Hide(kind string, spec json.RawMessage) json.RawMessage {
 	shown, err := eachText(kind, spec, hide)
 	if err != nil {
@@ -103,6 +103,7 @@ func brokersOf(kind string, spec json.RawMessage) string {
 	return ""
 }
 
+// clusterIn returns the Kafka connection settings in a resource body, or nil if it has none.
 func clusterIn(v reflect.Value) *KafkaCluster {
 	switch {
 	case v.Kind() == reflect.Pointer && !v.IsNil():

@@ -80,6 +80,7 @@ func (k *Keep) StateType() (name string, version uint32) {
 	return name, uint32(n)
 }
 
+// cutLast is like strings.Cut, but cuts at the last occurrence of at.
 func cutLast(text, at string) (before, after string, found bool) {
 	if i := strings.LastIndex(text, at); i >= 0 {
 		return text[:i], text[i+len(at):], true
@@ -132,7 +133,8 @@ type RetentionState struct {
 	Said time.Time `json:"said,omitzero"`
 }
 
-// next returns the state after the policy changes from was to is.
+// next returns the state after the retention policy changes, at the given time, from the old policy was to the new
+// policy is. A stricter policy takes effect after KeepGrace, unless now is set.
 func (g *RetentionState) next(was, is *Keep, at time.Time, now bool) *RetentionState {
 	if is == nil {
 		return nil

@@ -53,6 +53,7 @@ func SplitDatabase(name string) (database, table string) {
 	return "", name
 }
 
+// checkFrom validates the starting point of a database source.
 func (r *rowSource) checkFrom(s *Source, refuse refuseFunc) {
 	switch {
 	case s.From != FromStart && s.From != FromEnd && s.From != "":
@@ -106,6 +107,7 @@ func (r *rowSource) checkTables(s *Source, refuse refuseFunc) {
 	}
 }
 
+// same reports whether two table names are equal once the default schema is applied.
 func (r *rowSource) same(a, b string) bool {
 	schemaA, tableA := r.split(a)
 	schemaB, tableB := r.split(b)

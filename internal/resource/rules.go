@@ -11,6 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/suggest"
 )
 
+// refuseFunc reports a validation problem. field is the path of the invalid field, and the formatted message completes
+// a sentence that starts with that path, such as "is empty".
 type refuseFunc = func(field, format string, args ...any)
 
 func (t *Topic) check(refuse refuseFunc) {
@@ -88,6 +90,7 @@ func (s *Subscription) Reads(topic string) bool {
 	return matchesAny(s.Patterns(), topic)
 }
 
+// checkScope validates the topics to read and the starting point.
 func (s *Subscription) checkScope(refuse refuseFunc) {
 	switch {
 	case s.Topic != "" && len(s.Topics) > 0:
@@ -114,6 +117,7 @@ func (s *Subscription) checkScope(refuse refuseFunc) {
 	}
 }
 
+// checkOrder validates the fields that depend on order: concurrency and on_error.
 func (s *Subscription) checkOrder(refuse refuseFunc) {
 	strict := s.Order == Strict
 	if strict && s.Concurrency > 1 {
@@ -253,6 +257,7 @@ func Grows(name string) bool {
 	return slices.Contains([]string{"revision", "offset", "recorded", "time"}, name)
 }
 
+// keys returns the sorted keys of a map.
 func keys[T any](m map[string]T) (all []string) {
 	for name := range m {
 		all = append(all, name)

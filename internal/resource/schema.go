@@ -23,6 +23,7 @@ const (
 	wasDescription  = "The previous name of the resource. Set it to rename the resource."
 )
 
+// draft identifies the version of JSON Schema that Schema returns.
 const draft = "https://json-schema.org/draft/2020-12/schema"
 
 // Schema returns the JSON Schema of a kind, for completion and validation in editors. An empty name selects all kinds.
@@ -46,6 +47,7 @@ func Schema(name string) ([]byte, error) {
 	return json.MarshalIndent(one, "", "  ")
 }
 
+// schema returns the JSON Schema of a kind, including the fields that all kinds have.
 func (k *kind) schema() map[string]any {
 	s := objectSchema(k.shape().object)
 	members := s["properties"].(map[string]any)
@@ -58,6 +60,7 @@ func (k *kind) schema() map[string]any {
 	return s
 }
 
+// objectSchema returns the JSON Schema of an object with exactly the given fields.
 func objectSchema(fields []field) map[string]any {
 	members, required := map[string]any{}, []string(nil)
 	for _, f := range fields {
@@ -82,6 +85,7 @@ func objectSchema(fields []field) map[string]any {
 	return s
 }
 
+// schema returns the JSON Schema for the values that the shape accepts.
 func (s *shape) schema() map[string]any {
 	if s.scalar == document {
 		return map[string]any{} // any value
@@ -105,6 +109,7 @@ func (s *shape) schema() map[string]any {
 	return map[string]any{"anyOf": forms}
 }
 
+// scalarSchema returns the JSON Schema for the scalar form of the shape.
 func (s *shape) scalarSchema() map[string]any {
 	one := map[string]any{"type": "string"}
 	switch s.scalar {
@@ -150,6 +155,7 @@ var comments = sync.OnceValue(func() map[string]string {
 	return about
 })
 
+// collectDescriptions stores the doc comments of a type declaration and its fields in about.
 func collectDescriptions(types *ast.GenDecl, about map[string]string) {
 	for _, spec := range types.Specs {
 		t := spec.(*ast.TypeSpec)

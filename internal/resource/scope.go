@@ -57,6 +57,7 @@ func intersect(a, b []string) (both []string) {
 	return slices.Compact(both)
 }
 
+// coveredBy reports whether one of the patterns in all matches every topic that pattern matches.
 func coveredBy(all []string, pattern string) bool {
 	return slices.ContainsFunc(all, func(p string) bool { return covers(p, pattern) })
 }
@@ -77,6 +78,7 @@ func disjoint(a, b string) bool {
 		!strings.HasSuffix(endA, endB) && !strings.HasSuffix(endB, endA)
 }
 
+// matchesAny reports whether a topic name matches one of the patterns.
 func matchesAny(patterns []string, name string) bool {
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return authz.Matches(pattern, name) })
 }

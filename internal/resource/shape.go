@@ -19,6 +19,7 @@ type shape struct {
 	items  *shape // the shape of list items
 }
 
+// scalar is the type of scalar value that a field accepts.
 type scalar uint8
 
 const (
@@ -95,6 +96,8 @@ func shapeOf(t reflect.Type) *shape {
 	return &shape{scalar: text}
 }
 
+// fieldsOf derives the fields of a struct from its tags. Embedded structs are flattened, and a field is required unless
+// its json tag has an option such as omitempty.
 func fieldsOf(t reflect.Type) (all []field) {
 	for i := range t.NumField() {
 		f := t.Field(i)

@@ -52,6 +52,7 @@ func (s *Source) Kind() string {
 // Outside reports whether the source reads an external system, using the nodes' network and secrets.
 func (s *Source) Outside() bool { return s.Events == nil }
 
+// placeholder matches a placeholder in a source's topic name, such as {table}.
 var placeholder = regexp.MustCompile(`\{([^{}]*)\}`)
 
 // Single returns the topic that receives all events, or "" if the topic depends on the event.
@@ -70,6 +71,7 @@ func (s *Source) TopicOf(names map[string]string) string {
 	})
 }
 
+// notInTopics matches a character that topic names cannot contain.
 var notInTopics = regexp.MustCompile(`[^a-z0-9._-]`)
 
 // Topics returns the destination topics that are known before any event arrives.
@@ -120,6 +122,7 @@ func (s *Source) check(refuse refuseFunc) {
 	checkTexts(s, refuse)
 }
 
+// checkTopicName validates the destination topic and its placeholders.
 func (s *Source) checkTopicName(refuse refuseFunc) {
 	known := []string{}
 	switch {

@@ -21,8 +21,8 @@ type Resource struct {
 	// Shard is the shard that a source writes to, if it uses only one. Otherwise, it writes to every shard of its
 	// topic.
 	Shard uint32 `json:"shard,omitempty"`
-	// Scopes partitions a subscription's topics once topics have been added. Until then, there is one implicit scope
-	// that starts at From.
+	// Scopes groups a subscription's topics by when they were added, because each group has its own starting position.
+	// It is empty until topics are added to an existing subscription. Until then, all topics start at From.
 	Scopes []Scope `json:"scopes,omitempty"`
 	// Paused stops delivery or ingestion. Applying a new version does not change it.
 	Paused bool `json:"paused,omitempty"`

@@ -128,7 +128,8 @@ type Table struct {
 	Statements map[string]Statements `json:"statements,omitempty"`
 }
 
-// Columns are expressions by the names of their columns, or one expression that gives an object.
+// Columns holds either one expression per column name (Each), or a single expression that returns an object whose
+// fields are the columns (Members).
 type Columns struct {
 	Each    map[string]Column
 	Members Expression
@@ -142,7 +143,7 @@ type Column struct {
 	Type string `json:"type,omitempty"`
 }
 
-// Statements are run in their order. A single one may stand alone.
+// Statements is a list of SQL statements that run in order. In YAML, a single statement needs no list.
 type Statements []Statement
 
 // Statement is a parameterized SQL statement.

@@ -59,6 +59,7 @@ func ParseDuration(text string) (Duration, error) {
 	return Duration(days + d), nil
 }
 
+// errDuration returns the error for an invalid duration, with a suggestion.
 func errDuration(text string) error {
 	return fmt.Errorf("is %.40q, which is not a valid duration; use %s", text, suggestDuration(text))
 }
@@ -107,6 +108,7 @@ func ParseSize(text string) (Size, error) {
 	return 0, fmt.Errorf("is %.40q, which is not a valid size; use %s", text, suggestSize(text))
 }
 
+// sizeUnits lists the units of a Size, largest first.
 var sizeUnits = []string{"TiB", "GiB", "MiB", "KiB"}
 
 // String formats the size in the largest unit that divides it evenly.
@@ -198,6 +200,7 @@ func (c Columns) MarshalJSON() ([]byte, error) {
 	return json.Marshal(c.Each)
 }
 
+// oneOrMany decodes a JSON list, or a single value as a list of one.
 func oneOrMany[T any](b []byte, to *[]T) error {
 	if firstByte(b) == '[' {
 		return json.Unmarshal(b, to)
@@ -208,6 +211,7 @@ func oneOrMany[T any](b []byte, to *[]T) error {
 	return err
 }
 
+// marshalOneOrMany is the inverse of oneOrMany.
 func marshalOneOrMany[T any](all []T) ([]byte, error) {
 	if len(all) == 1 {
 		return json.Marshal(all[0])
@@ -215,6 +219,7 @@ func marshalOneOrMany[T any](all []T) ([]byte, error) {
 	return json.Marshal(all)
 }
 
+// firstByte returns the first byte of a JSON value, which identifies its type, or 0 if b is blank.
 func firstByte(b []byte) byte {
 	if b = bytes.TrimSpace(b); len(b) > 0 {
 		return b[0]

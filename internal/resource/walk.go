@@ -9,6 +9,7 @@ import (
 // walk calls visit for every Text, Expression and Template in a body, with the field's path.
 func walk(body any, visit func(field string, v any)) { walkValue(reflect.ValueOf(body), "", visit) }
 
+// walkValue implements walk for the value at path.
 func walkValue(v reflect.Value, path string, visit func(string, any)) {
 	switch value := v.Interface().(type) {
 	case Text:
@@ -49,6 +50,7 @@ func walkValue(v reflect.Value, path string, visit func(string, any)) {
 	}
 }
 
+// walkFields implements walk for the fields of a struct.
 func walkFields(v reflect.Value, path string, visit func(string, any)) {
 	for i := range v.NumField() {
 		f := v.Type().Field(i)

@@ -12,6 +12,7 @@ import (
 // The YAML parser's errors state what it expected. The cause is usually one of a few common mistakes, which this file
 // detects in the lines around the error.
 
+// atLine matches the line number at the start of a YAML error.
 var atLine = regexp.MustCompile(`^line (\d+): `)
 
 // explainSyntaxError returns the line and message of a YAML error, with a hint about its likely cause.
@@ -38,6 +39,7 @@ func explainSyntaxError(text []byte, err error) (line int, what string) {
 		"or that start with one of ! & * { [ % @"
 }
 
+// numbered returns the line numbers from 1 to len(lines).
 func numbered(lines []string) (all []int) {
 	for i := range lines {
 		all = append(all, i+1)
@@ -88,6 +90,7 @@ var (
 	isField  = regexp.MustCompile(`^ *[a-z_]+:(\s|$)`)
 )
 
+// indent returns the number of spaces at the start of a line.
 func indent(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
 
 // invisibleChars matches non-ASCII spaces and invisible characters at the start of a line or a value.

@@ -28,10 +28,12 @@ func (v *validator) general(n *node, in *instance) jsonschema.ErrorKind {
 	return nil
 }
 
+// typeNames maps each JSON type to its name in JSON Schema.
 var typeNames = map[kinds]string{
 	isNull: "null", isBool: "boolean", isText: "string", isNumber: "number", isList: "array", isObject: "object",
 }
 
+// hasType reports whether a value has one of the given types. A number such as 1.0 counts as an integer.
 func (v *validator) hasType(value any, types kinds) bool {
 	if types&kindOfValue(value) != 0 {
 		return true
@@ -40,6 +42,7 @@ func (v *validator) hasType(value any, types kinds) bool {
 	return numeric && types&isWhole != 0 && (plainInteger(n) || v.rational(n).IsInt())
 }
 
+// hasFormat reports whether a value satisfies the format keyword, which applies only to strings.
 func (v *validator) hasFormat(value any, format *jsonschema.Format) bool {
 	text, ok := value.(string)
 	switch {
@@ -54,10 +57,13 @@ func (v *validator) hasFormat(value any, format *jsonschema.Format) bool {
 	return err == nil
 }
 
+// matches reports whether text matches a pattern. It returns false without matching if that would exceed the step
+// budget.
 func (v *validator) matches(p pattern, text string) bool {
 	return v.spend(1+len(text)*p.weight/bytesPerStep) && p.MatchString(text)
 }
 
+// text checks the length and pattern keywords of n against a string, and records violations in o.
 func (v *validator) text(o *outcome, n *node, text string) {
 	if (n.MinLength != nil || n.MaxLength != nil) && v.spend(len(text)/bytesPerStep) {
 		length := utf8.RuneCountInString(text)
@@ -73,6 +79,7 @@ func (v *validator) text(o *outcome, n *node, text string) {
 	}
 }
 
+// number checks the range and multipleOf keywords of n against a number, and records violations in o.
 func (v *validator) number(o *outcome, n *node, text json.Number) {
 	if cmp.Or(n.Minimum, n.Maximum, n.ExclusiveMinimum, n.ExclusiveMaximum, n.MultipleOf) == nil {
 		return
@@ -95,6 +102,7 @@ func (v *validator) number(o *outcome, n *node, text json.Number) {
 	}
 }
 
+// object checks the object keywords of n, and records violations in o. object is the value of in.
 func (v *validator) object(o *outcome, n *node, in *instance, object map[string]any) {
 	if n.MinProperties != nil && len(object) < *n.MinProperties {
 		o.fail(&kind.MinProperties{Want: *n.MinProperties})
@@ -149,6 +157,8 @@ func (v *validator) firstMissing(object map[string]any, names []string) []string
 	return nil
 }
 
+// property applies properties, patternProperties, additionalProperties and propertyNames to the i-th property of an
+// object.
 func (v *validator) property(o *outcome, n *node, in *instance, i int) {
 	name := in.names[i]
 	v.spend(1 + len(name)/bytesPerStep)
@@ -175,6 +185,7 @@ func (v *validator) property(o *outcome, n *node, in *instance, i int) {
 	}
 }
 
+// array checks the array keywords of n, and records violations in o.
 func (v *validator) array(o *outcome, n *node, in *instance) {
 	if n.MinItems != nil && len(in.children) < *n.MinItems {
 		o.fail(&kind.MinItems{Want: *n.MinItems})
@@ -214,6 +225,7 @@ func (v *validator) items(o *outcome, n *node, in *instance) {
 	}
 }
 
+// contains checks contains, minContains and maxContains against an array.
 func (v *validator) contains(o *outcome, n *node, in *instance) {
 	matched, failed := 0, outcome{}
 	for i := 0; i < len(in.children) && !v.exhausted(); i++ {
@@ -239,6 +251,7 @@ func (v *validator) contains(o *outcome, n *node, in *instance) {
 	}
 }
 
+// hasDuplicates reports whether two items are equal, for uniqueItems.
 func (v *validator) hasDuplicates(items []instance) bool {
 	if len(items) < 2 {
 		return false

@@ -63,6 +63,8 @@ func (s *JSON) Fields() []string {
 	return slices.Sorted(maps.Keys(properties(object)))
 }
 
+// compareJSON lists the differences that make now reject data that was accepts. If ignoreRenames is set, a field that
+// appears to have been renamed is treated like any removed field.
 func compareJSON(was, now *JSON, ignoreRenames bool) []Change {
 	c := comparison{was: was.documents, now: now.documents, seen: map[string]bool{}, ignoreRenames: ignoreRenames}
 	c.remaining, c.identical = maxCompareSteps, reflect.DeepEqual(c.was, c.now)
@@ -76,6 +78,7 @@ func compareJSON(was, now *JSON, ignoreRenames bool) []Change {
 	return c.changes
 }
 
+// add records a breaking change, with descriptions of the old and the new constraint.
 func (c *comparison) add(path, was, now string) {
 	if c.spend(len(path) + len(was) + len(now)) {
 		c.changes = append(c.changes, Change{Field: path, Was: was, Now: now})
@@ -112,6 +115,7 @@ func (d documents) follow(v any) any {
 // maxRefChain limits the length of a chain of references.
 const maxRefChain = 32
 
+// schemas compares the old and the new subschema for the value at path, unless that pair has been visited.
 func (c *comparison) schemas(path string, was, now any) {
 	if !c.spend(pairSteps(path)) {
 		return
@@ -169,7 +173,8 @@ func (c *comparison) values(path string, a, b map[string]any) {
 	}
 }
 
-// limit compares a numeric bound. The new bound may be looser, which is in the direction of outwards.
+// limit compares the numeric keyword name in the old subschema a and the new one b, and records a change if it became
+// stricter. outwards is the direction in which the bound loosens: -1 for a minimum, 1 for a maximum.
 func (c *comparison) limit(path, name string, a, b map[string]any, outwards int) {
 	now, present := b[name]
 	if !present || reflect.DeepEqual(a[name], now) {
@@ -182,6 +187,7 @@ func (c *comparison) limit(path, name string, a, b map[string]any, outwards int)
 	}
 }
 
+// numberOf returns the exact value of v, and whether it is a number.
 func numberOf(v any) (*big.Rat, bool) {
 	n, is := v.(json.Number)
 	if !is {
@@ -190,6 +196,7 @@ func numberOf(v any) (*big.Rat, bool) {
 	return new(big.Rat).SetString(n.String())
 }
 
+// formatValue returns a keyword's value as abbreviated JSON, or "none" if it is absent.
 func formatValue(v any) string {
 	if v == nil {
 		return "none"
@@ -238,6 +245,7 @@ func covers(now, was []string) bool {
 	return !slices.ContainsFunc(was, func(one string) bool { return !allowed[one] })
 }
 
+// textOf formats a list of types or values for a Change. An empty list means that there is no constraint.
 func textOf(all []string) string {
 	if len(all) == 0 {
 		return "anything"
@@ -248,11 +256,13 @@ func textOf(all []string) string {
 	return strings.Join(all, ", ")
 }
 
+// properties returns a subschema's properties keyword, or nil.
 func properties(s map[string]any) map[string]any {
 	all, _ := s["properties"].(map[string]any)
 	return all
 }
 
+// requires reports whether a subschema lists name as required.
 func requires(s map[string]any, name string) bool {
 	all, _ := s["required"].([]any)
 	return slices.Contains(all, any(name))
@@ -266,6 +276,7 @@ func summarize(s map[string]any) string {
 	return textOf(typesOf(s))
 }
 
+// describeField summarizes a field's subschema for a Change, such as "string, required".
 func describeField(s any, required bool) string {
 	object, _ := s.(map[string]any)
 	if text := summarize(object); required {
@@ -275,6 +286,7 @@ func describeField(s any, required bool) string {
 	}
 }
 
+// fields compares the properties, required and additionalProperties keywords of the old subschema a and the new one b.
 func (c *comparison) fields(path string, a, b map[string]any) {
 	was, now := properties(a), properties(b)
 	other, closed := b["additionalProperties"]
@@ -325,6 +337,7 @@ func (c *comparison) fields(path string, a, b map[string]any) {
 	}
 }
 
+// stringsIn returns the strings in a JSON array, ignoring other items.
 func stringsIn(v any) (all []string) {
 	list, _ := v.([]any)
 	for _, one := range list {
@@ -377,6 +390,7 @@ func (c *comparison) unambiguous(name, as string, a, b map[string]any) bool {
 	return requires(a, name) == requires(b, as) && alike(was, now, &c.was, a, name) == 1 && alike(now, was, &c.now, b, as) == 1
 }
 
+// typesAt returns the types that subschema v allows, after following its reference within the given documents.
 func typesAt(in *documents, v any) []string {
 	object, _ := in.follow(v).(map[string]any)
 	return typesOf(object)
@@ -430,6 +444,7 @@ func (c *comparison) same(was, now any) bool {
 	return c.spend(2) && reflect.DeepEqual(was, now) && (c.identical || !refers(was))
 }
 
+// refers reports whether a part of a schema contains $ref, $dynamicRef or $recursiveRef at any depth.
 func refers(v any) bool {
 	switch v := v.(type) {
 	case []any:

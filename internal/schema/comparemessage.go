@@ -18,6 +18,8 @@ func (m *Message) ForwardBreakingChanges(next *Message) []Change {
 	return compareMessages(next.kind, m.kind, true)
 }
 
+// compareMessages lists the incompatible differences between two versions of a message. If values is set, it reports
+// only the enum values of was that now lacks.
 func compareMessages(was, now protoreflect.MessageDescriptor, values bool) []Change {
 	c := messageComparison{seen: map[messagePair]bool{}, values: values, meter: meter{maxCompareSteps}}
 	if c.messages(root, was, now); c.exhausted() {
@@ -26,6 +28,7 @@ func compareMessages(was, now protoreflect.MessageDescriptor, values bool) []Cha
 	return c.changes
 }
 
+// messagePair holds the names of the old and the new version of a message.
 type messagePair = [2]protoreflect.FullName
 
 // Fields returns the JSON names of the message's fields.
@@ -53,6 +56,7 @@ type renames struct {
 	paths []string
 }
 
+// collect adds the renamed fields of the message at path, and of the messages nested in it.
 func (r *renames) collect(path string, was, now protoreflect.MessageDescriptor) {
 	if r.above[was.FullName()] || !r.reachable(was, now, map[messagePair]bool{}) {
 		return
@@ -98,10 +102,12 @@ func commonFields(was, now protoreflect.MessageDescriptor) iter.Seq2[protoreflec
 	}
 }
 
+// singularMessages reports whether both versions of a field hold a single message, as opposed to a list or map.
 func singularMessages(f, next protoreflect.FieldDescriptor) bool {
 	return f.Message() != nil && next.Message() != nil && f.Cardinality() != protoreflect.Repeated
 }
 
+// messageComparison compares a Protobuf message with its replacement.
 type messageComparison struct {
 	changes []Change
 	meter
@@ -109,12 +115,14 @@ type messageComparison struct {
 	values bool // report only enum values that one side lacks
 }
 
+// add records a breaking change, with descriptions of the old and the new definition.
 func (c *messageComparison) add(path, was, now string) {
 	if c.spend(pairSteps(path)) {
 		c.changes = append(c.changes, Change{Field: path, Was: was, Now: now})
 	}
 }
 
+// messages compares two versions of the message at path, matching their fields by number.
 func (c *messageComparison) messages(path string, was, now protoreflect.MessageDescriptor) {
 	pair := messagePair{was.FullName(), now.FullName()}
 	if c.seen[pair] || !c.spend(pairSteps(path)*(1+was.Fields().Len()+now.Fields().Len())) {
@@ -146,6 +154,7 @@ func (c *messageComparison) messages(path string, was, now protoreflect.MessageD
 	}
 }
 
+// fields compares two versions of a field that have the same number.
 func (c *messageComparison) fields(path string, was, now protoreflect.FieldDescriptor) {
 	if kindOf(was) != kindOf(now) && !c.values {
 		c.add(path, kindOf(was), kindOf(now))

@@ -28,6 +28,7 @@ const (
 	maxNameBytes = 1024
 )
 
+// tooComplex returns the too_large error for a schema that exceeds a compile limit. what names the unit of the limit.
 func tooComplex(limit int, what, remedy string) error {
 	return errs.New(errs.TooLarge, "has more than %d %s, which is a fixed limit; %s", limit, what, remedy).
 		With("limit", "schema_complexity")
@@ -44,6 +45,7 @@ func (c *Complexity) Add(text []byte) error {
 	return c.add(doc, 0, 0)
 }
 
+// add accounts for a value and its descendants. location is the length of the value's JSON pointer.
 func (c *Complexity) add(v any, depth, location int) error {
 	if kindOfValue(v)&(isObject|isBool) != 0 {
 		c.subschemas++
@@ -76,6 +78,7 @@ func (c *Complexity) add(v any, depth, location int) error {
 	return nil
 }
 
+// addPatterns accounts for the regular expressions in a subschema's pattern and patternProperties.
 func (c *Complexity) addPatterns(object map[string]any) error {
 	if text, ok := object["pattern"].(string); ok {
 		c.addPattern(text)
@@ -100,7 +103,8 @@ func (c *Complexity) addPattern(text string) {
 // sourceComplexity accumulates the cost of compiling a .proto file and its imports.
 type sourceComplexity struct{ sourceBytes, codeBytes int }
 
-// add adds the complexity of a .proto source file to the totals, and returns a too_large error if a limit is exceeded.
+// add accounts for the text of one .proto file: its size, its nesting and the length of its qualified names. It returns
+// a too_large error if that file, or all files so far, exceed a limit.
 func (c *sourceComplexity) add(text string) error {
 	const remedy = "remove the definitions that the message does not need"
 	if c.sourceBytes += len(text); c.sourceBytes > maxSourceBytes {

@@ -73,6 +73,7 @@ func locate(tokens []string) (path string) {
 	return path
 }
 
+// newViolation returns the Violation for a keyword that failed on the value at path.
 func newViolation(path string, k jsonschema.ErrorKind) *Violation {
 	switch k := k.(type) {
 	case *kind.Required:
@@ -155,6 +156,7 @@ func sizes(k jsonschema.ErrorKind) string {
 	return strings.Join(k.KeywordPath(), ".") + ": " + strconv.Itoa(want)
 }
 
+// article prefixes the name of a JSON type with "a" or "an", except for null.
 func article(what string) string {
 	switch {
 	case what == "null":
@@ -165,6 +167,7 @@ func article(what string) string {
 	return "a " + what
 }
 
+// number formats a numeric bound for a message.
 func number(n *big.Rat) string {
 	if n.IsInt() {
 		return n.Num().String()
@@ -176,6 +179,7 @@ func number(n *big.Rat) string {
 // maxShown limits the length of the schema excerpt in a rule.
 const maxShown = 200
 
+// formatValues returns values from a schema as comma-separated JSON, truncated to maxShown bytes.
 func formatValues(values []any) string {
 	var all []string
 	for _, v := range values {

@@ -44,6 +44,7 @@ type pattern struct {
 	weight int
 }
 
+// patternProperty is one entry of patternProperties.
 type patternProperty struct {
 	pattern
 	schema *jsonschema.Schema
@@ -56,6 +57,7 @@ type dependency struct {
 	schema   *jsonschema.Schema
 }
 
+// newGraph builds the nodes for all subschemas that are reachable from root.
 func newGraph(root *jsonschema.Schema) *graph {
 	g := &graph{root: root, nodes: map[*jsonschema.Schema]*node{}}
 	g.add(root)
@@ -65,6 +67,7 @@ func newGraph(root *jsonschema.Schema) *graph {
 	return g
 }
 
+// add adds the nodes for s and its subschemas, unless s is nil or already present.
 func (g *graph) add(s *jsonschema.Schema) {
 	if s == nil || g.nodes[s] != nil {
 		return
@@ -118,10 +121,12 @@ func fieldIndex(name string) int {
 	return -1
 }
 
+// schemaAt converts a reflected pointer from an unexported field of the library to the schema that it points to.
 func schemaAt(pointer reflect.Value) *jsonschema.Schema {
 	return (*jsonschema.Schema)(pointer.UnsafePointer())
 }
 
+// newNode builds the lookup tables for a subschema. It sorts them, so that validation is deterministic.
 func newNode(s *jsonschema.Schema) *node {
 	n := &node{Schema: s, types: isAny}
 	if s.Types != nil && !s.Types.IsEmpty() {
@@ -171,6 +176,7 @@ func newPattern(re jsonschema.Regexp) pattern {
 	return pattern{re, size}
 }
 
+// asSchema returns v if it is a subschema, and otherwise nil. Some keywords also accept booleans or lists.
 func asSchema(v any) *jsonschema.Schema {
 	s, _ := v.(*jsonschema.Schema)
 	return s

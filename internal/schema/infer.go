@@ -49,6 +49,7 @@ func (d *Draft) Add(data []byte) (form string, ok bool) {
 	return strings.Join(slices.Sorted(maps.Keys(object)), ", "), true
 }
 
+// typeOf returns the JSON Schema type of a decoded value. Only a number without a fraction or exponent is an integer.
 func typeOf(v any) string {
 	switch v := v.(type) {
 	case nil:
@@ -69,6 +70,7 @@ func typeOf(v any) string {
 	return "number"
 }
 
+// learn records a sample value, and recursively its contents, in the shape of its location.
 func (d *Draft) learn(l *shape, v any) {
 	if l.kinds == nil {
 		l.kinds = map[string]int{}
@@ -106,6 +108,7 @@ func (d *Draft) newShape() *shape {
 // anyName represents all keys of an object that is treated as a map.
 const anyName = ""
 
+// field returns the shape of an object's field, creating it if necessary. It returns nil if maxShapes has been reached.
 func (d *Draft) field(l *shape, name string) *shape {
 	if l.isMap {
 		name = anyName
@@ -137,6 +140,7 @@ func (l *shape) collapse() {
 	l.fields, l.isMap = map[string]*shape{anyName: one}, true
 }
 
+// merge adds the samples that other has recorded to l.
 func (l *shape) merge(other *shape) {
 	if l.kinds == nil {
 		l.kinds = map[string]int{}
@@ -171,6 +175,7 @@ func (l *shape) merge(other *shape) {
 // had.
 func (d *Draft) Schema() map[string]any { return d.root.schema() }
 
+// schema returns a JSON Schema that accepts the values seen at this location.
 func (l *shape) schema() map[string]any {
 	s := map[string]any{}
 	if l.kinds["number"] > 0 {

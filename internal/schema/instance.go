@@ -20,6 +20,7 @@ type instance struct {
 	memo map[*node]outcome
 }
 
+// expand fills in names and children, if it has not done so yet.
 func (in *instance) expand() {
 	if in.children != nil {
 		return
@@ -51,6 +52,7 @@ func (m *meter) spend(n int) bool {
 	return m.remaining >= 0
 }
 
+// exhausted reports whether the step budget has been exceeded.
 func (m *meter) exhausted() bool { return m.remaining < 0 }
 
 // bytesPerStep is how many bytes can be hashed or copied in one step.
@@ -63,8 +65,10 @@ func (m *meter) rational(n json.Number) *big.Rat {
 	return r
 }
 
+// rationalSteps returns the cost of one arithmetic operation on r.
 func rationalSteps(r *big.Rat) int { return 4 + (r.Num().BitLen()+r.Denom().BitLen())/8 }
 
+// plainInteger reports whether a number is written without a fraction or exponent.
 func plainInteger(n json.Number) bool { return !strings.ContainsAny(string(n), ".eE") }
 
 // kindOfValue returns the JSON type of a value. All numbers are isNumber.
@@ -113,6 +117,7 @@ func (m *meter) appendKey(key []byte, in *instance) []byte {
 	return key
 }
 
+// appendString appends s with a length prefix, for appendKey.
 func (m *meter) appendString(key []byte, s string) []byte {
 	m.spend(len(s) / bytesPerStep)
 	return append(append(strconv.AppendInt(key, int64(len(s)), 10), ':'), s...)
@@ -133,6 +138,7 @@ func newValueSet(values ...any) valueSet {
 	return set
 }
 
+// contains reports whether the set has a value equal to in, and charges the comparison to m.
 func (s valueSet) contains(in *instance, m *meter) bool {
 	return s.kinds&kindOfValue(in.value) != 0 && s.keys[string(m.appendKey(nil, in))]
 }

@@ -96,6 +96,7 @@ func (noLoader) Load(string) (any, error) {
 	return nil, errors.New("loading schemas from URLs is not supported")
 }
 
+// addressOf returns the URL under which the library knows the named document.
 func addressOf(name string) string {
 	if name == itself {
 		return base + "main"
@@ -103,6 +104,7 @@ func addressOf(name string) string {
 	return base + (&url.URL{Path: strings.TrimPrefix(name, "./")}).EscapedPath()
 }
 
+// document decodes one document of a schema. path names it in the Violation.
 func document(path string, text []byte) (any, *Violation) {
 	if i := longNumber(text); i >= 0 {
 		return nil, &Violation{Field: path, Rule: fmt.Sprintf("contains a number whose length or exponent exceeds %d digits",

@@ -54,6 +54,7 @@ var keywords = map[string]keyword{
 var annotations = []string{"$schema", "$id", "id", "$ref", "$comment", "$defs", "definitions", "title", "description",
 	"default", "examples", "readOnly", "writeOnly", "deprecated"}
 
+// in reports whether a draft, such as 7 or 2020, defines the keyword.
 func (k keyword) in(draft int) bool { return draft >= k.from && (k.until == 0 || draft <= k.until) }
 
 // draftOf returns the draft that a document declares, or the latest draft by default.
@@ -79,11 +80,13 @@ type linter struct {
 // reference is a $ref and its path in the schema.
 type reference struct{ path, to string }
 
+// refuse records a problem at a path in the schema. The caller may add to the result until the next call.
 func (r *linter) refuse(path, format string, args ...any) *Violation {
 	r.problems = append(r.problems, Violation{Field: path, Rule: fmt.Sprintf(format, args...)})
 	return &r.problems[len(r.problems)-1]
 }
 
+// schema checks the keywords of the subschema at path, and of those nested in it.
 func (r *linter) schema(path string, v any) {
 	object, is := v.(map[string]any)
 	if !is {
@@ -130,6 +133,7 @@ func (r *linter) ineffective(path string, object map[string]any) {
 	}
 }
 
+// descend checks the subschemas in a keyword's value v, whose form is has.
 func (r *linter) descend(path string, has content, v any) {
 	object, isObject := v.(map[string]any)
 	items, isList := v.([]any)

@@ -33,6 +33,7 @@ type layout struct {
 	first  [16]*slot // fast lookup for the lowest field numbers, which are the most common
 }
 
+// slot returns the field with the given number, or nil if the message does not define it.
 func (l *layout) slot(number protowire.Number) *slot {
 	if int(number) < len(l.first) {
 		return l.first[number]
@@ -61,6 +62,8 @@ func (s *Set) Message(name string) (*Message, bool) {
 	return made, true
 }
 
+// buildLayout returns the layout of a message type, and updates m.requires and m.safeSize. known holds the layouts
+// built so far, which ends the recursion for recursive types.
 func (m *Message) buildLayout(d protoreflect.MessageDescriptor, known map[protoreflect.FullName]*layout) *layout {
 	if l := known[d.FullName()]; l != nil {
 		return l
@@ -84,6 +87,7 @@ func (m *Message) buildLayout(d protoreflect.MessageDescriptor, known map[protor
 	return l
 }
 
+// wireOf returns the wire type of an unpacked field of the given kind.
 func wireOf(k protoreflect.Kind) protowire.Type {
 	switch k {
 	case protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind, protoreflect.FloatKind:
@@ -115,6 +119,7 @@ func (m *Message) Check(data []byte) *Violation {
 	return Guard(func() *Violation { return m.validate(data) })
 }
 
+// validate implements Check. It decodes the data only if the message has required fields.
 func (m *Message) validate(data []byte) *Violation {
 	if problem := m.check(data, maxMessageDepth); problem != nil {
 		problem.Field = strings.TrimSuffix(root+"."+problem.Field, ".")
@@ -152,6 +157,7 @@ func (m *Message) Unknown(data []byte) (fields []byte) {
 	return fields
 }
 
+// check validates an encoded message without decoding it. deep is the number of nesting levels that remain.
 func (l *layout) check(b []byte, deep int) *Violation {
 	if deep == 0 {
 		return &Violation{Rule: fmt.Sprintf("has more than %d levels of nested messages", maxMessageDepth)}
@@ -177,8 +183,10 @@ func (l *layout) check(b []byte, deep int) *Violation {
 	return nil
 }
 
+// truncated returns a copy of errTruncated, whose Field the caller may modify.
 func truncated() *Violation { m := *errTruncated; return &m }
 
+// check validates one occurrence of a field. deep is the number of nesting levels that remain.
 func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte, deep int) *Violation {
 	switch {
 	case s.packed && wire == protowire.BytesType:

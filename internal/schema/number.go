@@ -100,6 +100,7 @@ func pathAfter(beginning []byte) string {
 	}
 }
 
+// pathOf formats the path of the current position, given its enclosing objects and lists.
 func pathOf(in []frame) string {
 	path := root
 	for _, f := range in {

@@ -50,6 +50,7 @@ func withNumbers(d protoreflect.MessageDescriptor, v any) any {
 	return v
 }
 
+// fieldWithNumbers applies oneWithNumbers to a field's value, or to each element if the field is a list or map.
 func fieldWithNumbers(f protoreflect.FieldDescriptor, v any) any {
 	switch v := v.(type) {
 	case []any:
@@ -70,6 +71,7 @@ func fieldWithNumbers(f protoreflect.FieldDescriptor, v any) any {
 	return oneWithNumbers(f, v)
 }
 
+// oneWithNumbers converts a single value of field f to a number if it is a 64-bit integer, and descends into a message.
 func oneWithNumbers(f protoreflect.FieldDescriptor, v any) any {
 	switch f.Kind() {
 	case protoreflect.Int64Kind, protoreflect.Sint64Kind, protoreflect.Sfixed64Kind, protoreflect.Uint64Kind,
@@ -81,6 +83,7 @@ func oneWithNumbers(f protoreflect.FieldDescriptor, v any) any {
 	return v
 }
 
+// asNumber converts a string of digits to a JSON number, and returns other values unchanged.
 func asNumber(v any) any {
 	if text, is := v.(string); is {
 		return json.Number(text)

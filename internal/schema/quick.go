@@ -12,7 +12,8 @@ import (
 // table for a fast path that scans the bytes once. The fast path can only confirm that a document is valid. In every
 // other case, the full validator decides.
 
-// quick describes the values allowed at one location. If unsure is set, only the full validator can decide.
+// quick is an entry of the fast-path table. It describes the values allowed at one location. If unsure is set, only the
+// full validator can decide.
 type quick struct {
 	unsure   bool
 	slow     string // the keyword that requires the full validator
@@ -30,11 +31,14 @@ type quick struct {
 	format   func(text []byte) bool // returns true only for certainly valid strings
 }
 
+// member describes a named field of an object for the fast path: its constraints, and its bit in quick.required, or 0
+// if it is optional.
 type member struct {
 	is  *quick
 	bit uint64
 }
 
+// kinds is a set of JSON types. isWhole stands for integers.
 type kinds uint8
 
 const (
@@ -48,6 +52,7 @@ const (
 	isAny = 0xff
 )
 
+// kindNamed maps the type names of JSON Schema to sets of types.
 var kindNamed = map[string]kinds{
 	"null": isNull, "boolean": isBool, "string": isText, "integer": isWhole, "number": isWhole | isNumber, "array": isList, "object": isObject,
 }
@@ -90,6 +95,8 @@ func isName(name string, v any) bool {
 	return (text || strings.HasPrefix(name, "$")) && (name == "$id" || name == "id" || strings.HasSuffix(name, "nchor"))
 }
 
+// quick returns the fast-path entry for subschema v. known holds the entries built so far, by the address of their
+// subschema, which ends the recursion for recursive schemas.
 func (d documents) quick(v any, known map[string]*quick) *quick {
 	v = d.follow(v)
 	s, is := v.(map[string]any)
@@ -154,6 +161,7 @@ func (d documents) keyword(q *quick, name string, v any, known map[string]*quick
 // keyword that causes it.
 func (s *JSON) Slow() []string { return s.table.slowAt(root, map[*quick]bool{}) }
 
+// slowAt implements JSON.Slow for the entry at path and its descendants.
 func (q *quick) slowAt(path string, seen map[*quick]bool) (all []string) {
 	if q == nil || seen[q] {
 		return nil
@@ -168,6 +176,7 @@ func (q *quick) slowAt(path string, seen map[*quick]bool) (all []string) {
 	return append(append(all, q.items.slowAt(path+"[]", seen)...), q.others.slowAt(path+".*", seen)...)
 }
 
+// only adds an enum keyword. It returns false unless all of its values are strings.
 func (q *quick) only(v any) bool {
 	list, _ := v.([]any)
 	q.texts = map[string]bool{}
@@ -182,6 +191,8 @@ func (q *quick) only(v any) bool {
 	return true
 }
 
+// limit adds a length or range keyword. It returns false for any other keyword, and for a bound that is too large to
+// compare as a float.
 func (q *quick) limit(name string, v any) bool {
 	n, is := v.(json.Number)
 	f, err := n.Float64()

@@ -38,6 +38,7 @@ func like(text []byte, pattern string) bool {
 
 func isUUID(text []byte) bool { return like(text, "xxxxxxxx-xxxx-xxxx-xxxx-xxxxxxxxxxxx") }
 
+// two parses the two decimal digits at the start of text.
 func two(text []byte) int { return int(text[0]-'0')*10 + int(text[1]-'0') }
 
 // isDate recognizes dates whose day exists in every month.

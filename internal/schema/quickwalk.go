@@ -46,6 +46,7 @@ func (w *walk) consume(c byte) bool {
 	return true
 }
 
+// anything is the fast-path entry that accepts every value.
 var anything = &quick{kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
 
 // value consumes one value. A nil q accepts any value.
@@ -74,12 +75,14 @@ func (w *walk) value(q *quick, deep int) bool {
 	return w.number(q)
 }
 
+// word consumes the literal true, false or null.
 func (w *walk) word(word string) bool {
 	is := bytes.HasPrefix(w.b[w.i:], []byte(word))
 	w.i += len(word)
 	return is
 }
 
+// list consumes an array. deep is the number of nesting levels that remain.
 func (w *walk) list(q *quick, deep int) bool {
 	w.i++
 	if w.take(']') {
@@ -93,6 +96,7 @@ func (w *walk) list(q *quick, deep int) bool {
 	return false
 }
 
+// object consumes an object. deep is the number of nesting levels that remain.
 func (w *walk) object(q *quick, deep int) bool {
 	w.i++
 	if w.take('}') {
@@ -154,6 +158,7 @@ func escape(b []byte) int {
 	return 0
 }
 
+// acceptsString reports whether an unescaped string certainly satisfies the length, enum and format keywords.
 func (q *quick) acceptsString(text []byte) bool {
 	if q.shortest > 0 || q.longest < math.MaxInt {
 		if n := utf8.RuneCount(text); n < q.shortest || n > q.longest {

@@ -36,6 +36,7 @@ func References(doc []byte) (names []string) {
 	return slices.Compact(names)
 }
 
+// importing matches an import statement of a .proto file and captures its path.
 var importing = regexp.MustCompile(`(?m)^\s*import\s+(?:public\s+|weak\s+)?["']([^"']+)["']\s*;`)
 
 // Imports returns the files that a .proto file imports, excluding the well-known types.

@@ -32,7 +32,8 @@ func Guard(check func() *Violation) (m *Violation) {
 	return m
 }
 
-// overLimit converts a too_large error from decoding the data into a Violation that names the exceeded limit.
+// overLimit returns the Violation for data that is too large or too deeply nested to decode. err is the too_large
+// error, whose limit name is copied to Violation.Limit.
 func overLimit(err error) *Violation {
 	return &Violation{Field: root, Rule: "cannot be decoded: " + err.Error(), Limit: errs.As(err).Details["limit"]}
 }

@@ -5,6 +5,14 @@
 // Converting JSON to Protobuf is deterministic. Errors name the field that failed to parse or validate, and a
 // [Violation] never contains a value from the data. The package reads only its input: a descriptor set that imports a
 // file it does not contain is rejected, except for the well-known files in google/protobuf.
+//
+// # Validating JSON
+//
+// The fast path (fastpath*.go) scans a document once against a table of simple constraints, and can only confirm that
+// it is valid. In every other case, the full validator (validate.go and assertions.go) decodes it and decides. As in the
+// JSON Schema specification, an instance is a value being validated, and an assertion is a keyword that constrains it.
+// An outcome summarizes the violations of one subschema by one instance. Validation and comparison count their work in
+// steps on a meter, and give up when the budget is exhausted, so that every node reaches the same result.
 package schema
 
 import (
@@ -80,6 +88,7 @@ func longestScope(f *descriptorpb.FileDescriptorProto) int {
 	return len(f.GetPackage()) + longest
 }
 
+// longestMessageName returns the length of the longest message name, including the names of its enclosing messages.
 func longestMessageName(messages []*descriptorpb.DescriptorProto) (longest int) {
 	for _, m := range messages {
 		longest = max(longest, 1+len(m.GetName())+longestMessageName(m.NestedType))
@@ -115,6 +124,7 @@ func (s *Set) add(f *descriptorpb.FileDescriptorProto, all map[string]*descripto
 	return nil
 }
 
+// wellKnown is the import path prefix of Protobuf's well-known types, which are built in.
 const wellKnown = "google/protobuf/"
 
 // FindFileByPath returns a file of the set or a well-known file.
@@ -188,6 +198,7 @@ func (s *Set) Decode(name string, data []byte) (text []byte, ok bool) {
 	return text, ok && err == nil
 }
 
+// decode is like Decode, but does not recover from a panic.
 func (s *Set) decode(name string, data []byte) (text []byte, ok bool) {
 	m, ok := s.message(name)
 	if !ok || s.checkSize(data, m.Descriptor()) != nil || proto.Unmarshal(data, m) != nil {
@@ -207,10 +218,12 @@ func (s *Set) decode(name string, data []byte) (text []byte, ok bool) {
 // maxDecodedMessage bounds the estimated size of a decoded message. Its JSON is copied a few times.
 const maxDecodedMessage = cost.MaxPayload / 2
 
+// checkSize returns a too_large error if decoding data as message d would exceed the limits.
 func (s *Set) checkSize(data []byte, d protoreflect.MessageDescriptor) error {
 	return cost.CheckProto(data, d, maxDecodedMessage, s.types)
 }
 
+// named extracts the field name from a protojson error.
 var named = regexp.MustCompile(`field "?([\w.]+)"?`)
 
 // parseError converts a protojson error into one that names the field.

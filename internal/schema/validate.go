@@ -35,6 +35,7 @@ type validator struct {
 	cycles     int // reference cycles found so far
 }
 
+// application is a subschema that is currently being applied to a value.
 type application struct {
 	node *node
 	in   *instance
@@ -47,6 +48,7 @@ func (g *graph) validate(doc any, size int, exhaustive bool) (o outcome, ok bool
 	return o, !v.exhausted()
 }
 
+// stepLimit returns the step budget for validating a document of size bytes.
 func stepLimit(size int) int { return baseSteps + stepsPerByte*size }
 
 // check returns the violation to report for a document of size bytes, or nil if it is valid.
@@ -68,7 +70,8 @@ func (g *graph) check(doc any, size int) *Violation {
 // done reports whether there is no need to evaluate more keywords.
 func (v *validator) done(o *outcome) bool { return !v.exhaustive && !o.valid() || v.exhausted() }
 
-// apply applies a subschema to a value. The outcome is meaningless once the step budget (see meter) is exhausted.
+// apply validates a value against a subschema. Each validation has a budget of steps; once that is used up, the outcome
+// is meaningless, and the caller must check exhausted.
 func (v *validator) apply(s *jsonschema.Schema, in *instance) (o outcome) {
 	if len(v.stack) == maxApplyDepth {
 		v.remaining = -1
@@ -115,6 +118,7 @@ func (v *validator) inProgress(n *node, in *instance) bool {
 	return i >= 0 && v.stack[i].in == in
 }
 
+// keywords evaluates all keywords of n against a value, and records violations in o.
 func (v *validator) keywords(o *outcome, n *node, in *instance) {
 	if k := v.general(n, in); k != nil {
 		o.fail(k)
@@ -164,12 +168,15 @@ func (v *validator) child(o *outcome, s *jsonschema.Schema, in *instance, i int)
 	}
 }
 
+// markEvaluated records that a keyword has covered the i-th property or item, so that unevaluatedProperties and
+// unevaluatedItems skip it.
 func (o *outcome) markEvaluated(i int) {
 	if o.evaluated != nil {
 		o.evaluated[i] = true
 	}
 }
 
+// references applies the targets of $ref, $recursiveRef and $dynamicRef.
 func (v *validator) references(o *outcome, n *node, in *instance) {
 	v.require(o, n.Ref, in)
 	if target := n.RecursiveRef; target != nil {
@@ -212,6 +219,7 @@ func (v *validator) outermost(
 	return fallback
 }
 
+// combinations applies not, allOf, anyOf, oneOf, and if with its then and else.
 func (v *validator) combinations(o *outcome, n *node, in *instance) {
 	if n.Not != nil && !v.done(o) && v.apply(n.Not, in).first == nil {
 		o.fail(&kind.Not{})
@@ -259,6 +267,7 @@ func (v *validator) alternatives(o *outcome, all []*jsonschema.Schema, in *insta
 	return matched, failed
 }
 
+// unevaluated applies unevaluatedProperties or unevaluatedItems to the children that no other keyword has covered.
 func (v *validator) unevaluated(o *outcome, n *node, in *instance) {
 	s := n.UnevaluatedItems
 	if in.names != nil {

@@ -70,6 +70,7 @@ func (o *outcome) failAt(name string, k jsonschema.ErrorKind) {
 	o.merge(outcomeOf(&violation{kind: k, name: name, index: -1}))
 }
 
+// outcomeOf returns an outcome with a single violation.
 func outcomeOf(v *violation) outcome {
 	o := outcome{first: v, deepest: v}
 	_, o.cyclic = v.kind.(*kind.RefCycle)

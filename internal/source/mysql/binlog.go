@@ -122,6 +122,7 @@ func dumpCommand(serverID uint32, known gtids) []byte {
 	return append(binary.LittleEndian.AppendUint32(b, uint32(len(encoded))), encoded...)
 }
 
+// errEnded means that the server ended the binlog stream without an error.
 var errEnded = errors.New("the server closed the binlog stream")
 
 // next returns the next encoded event.

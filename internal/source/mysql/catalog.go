@@ -26,6 +26,7 @@ type table struct {
 	problem error    // why the table can never be captured, if so
 }
 
+// catalogColumn describes a column as information_schema reports it. typ is the full type, such as varchar(20).
 type catalogColumn struct {
 	name, typ string
 	data      string // the type name without its length
@@ -81,6 +82,7 @@ func findTables(ctx context.Context, db querier, names []tableName) (map[tableNa
 	return found, err
 }
 
+// checkSupported returns an error with the remedy if a table of this type and storage engine cannot be captured.
 func (t *table) checkSupported(kind, engine string) error {
 	switch {
 	case kind == "SYSTEM VERSIONED":
@@ -188,7 +190,8 @@ func (m *tableState) same(now *tableState) bool {
 	return m.To == now.To && slices.Equal(m.Columns, now.Columns) && slices.Equal(m.Key, now.Key) && slices.Equal(m.Excluded, now.Excluded)
 }
 
-// split splits a table name into its database and table. An unqualified name is in home, the URL's database.
+// split parses a table name from the source's configuration, database.table or just table. A name without a database
+// belongs to home, the database in the source's URL.
 func split(name, home string) (schema, table string) {
 	if schema, table = resource.SplitDatabase(name); schema == "" {
 		schema = home

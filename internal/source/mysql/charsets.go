@@ -29,6 +29,7 @@ type charset struct {
 	noSingleBytes bool        // every byte can start a multi-byte character
 }
 
+// newCharsets returns an empty cache, whose queries run under ctx.
 func newCharsets(ctx context.Context, db *sql.DB) *charsets {
 	return &charsets{ctx: ctx, sql: db, byCollation: map[uint64]*charset{}, byName: map[string]*charset{}}
 }
@@ -88,6 +89,7 @@ func (c *charsets) load(name string, length int) (*charset, error) {
 	return set, nil
 }
 
+// convert asks the server to convert text to UTF-8.
 func (s *charset) convert(text []byte) (utf8 []byte, err error) {
 	err = s.all.sql.QueryRowContext(s.all.ctx, "select convert(_"+s.name+" x'"+hex.EncodeToString(text)+"' using utf8mb4)").Scan(&utf8)
 	return utf8, err

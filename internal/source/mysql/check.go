@@ -30,6 +30,8 @@ func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 	return notes, err
 }
 
+// check verifies the tables and the binlog of a connected feed. It returns warnings about conditions that do not
+// prevent the source from working.
 func (f *feed) check(ctx context.Context) (notes []string, err error) {
 	catalog, err := f.connector.catalog(ctx, f.sql, f.server.folded)
 	if err != nil {
@@ -153,6 +155,7 @@ func (f *feed) checkFilters(ctx context.Context) (notes []string, err error) {
 	return nil, nil
 }
 
+// monitor returns the advice to grant the privilege that shows the binlog's status.
 func (s *server) monitor() string {
 	if s.mariadb {
 		return "grant binlog monitor on *.* to the source's user"

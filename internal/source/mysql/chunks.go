@@ -294,6 +294,7 @@ func (f *feed) inSnapshot(ctx context.Context, session *sql.Conn, q *tableQuery,
 	return f.collectRows(ctx, session, q, query, found)
 }
 
+// errLarge cancels a query whose result exceeds twice chunkBytes.
 var errLarge = errors.New("snapshot chunk is larger than expected")
 
 // collectRows stores the rows of a query in found. If the rows are much larger than expected, it cancels the query and
@@ -347,6 +348,7 @@ func (s *server) withTimeout(query string) string {
 	return fmt.Sprintf("select /*+ max_execution_time(%d) */%s", queryTimeout.Milliseconds(), strings.TrimPrefix(query, "select"))
 }
 
+// keyOf returns the text of a row's key columns, in sort order.
 func (q *tableQuery) keyOf(row []cdc.Cell) []string {
 	texts := make([]string, len(q.keys))
 	for i, k := range q.keys {

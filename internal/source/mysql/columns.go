@@ -82,6 +82,7 @@ func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, name
 	return l, nil
 }
 
+// binaryCollation is the ID of the collation of BINARY, VARBINARY and BLOB columns.
 const binaryCollation = 63
 
 // Column types that only MariaDB has.
@@ -90,6 +91,8 @@ const mariadbCompressedBlob, mariadbCompressedVarchar = 140, 141
 // verbatim is the character set of ENUM and SET labels with the binary collation, which queries return unconverted.
 var verbatim = &charset{isUTF8: true}
 
+// complete derives a column's conversion from its type and its metadata in the table map. length is the type's length
+// or its digits of fractional seconds, and named is its MariaDB type, if the binlog does not identify that.
 func (c *column) complete(collation uint64, length int, named string, charsets *charsets) (err error) {
 	switch c.typ {
 	case mysql.MYSQL_TYPE_TINY, mysql.MYSQL_TYPE_SHORT, mysql.MYSQL_TYPE_INT24, mysql.MYSQL_TYPE_LONG, mysql.MYSQL_TYPE_LONGLONG,
@@ -207,6 +210,8 @@ func (c *column) appendNumber(to []byte, v int64) ([]byte, error) {
 	return strconv.AppendInt(to, v, 10), nil
 }
 
+// appendText appends a value that the library decodes as a string. It restores the padding and the fractional zeros
+// that a query would return.
 func (c *column) appendText(to []byte, v string) ([]byte, error) {
 	switch {
 	case c.named != "":

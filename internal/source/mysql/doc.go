@@ -1,5 +1,19 @@
 // Package mysql is the CDC connector for MySQL and MariaDB. It captures table changes from the row-based binlog.
 //
+// # Terms
+//
+//   - The log is Gesta's event log, and the stream is the database's binlog.
+//   - A feed is a running capture, from Connector.Open until an error or Close. A reconnect opens a new feed.
+//   - The checkpoint (type position) is stored in the log with the events, and is updated with JSON merge patches.
+//   - A gap means that changes may have been lost, and a stop that an operator must fix something. Both halt the
+//     source; see source.Gap and source.Stop.
+//   - A snapshot reads a table's existing rows, one query (chunk) at a time. A table is unread until it is complete.
+//   - A chunk's low and high watermarks are the GTID sets that its query certainly saw and may have seen.
+//   - A note records that a streamed transaction changed a row, so that a chunk does not overwrite it with older data.
+//   - A part is one of the commits into which an oversized transaction is split.
+//   - A lineage follows a table's columns through renames, so that excluded columns stay excluded.
+//   - An outbox is a table whose inserted rows are the events themselves.
+//
 // # Guarantees
 //
 //   - Only committed changes become events, one transaction at a time and in binlog order.
@@ -11,8 +25,7 @@
 //
 // # Upstream failures
 //
-// Each row of this table is tested against real servers of both products, where it applies to both. A gap means that
-// changes may have been lost; see source.Gap.
+// Each row of this table is tested against real servers of both products, where it applies to both.
 //
 //	situation                                        behavior
 //	a required binlog file was purged                a gap that lists the transactions

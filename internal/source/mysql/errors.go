@@ -13,10 +13,12 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
+// gap returns a *source.Gap, which stops the source because changes may have been lost. A resync repairs it.
 func gap(format string, args ...any) error {
 	return &source.Gap{Message: fmt.Sprintf(format, args...), Rereadable: true}
 }
 
+// stop returns a *source.Stop, which stops the source until an operator has fixed the cause.
 func stop(format string, args ...any) error {
 	return &source.Stop{Message: fmt.Sprintf(format, args...)}
 }

@@ -93,6 +93,7 @@ func (f *feed) passedEdit(l *lineage, passed gtids) bool {
 	return err == nil && at.within(passed)
 }
 
+// columnNames returns a relation's column names in lower case.
 func columnNames(of *cdc.Relation) []string {
 	names := make([]string, len(of.Columns))
 	for i, c := range of.Columns {

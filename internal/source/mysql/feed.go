@@ -131,6 +131,7 @@ func (f *feed) run(ctx context.Context) error {
 	}
 }
 
+// name returns the GTID of the split transaction, or "" if p is nil.
 func (p *part) name() string {
 	if p == nil {
 		return ""
@@ -149,18 +150,23 @@ func (n *recordingTranslator) Append(to []source.Event, c *cdc.Change, at cdc.Po
 	return n.Translator.Append(to, c, at)
 }
 
+// Next implements source.Feed.
 func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Take(ctx) }
 
+// Confirm implements source.Feed. The server is not notified, because it purges its binlog by age.
 func (f *feed) Confirm(number uint64) { f.queue.Confirm(number) }
 
+// Status implements source.Feed.
 func (f *feed) Status() source.FeedStatus { return f.state.Status() }
 
+// Close implements source.Feed.
 func (f *feed) Close() {
 	f.cancel(nil)
 	f.ended.Wait()
 	f.disconnect()
 }
 
+// disconnect closes the connection pool.
 func (f *feed) disconnect() {
 	if f.sql != nil {
 		_ = f.sql.Close() // no queries are running

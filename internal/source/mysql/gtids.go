@@ -30,8 +30,8 @@ func (g gtid) String() string {
 // gtids is a GTID set. In MySQL, it can hold any transactions. In MariaDB, it holds all transactions of each domain up
 // to a sequence number.
 //
-// go-mysql parses the text, but its set types are not used. They have no difference operation, and its MariaDB set moves
-// backward on an out-of-order GTID (0-1-7 plus 0-2-5 is 0-2-5), which would rewind the checkpoint.
+// go-mysql parses the text, but its set types are not used. They have no difference operation, and its MariaDB set
+// moves backward on an out-of-order GTID (0-1-7 plus 0-2-5 is 0-2-5), which would rewind the checkpoint.
 type gtids struct {
 	mariadb  bool
 	bySource map[string]numbers
@@ -177,6 +177,7 @@ func (s gtids) has(g gtid) bool {
 	return false
 }
 
+// add inserts g. In MariaDB, that also adds all earlier transactions of its domain.
 func (s gtids) add(g gtid) {
 	n := s.bySource[g.sourceID]
 	switch last := len(n.spans) - 1; {
@@ -254,6 +255,7 @@ func (s gtids) within(others gtids) bool {
 	return true
 }
 
+// without returns a copy of the set that lacks g.
 func (s gtids) without(g gtid) gtids {
 	return s.minus(gtids{s.mariadb, map[string]numbers{g.sourceID: {spans: []span{{g.number, g.number}}}}})
 }

@@ -116,6 +116,7 @@ func (f *feed) known(recheck bool) gtids {
 	return known
 }
 
+// cloneHeld returns a copy of a checkpoint's prepared XA transactions. It is never nil.
 func cloneHeld(all map[string]preparedTxn) map[string]preparedTxn {
 	if all == nil {
 		return map[string]preparedTxn{}

@@ -38,6 +38,7 @@ type alias struct {
 	Entry string `json:"entry"`
 }
 
+// excludes reports whether the column with this name is excluded.
 func (l *lineage) excludes(name string) bool { return len(l.excludedBy(name)) > 0 }
 
 // excludedBy returns the entries that exclude a name.
@@ -59,7 +60,8 @@ func (l *lineage) addAlias(a alias) {
 	}
 }
 
-// edit replaces the entries at the server position at. It reports whether that releases a renamed column.
+// edit replaces the entries after an operator has edited exclude_columns. at is the server's current GTID set. It
+// reports whether a renamed column is no longer excluded as a result, which requires a new snapshot.
 func (l *lineage) edit(entries []string, at string) (releases bool) {
 	releases = slices.ContainsFunc(l.Aliases, func(a alias) bool {
 		return !slices.Contains(entries, a.Entry) && !slices.Contains(entries, a.Name)

@@ -40,6 +40,7 @@ type listener struct {
 	text     []byte
 }
 
+// newListener returns a listener that passes the changes of the feed's tables to into.
 func newListener(ctx context.Context, f *feed, into *transactions) *listener {
 	l := &listener{feed: f, into: into, charsets: newCharsets(ctx, f.sql), wanted: map[string]*layout{}}
 	for _, t := range f.connector.tables {
@@ -50,6 +51,7 @@ func newListener(ctx context.Context, f *feed, into *transactions) *listener {
 	return l
 }
 
+// newParser returns a binlog parser that decodes rows through l.decode.
 func (l *listener) newParser() *replication.BinlogParser {
 	p := replication.NewBinlogParser()
 	if p.SetFlavor(mysql.MySQLFlavor); l.feed.server.mariadb {
@@ -125,6 +127,7 @@ func (l *listener) follow(ctx context.Context, known gtids) error {
 
 const kindAt = 4 // offset of the event type in the header
 
+// event processes one encoded event of the binlog stream.
 func (l *listener) event(raw []byte) error {
 	if len(raw) < replication.EventHeaderSize+l.checksum {
 		return malformed(errTruncated)
@@ -146,6 +149,8 @@ func (l *listener) event(raw []byte) error {
 	return l.parse(l.parser, raw, l.checksum)
 }
 
+// parse validates an encoded event, parses it with p and dispatches it. checksum is the length of its trailing
+// checksum.
 func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) (err error) {
 	if len(raw) < replication.EventHeaderSize+checksum {
 		return malformed(errTruncated)
@@ -305,6 +310,7 @@ func (f *feed) configuredName(key string) string {
 	return key
 }
 
+// rows converts the row images of a rows event into changes.
 func (l *listener) rows(e *replication.RowsEvent) error {
 	if len(e.Rows) == 0 {
 		return nil
@@ -377,6 +383,7 @@ func (l *listener) cells(into *[]cdc.Cell, of *layout, values []any, skipped []i
 	return row, lacks, nil
 }
 
+// uuidOf formats the 16-byte server UUID of a MySQL GTID.
 func uuidOf(sid []byte) string {
 	b := make([]byte, 36)
 	at := 0
@@ -391,4 +398,5 @@ func uuidOf(sid []byte) string {
 	return string(b)
 }
 
+// domainOf returns the source ID of a MariaDB replication domain.
 func domainOf(domain uint32) string { return strconv.FormatUint(uint64(domain), 10) }

@@ -36,6 +36,8 @@ func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
 	return err
 }
 
+// readInOrder reads the outbox in chunks. It emits each chunk once the binlog scan that fills newer has caught up with
+// the chunk's query.
 func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRows) error {
 	name := f.connector.tables[0].String()
 	t, err := f.find(ctx, name)
@@ -164,12 +166,14 @@ func (n *newRows) Append(to []source.Event, c *cdc.Change, _ cdc.Position) []sou
 	return to
 }
 
+// has reports whether the row with this key was inserted after the position.
 func (n *newRows) has(key string) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.keys[key]
 }
 
+// tooMany returns an error if more than maxNewRows keys have been collected.
 func (n *newRows) tooMany() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -27,7 +27,9 @@ type position struct {
 	Tables map[string]*tableState `json:"tables,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by name.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
-	// Began holds the log offset at which a table's snapshot began, for tables that already had rows in the log.
+	// Began holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When the
+	// snapshot completes, rows without an event after that offset no longer exist upstream and are deleted. It is set
+	// only for tables that already had rows in the log.
 	Began map[string]uint64 `json:"began,omitempty"`
 	// Resume is the recovery mode requested after a gap.
 	Resume string `json:"resume,omitempty"`
@@ -41,8 +43,8 @@ const (
 	resumeAccept = "accept"
 )
 
-// stamp identifies a transaction and its commit time. For MariaDB, Behind is the position of the transaction's
-// replication domain just before that transaction.
+// stamp identifies a transaction and its commit time, in Unix microseconds. Behind has the same meaning as in
+// preparedTxn.
 type stamp struct {
 	GTID   string `json:"gtid"`
 	Time   int64  `json:"time"`
@@ -56,17 +58,19 @@ type part struct {
 	Number int    `json:"number"` // number of the part
 }
 
-// preparedTxn is a prepared XA transaction. For MariaDB, Behind is the position of the transaction's replication domain
-// just before that transaction.
+// preparedTxn is an XA transaction that is prepared but not yet committed or rolled back. Behind is set only for
+// MariaDB. It is the server ID and sequence number of the preceding transaction in the same domain, such as 1-269, from
+// which the stream must restart to read this transaction again.
 type preparedTxn struct {
 	GTID   string `json:"gtid"`
 	Behind string `json:"behind,omitempty"`
 	// Since is when it was prepared, in Unix seconds.
 	Since int64 `json:"since"`
-	// Given is true if the transaction's rows have already been emitted, so that only its XA COMMIT remains to be read.
+	// Emitted is true if the transaction's rows are already in the log, so that only its XA COMMIT remains to be read.
 	Given bool `json:"given,omitempty"`
 }
 
+// readPosition decodes a checkpoint. An empty one belongs to a new source.
 func readPosition(at []byte) (p position, err error) {
 	if len(at) == 0 {
 		return p, nil

@@ -44,6 +44,7 @@ type server struct {
 const variables = `'log_bin', 'binlog_format', 'binlog_row_image', 'binlog_row_metadata', 'binlog_row_value_options', 'gtid_mode', 'log_replica_updates',
 	'log_slave_updates', 'lower_case_table_names', 'binlog_expire_logs_seconds', 'expire_logs_days', 'version'`
 
+// inspectServer reads the server variables that a source depends on.
 func inspectServer(ctx context.Context, db *sql.DB) (*server, error) {
 	all, err := queryRows(ctx, db, "show global variables where variable_name in ("+variables+")")
 	if err != nil {
@@ -95,6 +96,7 @@ func (s *server) executed(ctx context.Context, db *sql.DB) (gtids, error) {
 	return s.gtids(ctx, db, "select "+s.gtidVariable())
 }
 
+// gtids runs a query that returns a single GTID set, and parses it.
 func (s *server) gtids(ctx context.Context, db querier, query string) (gtids, error) {
 	all, err := queryRows(ctx, db, query)
 	if err != nil {

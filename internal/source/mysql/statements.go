@@ -65,6 +65,7 @@ func tokenize(text string) (all []string) {
 	return all
 }
 
+// letter reports whether c is a byte other than a digit that can occur in an unquoted identifier.
 func letter(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c == '$' || c >= 0x80
 }
@@ -215,6 +216,7 @@ func renamedFrom(from, to tableName) effect {
 	return effect{table: to, kind: tableRowsChanged, reason: "was renamed from " + from.String(), from: from}
 }
 
+// altered returns the effects of an ALTER statement, whose first word has been consumed.
 func (s *statement) altered() []effect {
 	s.skip("online", "ignore")
 	if !s.accept("table") {
@@ -242,6 +244,7 @@ func (s *statement) altered() []effect {
 	return []effect{{table: t, kind: tableDefined, renames: s.columnRenames()}}
 }
 
+// created returns the effects of a CREATE statement, whose first word has been consumed.
 func (s *statement) created() []effect {
 	replaces := s.accept("or", "replace")
 	if !s.accept("table") {
@@ -254,6 +257,7 @@ func (s *statement) created() []effect {
 	return []effect{{table: s.table(), kind: tableRowsChanged, reason: "was recreated"}}
 }
 
+// dropped returns the effects of a DROP statement, whose first word has been consumed.
 func (s *statement) dropped() (all []effect) {
 	if s.accept("database") || s.accept("schema") {
 		s.accept("if", "exists")

@@ -110,6 +110,7 @@ func (t *transactions) handle(h *replication.EventHeader, e replication.Event) e
 	return nil
 }
 
+// beginMySQL starts the transaction that a MySQL GTID event announces.
 func (t *transactions) beginMySQL(h *replication.EventHeader, e *replication.GTIDEvent) error {
 	if h.EventType == replication.ANONYMOUS_GTID_EVENT {
 		return stop("the binlog contains transactions without GTIDs; set gtid_mode to ON")
@@ -130,6 +131,7 @@ func (t *transactions) beginMySQL(h *replication.EventHeader, e *replication.GTI
 
 const preparedXA = 0x40 // MariaDB's GTID event flag for a prepared XA transaction
 
+// beginMariaDB starts the transaction that a MariaDB GTID event announces.
 func (t *transactions) beginMariaDB(h *replication.EventHeader, e *replication.MariadbGTIDEvent) error {
 	g := gtid{sourceID: domainOf(e.GTID.DomainID), server: e.GTID.ServerID, number: e.GTID.SequenceNumber}
 	err := t.begin(g, time.Unix(int64(h.Timestamp), 0), e.IsStandalone())
@@ -139,6 +141,8 @@ func (t *transactions) beginMariaDB(h *replication.EventHeader, e *replication.M
 	return err
 }
 
+// begin starts transaction g, which committed at the given time, and determines whether the checkpoint already covers
+// it. standalone means that the next statement completes it, unless that is BEGIN.
 func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
 	t.open, t.standalone, t.rows, t.saved, t.changes = true, standalone, 0, nil, nil
 	t.pos, t.behind = changePos{gtid: g, time: at, seen: g}, ""
@@ -190,6 +194,7 @@ func (t *transactions) statement(schema, text string) error {
 	return t.finish()
 }
 
+// partNumber returns how many parts of the current transaction have been emitted.
 func (t *transactions) partNumber() int {
 	if t.inParts() {
 		return t.part.Number
@@ -213,6 +218,7 @@ func (t *transactions) rollbackTo(name string) error {
 	return nil
 }
 
+// undo discards all but the given number of buffered events, for a rollback.
 func (t *transactions) undo(events int) {
 	if !t.covered && len(t.events) > events {
 		t.events = t.events[:events]
@@ -353,6 +359,7 @@ func (t *transactions) pendingChanges() patch {
 	return t.changes
 }
 
+// set replaces a section of the checkpoint update that is written with the current transaction.
 func (t *transactions) set(name string, value any) { t.pendingChanges()[name] = value }
 
 // checkpointPatch returns the pending checkpoint update and resets it.

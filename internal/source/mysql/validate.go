@@ -33,12 +33,14 @@ type scanner struct {
 	err  error
 }
 
+// fail records the first error and discards the remaining input.
 func (s *scanner) fail(err error) {
 	if s.rest = nil; s.err == nil {
 		s.err = err
 	}
 }
 
+// take returns the next n bytes without copying them.
 func (s *scanner) take(n uint64) []byte {
 	if n > uint64(len(s.rest)) {
 		s.fail(errTruncated)
@@ -173,6 +175,7 @@ func validateRows(e *replication.RowsEvent, kind replication.EventType, images [
 	return nil
 }
 
+// bit reports whether bit i of a bitmap is set. Bits beyond its end are not.
 func bit(bitmap []byte, i int) bool { return i/8 < len(bitmap) && bitmap[i/8]&(1<<(i%8)) != 0 }
 
 // image skips one row image. If partial is set, its JSON columns can hold differences instead of documents.

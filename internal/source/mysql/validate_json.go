@@ -44,6 +44,7 @@ type jsonValidator struct {
 	budget int // the bytes of the document that no element has used yet
 }
 
+// value checks one value of the given binary JSON type at the start of data.
 func (v *jsonValidator) value(typ byte, data []byte, depth int) error {
 	s := &scanner{rest: data}
 	switch typ {

@@ -24,6 +24,7 @@ const (
 	asBytes
 )
 
+// codecs maps cdc.Column.Type, which holds a form, to its codec.
 var codecs = map[uint32]codec{
 	uint32(asText): codec(asText), uint32(asNumber): codec(asNumber), uint32(asJSON): codec(asJSON), uint32(asLocal): codec(asLocal),
 	uint32(asInstant): codec(asInstant), uint32(asBytes): codec(asBytes),
@@ -98,6 +99,7 @@ func (c codec) Payload(text []byte) (data []byte, contentType string) {
 	return c.Append(nil, text), ""
 }
 
+// bytesPrefix precedes the hexadecimal digits of a binary value, as in PostgreSQL.
 const bytesPrefix = `\x`
 
 func appendBytes(to, value []byte) []byte { return hex.AppendEncode(append(to, bytesPrefix...), value) }

@@ -30,6 +30,7 @@ func (f *feed) watch(ctx context.Context) error {
 	}
 }
 
+// updateStatus publishes the source's position, lag and warnings. executed is the server's current GTID set.
 func (f *feed) updateStatus(executed gtids, warnings []string) {
 	f.merger.mu.Lock()
 	lag, place := time.Duration(0), f.merger.passed.String()

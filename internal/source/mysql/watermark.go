@@ -37,9 +37,11 @@ type note struct {
 	all   bool
 }
 
-// maxNotes limits the memory for notes.
+// maxNotes limits the number of streamed changes that a merger remembers during a snapshot. Beyond it, the merger
+// discards them, and the current query is repeated.
 const maxNotes = 200_000
 
+// newMerger returns a merger for a stream that has already emitted the given transactions.
 func newMerger(passed gtids) *merger {
 	return &merger{passed: passed.clone(), progressed: make(chan struct{}, 1)}
 }
@@ -70,6 +72,7 @@ func (b *merger) change(c *cdc.Change, at *changePos) {
 	b.bound()
 }
 
+// bound discards the notes if there are more than maxNotes. The caller holds b.mu.
 func (b *merger) bound() {
 	if len(b.notes) > maxNotes {
 		b.notes, b.lost = nil, true
@@ -97,7 +100,8 @@ func (b *merger) forget() {
 	b.notes, b.lost = nil, true
 }
 
-// pass records that the binlog stream has emitted transaction g, and signals that progress on b.progressed.
+// pass records that the binlog stream has emitted transaction g, which committed at the given time. It wakes a snapshot
+// that is waiting for the stream to reach its high watermark.
 func (b *merger) pass(g gtid, at time.Time) {
 	b.mu.Lock()
 	b.passed.add(g)
@@ -124,6 +128,7 @@ func (b *merger) begin() gtids {
 	return b.passed.clone()
 }
 
+// end stops recording changes, because no snapshot is running.
 func (b *merger) end() {
 	b.mu.Lock()
 	defer b.mu.Unlock()

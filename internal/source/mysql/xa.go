@@ -18,6 +18,8 @@ type xaStates struct {
 	decided map[string]gtid
 }
 
+// undecided holds the buffered events and merger notes of a prepared XA transaction. large means that they were
+// discarded and must be read from the binlog again if it commits.
 type undecided struct {
 	events []source.Event
 	notes  []note
@@ -28,6 +30,7 @@ type undecided struct {
 // maxBufferedXABytes limits the memory for the rows of prepared transactions.
 const maxBufferedXABytes = 16 << 20
 
+// begin starts the rows of an XA transaction. They are buffered unless it is already known to be committed.
 func (x *xaStates) begin(t *transactions) {
 	t.standalone = false
 	if commit, decided := x.decided[t.pos.gtid.String()]; decided {
@@ -130,6 +133,7 @@ func (x *xaStates) commit(t *transactions, name string) error {
 	return t.finish()
 }
 
+// forget removes the state of an XA transaction that has been committed or rolled back.
 func (x *xaStates) forget(t *transactions, name string) {
 	if u := x.waiting[name]; u != nil {
 		x.bytes -= u.bytes

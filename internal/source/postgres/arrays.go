@@ -20,6 +20,7 @@ func (r *arrayReader) append(to []byte) (out []byte, ok bool) {
 	return out, ok && r.at == len(r.text)
 }
 
+// braces parses one brace-enclosed dimension at the given nesting depth and appends it as a JSON list.
 func (r *arrayReader) braces(to []byte, depth int) (out []byte, ok bool) {
 	if depth > maxDepth || !r.take('{') {
 		return to, false
@@ -46,6 +47,7 @@ func (r *arrayReader) braces(to []byte, depth int) (out []byte, ok bool) {
 	}
 }
 
+// take consumes the next byte if it is c, and reports whether it did.
 func (r *arrayReader) take(c byte) bool {
 	if r.at == len(r.text) || r.text[r.at] != c {
 		return false
@@ -54,6 +56,7 @@ func (r *arrayReader) take(c byte) bool {
 	return true
 }
 
+// item parses one quoted or unquoted element and appends it as JSON.
 func (r *arrayReader) item(to []byte) (out []byte, ok bool) {
 	if r.take('"') {
 		if !r.quoted() {

@@ -6,6 +6,7 @@ import (
 	"slices"
 )
 
+// attributesSQL lists all columns of the table with OID $1, including dropped ones, in attribute order.
 const attributesSQL = `select a.attname, a.attisdropped, a.attgenerated <> '', n.nspname, c.relname
 	from pg_attribute a join pg_class c on c.oid = a.attrelid join pg_namespace n on n.oid = c.relnamespace
 	where a.attrelid = $1 and a.attnum > 0 order by a.attnum`
@@ -64,6 +65,7 @@ func attributeNumbers(ctx context.Context, sql session, rel *Relation) ([]int, e
 	return numbers, nil
 }
 
+// errAltered returns the transient error for a table whose definition changed while it was being read.
 func errAltered(rel *Relation) error {
 	return fmt.Errorf("table %s.%s was altered during its snapshot; reconnecting", rel.Schema, rel.Table)
 }

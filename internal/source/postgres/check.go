@@ -62,6 +62,7 @@ func (f *feed) checkPublishable(ctx context.Context) error {
 	return nil
 }
 
+// checkOutbox returns an error if the outbox table lacks a required column.
 func (f *feed) checkOutbox(ctx context.Context) error {
 	rel, err := f.types.relation(ctx, f.sql, f.tables[0], nil)
 	if err != nil {
@@ -126,6 +127,7 @@ func (f *feed) checkExcluded(ctx context.Context) (notes []string, err error) {
 	return f.connector.rows.CheckExcluded(all)
 }
 
+// partitionIdentitiesSQL lists the tables with REPLICA IDENTITY FULL that have partitions without it.
 const partitionIdentitiesSQL = `select t.relname, string_agg(c.relname, ', ' order by c.relname) from json_array_elements_text($1::json) w
 	join pg_class t on t.oid = w::oid and t.relkind = 'p' and t.relreplident = 'f' cross join lateral pg_partition_tree(t.oid) l
 	join pg_class c on c.oid = l.relid where l.isleaf and c.relreplident <> 'f' group by t.relname`

@@ -43,6 +43,7 @@ type snapshotter struct {
 	active bool
 }
 
+// newSnapshotter returns a feed's snapshotter. to converts both snapshot rows and streamed changes into events.
 func newSnapshotter(f *feed, to translator) *snapshotter {
 	rows, _ := to.(*cdc.Events) // nil for an outbox, whose rows have no streams of their own
 	return &snapshotter{feed: f, translator: to, streams: cdc.Streams{Events: rows, Written: f.connector.written, Queue: f.queue}, session: f.connector.name + " " + strconv.FormatInt(time.Now().UnixNano(), 36), written: make(chan bool, 1),
@@ -108,6 +109,7 @@ func (c *snapshotter) run(ctx context.Context) (err error) {
 	return nil
 }
 
+// read takes the snapshot of one table, chunk by chunk, starting after the key in the checkpoint.
 func (c *snapshotter) read(ctx context.Context, t *table) error {
 	q, err := c.queryOf(ctx, t)
 	if err != nil {
@@ -158,7 +160,8 @@ func (c *snapshotter) emitWatermark(ctx context.Context, found *chunk) error {
 	return err
 }
 
-// awaitFence waits for the end of all transactions whose changes the merger may not have recorded.
+// awaitFence waits until all transactions older than the merger's fence have ended. The merger may not have recorded
+// their changes, so the next query must see them.
 func (c *snapshotter) awaitFence(ctx context.Context) error {
 	tick := time.NewTicker(visibilityInterval)
 	defer tick.Stop()
@@ -180,6 +183,8 @@ func (c *snapshotter) awaitFence(ctx context.Context) error {
 	}
 }
 
+// pollFence sets the merger's fence to a new transaction ID unless set is true, and then checks whether all older
+// transactions have ended.
 func (c *snapshotter) pollFence(ctx context.Context, set bool) error {
 	if !set {
 		all, err := c.sql.run(ctx, "select pg_current_xact_id()")
@@ -215,10 +220,12 @@ type tableQuery struct {
 	order    string
 }
 
+// keyOrderSQL lists the key columns of the table with OID $1, in index order.
 const keyOrderSQL = `select a.attname from pg_class c join pg_index i on i.indrelid = c.oid and case c.relreplident when 'i' then i.indisreplident else i.indisprimary end,
 	unnest(i.indkey) with ordinality k(attnum, place) join pg_attribute a on a.attnum = k.attnum
 	where c.oid = $1 and a.attrelid = c.oid and k.place <= i.indnkeyatts order by k.place`
 
+// queryOf builds the snapshot query for a table's current definition.
 func (c *snapshotter) queryOf(ctx context.Context, t *table) (*tableQuery, error) {
 	if _, err := c.sql.run(ctx, beginLocked(t)); err != nil {
 		return nil, err
@@ -298,8 +305,9 @@ func unsendable(err error) bool {
 	return slices.Contains([]string{"XX000", "54000", "22P05", "22021"}, sqlState(err))
 }
 
-// refused handles a row that the server failed to send with the error why. It queries only the key of the first row
-// that follows after, and returns a chunk with that key and the reason.
+// refused handles a row that the server failed to send, for example because a value is too large. why is the server's
+// error, and after is the key of the preceding row. It returns a one-row chunk with only the row's key and the reason,
+// so that the snapshot can report the row and continue.
 func (c *snapshotter) refused(ctx context.Context, q *tableQuery, after []string, why error) (*chunk, error) {
 	keyOnly := *q
 	keyOnly.sql = q.keyOnly
@@ -330,10 +338,12 @@ func (c *snapshotter) collectRows(ctx context.Context, result *pgconn.ResultRead
 	return size, cut, err
 }
 
+// cancelled is the SQLSTATE of a query that was canceled on request.
 const cancelled = "57014"
 
 func (q *tableQuery) keyOf(row []Cell) []string { return keyTexts(row, q.keys) }
 
+// keyTexts returns the text of a row's key columns, whose indexes are keys.
 func keyTexts(row []Cell, keys []int) []string {
 	texts := make([]string, len(keys))
 	for i, k := range keys {

@@ -16,6 +16,8 @@ type typeCache map[uint32]resolvedType
 // resolvedType is a type with domains replaced by their base types, and with the element type of an array.
 type resolvedType struct{ base, element uint32 }
 
+// resolveTypeSQL follows the domain with OID $1 to its base type, and returns that type and its array element type or
+// 0.
 const resolveTypeSQL = `with recursive b as (select oid, typbasetype, typelem, typtype, typcategory from pg_type where oid = $1
 	union all select t.oid, t.typbasetype, t.typelem, t.typtype, t.typcategory from b join pg_type t on b.typtype = 'd' and t.oid = b.typbasetype)
 	select oid, case when typcategory = 'A' then typelem else 0 end from b where typtype <> 'd'`
@@ -48,6 +50,7 @@ func (k typeCache) resolve(ctx context.Context, sql session, oid uint32) (resolv
 	return found, nil
 }
 
+// number parses an OID or attribute number from the catalog.
 func number(s string) uint32 {
 	n, _ := strconv.ParseUint(s, 10, 32) // the catalog always returns valid numbers
 	return uint32(n)

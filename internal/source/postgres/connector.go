@@ -77,6 +77,7 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 	return o, err
 }
 
+// newOrigin returns a connector for the given settings. It parses the URL but does not connect.
 func newOrigin(set settings, translate func() translator) (*Connector, error) {
 	words := redact.Of(redact.Passwords(set.url)...)
 	if set.hidden {
@@ -247,7 +248,8 @@ func (f *feed) resetCheckpoint(ctx context.Context, unread bool) error {
 	return nil
 }
 
-// openExisting resumes from the checkpoint if the server still has all later changes.
+// openExisting resumes from the checkpoint if the server still has all later changes. If an operator has accepted a
+// gap, it continues from the slot's position or from a new slot instead.
 func (f *feed) openExisting(ctx context.Context) error {
 	s, err := findSlot(ctx, f.sql, f.at.Slot, f.server.version)
 	if err != nil {

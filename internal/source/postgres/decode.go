@@ -48,6 +48,7 @@ type decoder struct {
 	old, new  []Cell
 }
 
+// errShort means that a message ends before all of its fields.
 var errShort = errors.New("message is truncated")
 
 // decode decodes one message into m.
@@ -85,6 +86,7 @@ func (d *decoder) decode(b []byte, m *message) error {
 	return nil
 }
 
+// relation decodes a Relation message, which describes a table's columns, and remembers it for later rows.
 func (d *decoder) relation(r *reader, m *message) {
 	rel := &Relation{ID: r.uint32(), Schema: string(r.text()), Table: string(r.text()), Identity: r.byte()}
 	if rel.Schema == "" {
@@ -109,6 +111,7 @@ func (d *decoder) relation(r *reader, m *message) {
 	}
 }
 
+// table reads a table OID and returns the latest Relation for it. An unknown OID sets r.err.
 func (d *decoder) table(r *reader) *Relation {
 	id := r.uint32()
 	rel := d.relations[id]
@@ -118,6 +121,7 @@ func (d *decoder) table(r *reader) *Relation {
 	return rel
 }
 
+// row decodes an Insert, Update or Delete message into m.change.
 func (d *decoder) row(r *reader, m *message) {
 	rel := d.table(r)
 	if r.err != nil {
@@ -147,6 +151,7 @@ func (d *decoder) row(r *reader, m *message) {
 	m.change.New = d.new
 }
 
+// truncate decodes the list of tables in a Truncate message.
 func (d *decoder) truncate(r *reader, m *message) {
 	count := int(r.uint32())
 	r.byte() // the CASCADE and RESTART IDENTITY flags
@@ -165,6 +170,7 @@ type reader struct {
 	err  error
 }
 
+// take returns the next n bytes without copying them.
 func (r *reader) take(n int) []byte {
 	if n < 0 || n > len(r.rest) {
 		r.rest, r.err = nil, errShort
@@ -217,8 +223,10 @@ func (r *reader) text() []byte {
 // epoch is the zero point of PostgreSQL's timestamps.
 var epoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 
+// time reads a timestamp, which counts microseconds since epoch.
 func (r *reader) time() time.Time { return epoch.Add(time.Duration(r.uint64()) * time.Microsecond) }
 
+// cells reads a row (TupleData) with the given columns, reusing the memory of into.
 func (r *reader) cells(into []Cell, columns []Column) []Cell {
 	if count := int(r.uint16()); count != len(columns) && r.err == nil {
 		r.err = fmt.Errorf("a row has %d columns, but the table has %d", count, len(columns))

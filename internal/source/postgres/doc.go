@@ -1,6 +1,21 @@
 // Package postgres is the CDC connector for PostgreSQL. It captures table changes through logical replication with the
 // pgoutput plugin.
 //
+// # Terms
+//
+//   - The log is Gesta's event log, and the stream is the database's logical replication stream.
+//   - A feed is a running capture, from Connector.Open until an error or Close. A reconnect opens a new feed.
+//   - The checkpoint (type position) is stored in the log with the events, and is updated with JSON merge patches.
+//   - A gap means that changes may have been lost, and a stop that an operator must fix something. Both halt the
+//     source; see source.Gap and source.Stop.
+//   - A snapshot reads a table's existing rows, one query (chunk) at a time. A table is unread until it is complete.
+//   - A watermark is a logical message, written after a chunk's query, that marks the chunk's place in the stream. The
+//     fence is a transaction ID: chunk queries wait until all older transactions have ended.
+//   - A note records that a streamed transaction changed a row, so that a chunk does not overwrite it with older data.
+//   - A part is one of the commits into which an oversized transaction is split.
+//   - A lineage follows a table's columns through renames, so that excluded columns stay excluded.
+//   - An outbox is a table whose inserted rows are the events themselves.
+//
 // # Guarantees
 //
 //   - Only committed changes become events, one transaction at a time and in commit order.
@@ -11,12 +26,12 @@
 //
 // # Upstream failures
 //
-// Each row of this table is tested against a real server. A gap means that changes may have been lost; see source.Gap.
+// Each row of this table is tested against a real server.
 //
 //	situation                                           behavior
 //	the log accepts no writes for a long time           the session stays alive; the slot is released after ten minutes
 //	only other tables are written                       the checkpoint advances and is confirmed every 16 MiB
-//	the server shuts down                               the source confirms at once, or disconnects after 5 s
+//	the server shuts down                               the source confirms what it has stored, or disconnects after 5 s
 //	the server crashes and resends changes              changes that are already committed are skipped
 //	an older session holds the slot                     it is terminated, or reported if that is not permitted
 //	the slot is dropped, advanced, recreated or lost    a gap
@@ -24,7 +39,7 @@
 //	a standby is promoted                               the source continues; a gap if captured changes were lost
 //	the old primary is still running                    rejected until the address points to the new primary
 //	a major version upgrade                             a gap, until an operator accepts the new history
-//	a transaction stays open                            it is reported; a new slot waits, and an existing one is kept
+//	a transaction stays open                            it is reported; it delays slot creation; an existing slot is kept
 //	the slot retains too much WAL or catalog data       the slot is dropped, which causes a gap
 //	the source is treated as a synchronous standby      it disconnects
 //	a table has or gets no replica identity             only its inserts are published, so that updates keep working

@@ -97,6 +97,7 @@ func (e *exclusions) seed(name tableName, m *tableState) {
 	}
 }
 
+// entries returns the column names that exclude_columns lists for a table.
 func (e *exclusions) entries(name tableName) []string {
 	return e.feed.connector.rows.ExcludedNames(name[0], name[1])
 }
@@ -226,7 +227,8 @@ func (e *exclusions) store(ctx context.Context, oid string, l *lineage) error {
 	return err
 }
 
-// resolve flags the excluded columns of a relation that the stream described in the transaction at.
+// resolve returns rel with its excluded columns marked. rel comes from a Relation message of the transaction at
+// position at, so it has the column names of that time. The source stops if they cannot be identified.
 func (e *exclusions) resolve(ctx context.Context, rel *Relation, at changePos) (*Relation, error) {
 	name := tableName{rel.Schema, rel.Table}
 	if !e.applies(rel) {
@@ -263,7 +265,8 @@ func (e *exclusions) applies(rel *Relation) bool {
 	return e.tracks(oidOf(rel), tableName{rel.Schema, rel.Table})
 }
 
-// flag flags the excluded columns of a relation that was read from the catalog, given their attribute numbers.
+// flag returns rel with its excluded columns marked. rel was read from the catalog, and numbers holds the attribute
+// number of each of its columns.
 func (e *exclusions) flag(ctx context.Context, rel *Relation, numbers []int) (*Relation, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()

@@ -65,6 +65,8 @@ func (f *feed) begin(ctx context.Context) {
 	})
 }
 
+// run creates the slot if there is none, reads the existing rows of an outbox, and then streams changes until an error
+// occurs.
 func (f *feed) run(ctx context.Context) (err error) {
 	snapshot := ""
 	if f.at.At == 0 {
@@ -163,6 +165,8 @@ type streamListener struct {
 
 func (l *streamListener) message(b []byte) error { return l.into.handle(b) }
 
+// idle handles a keepalive. It writes the checkpoint at once if the server awaits a confirmation or a Drain call is
+// waiting.
 func (l *streamListener) idle(end LSN, asked bool) error {
 	if asked && l.into.open { // nothing new can be confirmed within a transaction
 		return l.stream.status(false)
@@ -187,8 +191,10 @@ func (l *streamListener) notice(e *pgconn.PgError) error {
 	return nil
 }
 
+// Next implements source.Feed.
 func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Take(ctx) }
 
+// Confirm implements source.Feed. It lets the server discard the WAL up to the end of the given batch.
 func (f *feed) Confirm(number uint64) {
 	upTo := f.queue.Confirm(number)
 	if st := f.stream.Load(); st != nil {
@@ -196,8 +202,10 @@ func (f *feed) Confirm(number uint64) {
 	}
 }
 
+// Status implements source.Feed.
 func (f *feed) Status() source.FeedStatus { return f.state.Status() }
 
+// Close implements source.Feed.
 func (f *feed) Close() {
 	f.cancel(nil)
 	f.ended.Wait()

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
+// gap returns a *source.Gap, which stops the source because changes may have been lost. A resync repairs it.
 func gap(format string, args ...any) error {
 	return &source.Gap{Message: fmt.Sprintf(format, args...), Rereadable: true}
 }

@@ -33,10 +33,12 @@ type attribute struct {
 
 func (a *attribute) excluded() bool { return len(a.ExcludedBy) > 0 }
 
+// knownAs reports whether the column has or ever had the given name.
 func (a *attribute) knownAs(name string) bool {
 	return a.Name == name || slices.Contains(a.Former, name)
 }
 
+// exclude records that the given entries of exclude_columns apply to the column.
 func (a *attribute) exclude(entries ...string) {
 	a.ExcludedBy = slices.Compact(slices.Sorted(slices.Values(slices.Concat(a.ExcludedBy, entries))))
 }

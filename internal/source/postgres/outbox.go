@@ -67,6 +67,7 @@ func (f *feed) beginSnapshot(ctx context.Context, snapshot string) error {
 	}
 }
 
+// readTable queues the events for all rows of the outbox table. It runs in the transaction of beginSnapshot.
 func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 	columns, where, err := f.connector.publications.parts(ctx, f.sql, t, f.server.version)
 	if err != nil {
@@ -117,8 +118,8 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 	return nil
 }
 
-// parts returns a table's published columns and row filter. Both exist only in a user-managed publication on PostgreSQL
-// 15 or later.
+// parts returns a table's published columns and row filter. Both are empty unless the user manages the publication and
+// the server is PostgreSQL 15 or later. version is server_version_num.
 func (p publications) parts(ctx context.Context, sql session, t *table, version int) (columns []string, where string, err error) {
 	columns, where, published, err := p.lookUp(ctx, sql, t, version)
 	if err == nil && !published {

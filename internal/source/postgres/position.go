@@ -53,8 +53,9 @@ type position struct {
 	Tables map[string]*tableState `json:"tables,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by table OID.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
-	// Began holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. It is set only
-	// for tables that already had rows in the log.
+	// Began holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When the
+	// snapshot completes, rows without an event after that offset no longer exist upstream and are deleted. It is set
+	// only for tables that already had rows in the log.
 	Began map[string]uint64 `json:"began,omitempty"`
 	// Resume is the recovery mode requested after a gap.
 	Resume string `json:"resume,omitempty"`
@@ -76,6 +77,7 @@ type part struct {
 	Number  int    `json:"number"` // number of the part
 }
 
+// readPosition decodes a checkpoint. An empty one belongs to a new source.
 func readPosition(at []byte) (p position, err error) {
 	if len(at) == 0 {
 		return p, nil

@@ -19,6 +19,7 @@ type publications struct {
 // base name, which makes it unique.
 func (p publications) inserts() string { return p.name[max(0, len(p.name)-55):] + "_inserts" }
 
+// names returns the names of the publications to stream.
 func (p publications) names() []string {
 	if p.foreign {
 		return []string{p.name}
@@ -150,6 +151,7 @@ func (p publications) broken(ctx context.Context, sql session, version int, outb
 const omittedOperationsSQL = `select regexp_replace(string_agg(kind, ', '), ', (\w+)$', ' or \1') from pg_publication, lateral (values ('insert', pubinsert), ('update', pubupdate or $2::bool),
 	('delete', pubdelete or $2::bool), ('truncate', pubtruncate or $2::bool)) k(kind, has) where pubname = $1 and not has having count(*) > 0`
 
+// omittedOperations warns about the operations that the source needs and the publication does not publish.
 func (p publications) omittedOperations(ctx context.Context, sql session, outbox bool) (warnings []string, err error) {
 	all, err := sql.query(ctx, omittedOperationsSQL, p.name, strconv.FormatBool(outbox))
 	for _, row := range all {

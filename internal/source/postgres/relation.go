@@ -32,6 +32,7 @@ const (
 	opTruncate = cdc.Truncate
 )
 
+// notUTF8 is the reason that is reported for a row whose text cannot be stored as JSON.
 const notUTF8 = "the row contains invalid UTF-8, which the database encoding SQL_ASCII permits"
 
 // databaseOf returns the cdc.Database for a PostgreSQL source.
@@ -51,6 +52,7 @@ func translatorOf(s *resource.Source) func() translator {
 	return func() translator { return &cdc.Outbox{Source: s, Of: databaseOf(s.Postgres)} }
 }
 
+// newRowEvents returns the translator that turns each row change into an event of that row's stream.
 func newRowEvents(s *resource.Source) *cdc.Events {
 	return cdc.NewEvents(s, databaseOf(s.Postgres))
 }
@@ -95,4 +97,5 @@ func (c *codec) Payload(text []byte) (data []byte, contentType string) {
 	return c.Append(nil, text), ""
 }
 
+// bytea is the OID of the bytea type.
 const bytea = 17

@@ -22,12 +22,15 @@ type server struct {
 	end      LSN
 }
 
+// stop returns a *source.Stop, which stops the source until an operator has fixed the cause.
 func stop(format string, args ...any) error {
 	return &source.Stop{Message: fmt.Sprintf(format, args...)}
 }
 
+// startTimeSQL returns the time at which the server process started.
 const startTimeSQL = "select extract(epoch from pg_postmaster_start_time())"
 
+// serverSQL reads the properties that inspectServer checks.
 const serverSQL = `select current_setting('server_version_num'), current_setting('wal_level'), pg_is_in_recovery(),
 	exists(select from pg_roles where rolname = current_user and (rolreplication or rolsuper))
 		or exists(select from pg_roles where rolname = 'rds_replication' and pg_has_role(current_user, oid, 'member')),

@@ -84,6 +84,7 @@ func (s session) query(ctx context.Context, sql string, params ...string) (rows,
 	return textsOf(result), result.Err
 }
 
+// textsOf converts a query result to strings.
 func textsOf(result *pgconn.Result) rows {
 	all := make(rows, len(result.Rows))
 	for i, row := range result.Rows {

@@ -20,8 +20,8 @@ const (
 	// readTimeout ends a silent connection. The server can be silent for minutes while it decodes changes to other
 	// tables.
 	readTimeout = 10 * time.Minute
-	// confirmTimeout is how long a server that requests confirmation, usually to shut down, waits for its changes to be
-	// committed.
+	// confirmTimeout limits how long the server is kept waiting when it requests a confirmation, usually to shut down.
+	// If its changes are not committed to the log by then, the source disconnects.
 	confirmTimeout = 5 * time.Second
 	// senderTimeout is the session's wal_sender_timeout. With a shorter one, the server would request confirmations
 	// constantly.
@@ -62,6 +62,7 @@ func startStream(s session, slot string, from LSN, publications []string) (*stre
 	return st, nil
 }
 
+// awaitStart waits until the server has acknowledged START_REPLICATION.
 func (s *stream) awaitStart() error {
 	for {
 		m, err := s.receive()
@@ -121,6 +122,7 @@ func (s *stream) run(to listener) error {
 	}
 }
 
+// forward passes one streaming replication message, either WAL data or a keepalive, to the listener.
 func forward(b []byte, to listener) error {
 	switch {
 	case len(b) >= 25 && b[0] == 'w': // the header holds the message's LSN, the end of the WAL and the server's time
@@ -212,6 +214,7 @@ func (s *stream) status(probe bool) error {
 	return s.write(b)
 }
 
+// write sends an encoded protocol message. It is safe for concurrent use.
 func (s *stream) write(b []byte) error {
 	s.writing.Lock()
 	defer s.writing.Unlock()

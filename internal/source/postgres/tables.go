@@ -98,6 +98,7 @@ func (f *feed) requireTables(tables int) error {
 	return stop("table %s not found; create it, or remove it from the source", f.absent[0])
 }
 
+// checkSupported returns an error with the remedy if the table cannot be captured. row is its row of tablesSQL.
 func (t *table) checkSupported(row []string, sql session) error {
 	switch {
 	case t.kind != "r" && t.kind != "p":

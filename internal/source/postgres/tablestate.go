@@ -140,6 +140,7 @@ func (m *tableState) changed(now *tableState) string {
 // column splits an entry of tableState.Columns into default flag, number, type, modifier and name.
 func column(text string) []string { return strings.SplitN(text, " ", 5) }
 
+// changedColumn returns why a column requires a new snapshot, or "". now is its current entry, split by column.
 func (m *tableState) changedColumn(now []string) string {
 	namesake := false
 	for _, c := range m.Columns {
@@ -158,6 +159,7 @@ func (m *tableState) changedColumn(now []string) string {
 	return ""
 }
 
+// changedParts returns why a change of the leaf partitions requires a new snapshot, or "".
 func (m *tableState) changedParts(now []string) string {
 	for _, was := range m.Parts {
 		oid, _, _ := strings.Cut(was, " ")

@@ -51,7 +51,7 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 	return err
 }
 
-// layout caches the published columns of a table.
+// layout caches which columns of a table are published, so that fetching a TOAST value needs no catalog query.
 type layout struct {
 	rel         *Relation
 	numbers     []int
@@ -88,9 +88,8 @@ func (f *feed) lockLayout(ctx context.Context, t *table) (*layout, error) {
 	return f.layouts[t.oid], nil
 }
 
-// fetchCaptured queries the table for the values of the missing columns, skipping those that the layout l does not
-// publish and those that are excluded. The check is needed because the table can be ahead of the stream, so a column
-// name may by now refer to such a column.
+// fetchCaptured is like fetch, but skips the missing columns that are excluded or that are not among the published
+// columns in l. The table can be ahead of the stream, so a name from the stream may by now refer to such a column.
 func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing []string, l *layout) (bool, error) {
 	rel, err := f.excluded.flag(ctx, l.rel, l.numbers)
 	if err != nil {

@@ -42,7 +42,7 @@ type transactions struct {
 	events  []source.Event
 	bytes   int
 	message message
-	lost    patch // marks the selected tables of which the transaction's changes were skipped
+	lost    patch // checkpoint updates for the selected tables whose changes were skipped in this transaction
 }
 
 // handle processes one pgoutput message.
@@ -76,6 +76,7 @@ func (t *transactions) handle(b []byte) error {
 	return nil
 }
 
+// begin starts a transaction and determines whether the checkpoint already covers it.
 func (t *transactions) begin(m *message) error {
 	t.open, t.commit, t.changes = true, m.commit, 0
 	t.pos = changePos{lsn: m.commit, time: m.time, xid: m.xid}
@@ -154,6 +155,7 @@ func (t *transactions) split(count int) error {
 	return t.emit(source.Batch{Events: events, Patch: t.withLost(patch{"at": t.at, "part": next})}, t.at)
 }
 
+// finish handles a Commit message. It emits the transaction's remaining events with the new position.
 func (t *transactions) finish(m *message) error {
 	t.open = false
 	if t.covered {
@@ -177,7 +179,8 @@ func (t *transactions) finish(m *message) error {
 	return t.emit(source.Batch{Events: events, Patch: positionPatch(t.at)}, t.at)
 }
 
-// withLost encodes a checkpoint update together with the pending marks of tables that lost changes.
+// withLost encodes the checkpoint update p. It adds, and then clears, the entries of t.lost, which make the next feed
+// take a new snapshot of the tables whose changes were skipped.
 func (t *transactions) withLost(p patch) []byte {
 	if t.lost != nil {
 		p["tables"], t.lost = t.lost, nil
@@ -206,6 +209,7 @@ func (t *transactions) flushIfIdle() error {
 	return t.flush()
 }
 
+// flush emits a batch that only writes the current position to the checkpoint.
 func (t *transactions) flush() error {
 	t.written = t.at
 	return t.emit(source.Batch{Patch: positionPatch(t.at), Due: true}, t.at)

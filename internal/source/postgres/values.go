@@ -55,6 +55,7 @@ type codec struct {
 	delimiter byte // delimiter between an array's elements
 }
 
+// codecOf returns the codec for a column's type.
 func codecOf(c *Column) *codec {
 	element := c.Element
 	if element == 0 {
@@ -84,6 +85,7 @@ func (c *codec) Append(to, text []byte) []byte {
 	return jsonquote.AppendUnvalidated(to, text)
 }
 
+// appendAs appends a scalar value as JSON in the given form, or as a string if it does not fit that form.
 func appendAs(to []byte, f form, text []byte) []byte {
 	switch {
 	case f == asBool && (string(text) == "t" || string(text) == "true"): // the long form comes from a stream key

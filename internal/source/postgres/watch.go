@@ -53,6 +53,7 @@ func (f *feed) watch(ctx context.Context) error {
 	}
 }
 
+// poll runs one round of checks and updates the feed's warnings. An error ends the feed.
 func (w *watcher) poll(ctx context.Context) error {
 	if w.queue.Stuck(w.connector.stuckAfter) {
 		return fmt.Errorf("changes have not been consumed for %s; releasing the replication slot", w.connector.stuckAfter)
@@ -76,6 +77,8 @@ func (w *watcher) poll(ctx context.Context) error {
 	return w.compare(ctx)
 }
 
+// identitiesSQL lists the tables in the inserts-only publication $2, and those in the main publication $1 that have
+// lost their replica identity or key.
 const identitiesSQL = `select n.nspname, t.relname, p.pubname = $2, ` + keyed + `, l.identified
 	from pg_publication p join pg_publication_rel r on r.prpubid = p.oid join pg_class t on t.oid = r.prrelid
 	join pg_namespace n on n.oid = t.relnamespace cross join lateral (select ` + allIdentified + ` as identified) l
@@ -121,6 +124,7 @@ func (w *watcher) protectUpdates(ctx context.Context) (warnings []string, err er
 	return warnings, nil
 }
 
+// slotUsageSQL reads the fields of slotUsage for the slot named $1.
 const slotUsageSQL = `select pg_current_wal_flush_lsn(), confirmed_flush_lsn, pg_wal_lsn_diff(pg_current_wal_flush_lsn(), restart_lsn)::bigint,
 	age(catalog_xmin), (select sync_state from pg_stat_replication where pid = active_pid)
 	from pg_replication_slots where slot_name = $1 and confirmed_flush_lsn is not null`

@@ -16,8 +16,9 @@ import "slices"
 //
 // A merger performs no I/O and has no clock. The caller must call note for every streamed change.
 type merger struct {
-	notes       []note
-	fence       uint64 // ID of a transaction that began after recording started, or 0
+	notes []note
+	// ID of a transaction that began after recording started, or 0; queries wait for all older ones to end
+	fence       uint64
 	fencePassed bool   // all transactions older than the fence have ended
 	chunk       *chunk // the chunk that is waiting for its watermark
 	watermarks  int
@@ -33,8 +34,9 @@ type note struct {
 	lacks   []string // TOAST columns that the stream omitted
 }
 
-// maxNotes limits the number of streamed changes that a merger records. Beyond it, the merger discards them, and the
-// next chunk query waits until the transactions that are open at that point have ended (see merger.fence).
+// maxNotes limits the number of streamed changes that a merger remembers during a snapshot. Beyond it, the merger
+// discards them and the pending chunk, and the query is repeated once all transactions that were open at that point
+// have ended.
 const maxNotes = 200_000
 
 // chunk is the result of one snapshot query.
@@ -45,7 +47,8 @@ type chunk struct {
 	numbers []int // the attribute numbers of the columns
 	rows    [][]Cell
 	keys    []int // indexes of the key columns, in sort order
-	// refused, if set, explains why the chunk's only row has just its key.
+	// refused is set if the server could not send the chunk's only row. It holds the reason, and the row has only its
+	// key.
 	refused string
 	last    []string // key of the last row in text form, or nil at the end of the table
 }
