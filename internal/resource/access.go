@@ -23,39 +23,39 @@ type Access struct {
 	Subscriptions []string `json:"subscriptions,omitempty"`
 }
 
-func (a *Access) fill() {}
+func (a *Access) setDefaults() {}
 
-func (a *Access) check(refuse refuseFunc) {
+func (a *Access) check(report reportFunc) {
 	if len(a.Subjects) == 0 {
-		refuse("subjects", "is empty; list at least one subject, for example token:billing")
+		report("subjects", "is empty; list at least one subject, for example token:billing")
 	}
 	for _, s := range a.Subjects {
 		if what := CheckSubject(s); what != "" {
-			refuse("subjects", "contains %.80q, %s", s, what)
+			report("subjects", "contains %.80q, %s", s, what)
 		}
 	}
 	if len(a.Actions) == 0 {
-		refuse("actions", "is empty; valid actions are %s", strings.Join(authz.Actions(), ", "))
+		report("actions", "is empty; valid actions are %s", strings.Join(authz.Actions(), ", "))
 	}
 	r := a.Rule("")
 	topical := slices.ContainsFunc(r.Actions, authz.Action.TopicScoped)
 	const clusterWide = "; operate, observe and admin always apply to the whole cluster"
 	switch {
 	case topical && len(a.Topics) == 0:
-		refuse("topics", `is missing; list the topics, or use ["*"] for all`)
+		report("topics", `is missing; list the topics, or use ["*"] for all`)
 	case !topical && len(a.Topics) > 0:
-		refuse("topics", "is set, but none of the actions applies to topics: it limits only read, append, execute and serve"+clusterWide)
+		report("topics", "is set, but none of the actions applies to topics: it limits only read, append, execute and serve"+clusterWide)
 	}
 	switch consumes := slices.Contains(r.Actions, authz.Consume); {
 	case consumes && len(a.Subscriptions) == 0:
-		refuse("subscriptions", `is missing; list the subscriptions that may be consumed, or use ["*"] for all`)
+		report("subscriptions", `is missing; list the subscriptions that may be consumed, or use ["*"] for all`)
 	case !consumes && len(a.Subscriptions) > 0:
-		refuse("subscriptions", "is set, but consume is not among the actions: it limits only consume"+clusterWide)
+		report("subscriptions", "is set, but consume is not among the actions: it limits only consume"+clusterWide)
 	}
 	for field, patterns := range map[string][]string{"topics": a.Topics, "subscriptions": a.Subscriptions} {
 		for _, p := range patterns {
 			if name := strings.ReplaceAll(p, "*", ""); name != "" || p == "" {
-				checkTopic(refuse, field, name)
+				checkTopic(report, field, name)
 			}
 		}
 	}

@@ -17,8 +17,8 @@ type checker struct {
 	lines    lines
 }
 
-// refuse records a problem with the field at path.
-func (c *checker) refuse(line int, path, format string, args ...any) {
+// report records a problem with the field at path.
+func (c *checker) report(line int, path, format string, args ...any) {
 	c.problems.Add(Problem{File: c.file, Line: line, Field: path, What: fmt.Sprintf(format, args...)})
 }
 
@@ -31,7 +31,7 @@ func (c *checker) value(path string, n *yaml.Node, s *shape) any {
 		return c.document(path, n)
 	}
 	if n.Style&yaml.TaggedStyle != 0 {
-		c.refuse(n.Line, path, "starts with !, which YAML treats as a tag; quote the whole value: '%s…'", n.Tag)
+		c.report(n.Line, path, "starts with !, which YAML treats as a tag; quote the whole value: '%s…'", n.Tag)
 		return nil
 	}
 	switch {
@@ -44,9 +44,9 @@ func (c *checker) value(path string, n *yaml.Node, s *shape) any {
 	case n.Kind == yaml.MappingNode && s.each != nil:
 		return c.named(path, n, s.each)
 	case s.scalar == expression || s.scalar == text:
-		c.refuse(n.Line, path, "must be %s; quote a value that starts with { or [: '{…}'", s)
+		c.report(n.Line, path, "must be %s; quote a value that starts with { or [: '{…}'", s)
 	default:
-		c.refuse(n.Line, path, "must be %s", s)
+		c.report(n.Line, path, "must be %s", s)
 	}
 	return nil
 }
@@ -57,25 +57,25 @@ func (c *checker) scalar(path string, n *yaml.Node, s *shape) any {
 	empty := n.Tag == "!!null" || n.Value == ""
 	switch {
 	case empty && n.Value != "" && s.scalar != none:
-		c.refuse(n.Line, path, "is %s, which YAML treats as null; quote it if you mean a string", n.Value)
+		c.report(n.Line, path, "is %s, which YAML treats as null; quote it if you mean a string", n.Value)
 		return nil
 	case truncatedByComment(n):
-		c.refuse(n.Line, path, "is cut off by a #, which starts a YAML comment; quote the whole value")
+		c.report(n.Line, path, "is cut off by a #, which starts a YAML comment; quote the whole value")
 		return nil
 	case empty && s.scalar == none && s.object != nil:
 		return c.object(path, &yaml.Node{Kind: yaml.MappingNode, Line: n.Line}, s.object)
 	case empty && s.scalar == expression:
-		c.refuse(n.Line, path, "is empty; omit it, or quote the expression if it starts with #")
+		c.report(n.Line, path, "is empty; omit it, or quote the expression if it starts with #")
 		return nil
 	case empty:
-		c.refuse(n.Line, path, "is empty; omit it, or specify %s", s)
+		c.report(n.Line, path, "is empty; omit it, or specify %s", s)
 		return nil
 	}
 	value, ok, at := any(n.Value), true, n.Line
 	switch s.scalar {
 	case none:
 		if s.items != nil {
-			c.refuse(n.Line, path, "is %.60q; it must be %s: [%.60s]", n.Value, s, strings.TrimLeft(n.Value, "- "))
+			c.report(n.Line, path, "is %.60q; it must be %s: [%.60s]", n.Value, s, strings.TrimLeft(n.Value, "- "))
 			return nil
 		}
 		ok = false
@@ -86,14 +86,14 @@ func (c *checker) scalar(path string, n *yaml.Node, s *shape) any {
 	case duration:
 		d, err := ParseDuration(n.Value)
 		if err != nil {
-			c.refuse(n.Line, path, "%s", err)
+			c.report(n.Line, path, "%s", err)
 			return nil
 		}
 		value = d.String()
 	case size:
 		n, err := ParseSize(n.Value)
 		if err != nil {
-			c.refuse(at, path, "%s", err)
+			c.report(at, path, "%s", err)
 			return nil
 		}
 		value = n.String()
@@ -101,7 +101,7 @@ func (c *checker) scalar(path string, n *yaml.Node, s *shape) any {
 		ok = len(s.enum) == 0 || slices.Contains(s.enum, n.Value)
 	}
 	if !ok {
-		c.refuse(n.Line, path, "is %.60q; it must be %s%s", n.Value, s, suggest.DidYouMean(n.Value, s.enum))
+		c.report(n.Line, path, "is %.60q; it must be %s%s", n.Value, s, suggest.DidYouMean(n.Value, s.enum))
 		return nil
 	}
 	return value
@@ -117,12 +117,12 @@ func truncatedByComment(n *yaml.Node) bool {
 // cannot.
 func (c *checker) number(path string, n *yaml.Node, s *shape) any {
 	if len(n.Value) > 1 && n.Value[0] == '0' {
-		c.refuse(n.Line, path, "is %.60q, which YAML may parse as octal; remove the leading 0", n.Value)
+		c.report(n.Line, path, "is %.60q, which YAML may parse as octal; remove the leading 0", n.Value)
 		return nil
 	}
 	var i int
 	if n.Tag != "!!int" || n.Decode(&i) != nil {
-		c.refuse(n.Line, path, "is %.60q; it must be %s%s", n.Value, s, suggestNumber(n.Value))
+		c.report(n.Line, path, "is %.60q; it must be %s%s", n.Value, s, suggestNumber(n.Value))
 		return nil
 	}
 	if i < s.min || s.max > 0 && i > s.max {
@@ -130,7 +130,7 @@ func (c *checker) number(path string, n *yaml.Node, s *shape) any {
 		if s.max > 0 {
 			limits = fmt.Sprintf("%d to %d", s.min, s.max)
 		}
-		c.refuse(n.Line, path, "is %d; it must be %s", i, limits)
+		c.report(n.Line, path, "is %d; it must be %s", i, limits)
 		return nil
 	}
 	return i
@@ -143,7 +143,7 @@ func (c *checker) list(path string, n *yaml.Node, s *shape) any {
 		at := fmt.Sprintf("%s[%d]", path, i)
 		c.lines[at] = item.Line
 		if first, second, two := strings.Cut(item.Value, " - "); two && item.Style == 0 {
-			c.refuse(item.Line, at, "is %.60q; align list items in the same column, or quote the value if it is a single item", first+" - "+second)
+			c.report(item.Line, at, "is %.60q; align list items in the same column, or quote the value if it is a single item", first+" - "+second)
 			continue
 		}
 		all = append(all, c.value(at, item, s))
@@ -164,7 +164,7 @@ func (c *checker) object(path string, n *yaml.Node, fields []field) any {
 	for _, m := range given {
 		i := slices.IndexFunc(fields, func(f field) bool { return f.name == m.name })
 		if i < 0 {
-			c.refuse(m.line, join(path, m.name), "is not a known field%s", c.suggest(m.name, fields, empty))
+			c.report(m.line, join(path, m.name), "is not a known field%s", c.suggest(m.name, fields, empty))
 			continue
 		}
 		v := c.value(join(path, m.name), m.value, fields[i].shape)
@@ -174,7 +174,7 @@ func (c *checker) object(path string, n *yaml.Node, fields []field) any {
 	}
 	for _, f := range fields {
 		if f.required && !slices.ContainsFunc(given, func(m member) bool { return m.name == f.name }) {
-			c.refuse(n.Line, join(path, f.name), "is missing; specify %s", f.shape)
+			c.report(n.Line, join(path, f.name), "is missing; specify %s", f.shape)
 		}
 	}
 	return found
@@ -247,14 +247,14 @@ func (c *checker) members(path string, n *yaml.Node) (all []member) {
 			merged = append(merged, value)
 			continue
 		case key.Kind != yaml.ScalarNode || key.Style&yaml.TaggedStyle != 0:
-			c.refuse(key.Line, path, "has a key that is not a plain string; quote it")
+			c.report(key.Line, path, "has a key that is not a plain string; quote it")
 			continue
 		case twice:
 			between := ""
 			if path == "" && key.Value == "kind" {
 				between = "; separate resources with a --- line"
 			}
-			c.refuse(key.Line, join(path, key.Value), "is duplicated (first defined on line %d)%s", line, between)
+			c.report(key.Line, join(path, key.Value), "is duplicated (first defined on line %d)%s", line, between)
 			continue
 		}
 		seen[key.Value] = key.Line
@@ -287,7 +287,7 @@ func (c *checker) merge(path string, from *yaml.Node) (all []member) {
 			all = append(all, c.merge(path, one)...)
 		}
 	default:
-		c.refuse(from.Line, path, "has a merge key (<<) whose value is not a mapping")
+		c.report(from.Line, path, "has a merge key (<<) whose value is not a mapping")
 	}
 	return all
 }

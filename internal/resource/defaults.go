@@ -41,9 +41,9 @@ func set(f reflect.Value, to string) {
 	}
 }
 
-func (t *Topic) fill() {}
+func (t *Topic) setDefaults() {}
 
-func (s *Subscription) fill() {
+func (s *Subscription) setDefaults() {
 	if s.To == nil {
 		s.To = &To{}
 	}

@@ -69,13 +69,13 @@ func (c *checker) plainValue(path string, n *yaml.Node) any {
 		}
 		var f float64
 		if n.Decode(&f) != nil || math.IsInf(f, 0) || math.IsNaN(f) {
-			c.refuse(n.Line, path, "is %.60q, which is not a valid JSON number", n.Value)
+			c.report(n.Line, path, "is %.60q, which is not a valid JSON number", n.Value)
 			return nil
 		}
 		return f
 	case "!!str", "!!timestamp":
 		return n.Value
 	}
-	c.refuse(n.Line, path, "has YAML type %s, which JSON does not support; quote the value", n.Tag)
+	c.report(n.Line, path, "has YAML type %s, which JSON does not support; quote the value", n.Tag)
 	return nil
 }

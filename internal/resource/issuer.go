@@ -36,7 +36,7 @@ type IssuerKeys struct {
 	TokenFile string `json:"token_file,omitempty"`
 }
 
-func (i *Issuer) fill() {
+func (i *Issuer) setDefaults() {
 	if i.Keys == nil {
 		i.Keys = &IssuerKeys{}
 	}
@@ -48,26 +48,26 @@ func (i *Issuer) Outside() bool { return true }
 // multiTenant matches Microsoft's multi-tenant endpoints, which never appear as the issuer of a token.
 var multiTenant = regexp.MustCompile(`^https://(login\.microsoftonline\.com|sts\.windows\.net)/(common|organizations|consumers|\{tenantid\})(/|$)`)
 
-func (i *Issuer) check(refuse refuseFunc) {
+func (i *Issuer) check(report reportFunc) {
 	switch at, err := url.Parse(i.Issuer); {
 	case strings.TrimSpace(i.Issuer) != i.Issuer || i.Issuer == "":
-		refuse("issuer", "is %.80q; it must equal the iss claim of the provider's tokens, without surrounding whitespace", i.Issuer)
+		report("issuer", "is %.80q; it must equal the iss claim of the provider's tokens, without surrounding whitespace", i.Issuer)
 	case multiTenant.MatchString(i.Issuer):
-		refuse("issuer", "is a multi-tenant endpoint, but tokens name a specific tenant; use the tenant ID")
+		report("issuer", "is a multi-tenant endpoint, but tokens name a specific tenant; use the tenant ID")
 	case i.Keys.URL == "" && (err != nil || !isWebURL(at)):
-		refuse("issuer", "is %.80q, which is not a URL; use the exact iss claim of the tokens, and set keys.url if that is not a URL", i.Issuer)
+		report("issuer", "is %.80q, which is not a URL; use the exact iss claim of the tokens, and set keys.url if that is not a URL", i.Issuer)
 	}
 	if len(i.Audiences) == 0 || slices.Contains(i.Audiences, "") {
-		refuse("audiences", "must list the accepted aud values, such as this cluster's client ID; otherwise tokens for other applications would be accepted")
+		report("audiences", "must list the accepted aud values, such as this cluster's client ID; otherwise tokens for other applications would be accepted")
 	}
 	if i.Keys.URL != "" {
 		if at, err := url.Parse(i.Keys.URL); err != nil || !isWebURL(at) {
-			refuse("keys.url", "must be an HTTP or HTTPS URL without credentials: https://HOST/PATH")
+			report("keys.url", "must be an HTTP or HTTPS URL without credentials: https://HOST/PATH")
 		}
 	}
 	for field, file := range map[string]string{"keys.ca": i.Keys.CA, "keys.token_file": i.Keys.TokenFile} {
 		if file != "" && !path.IsAbs(file) && !windowsPath.MatchString(file) {
-			refuse(field, "is %.80q; it must be an absolute path that is valid on every node", file)
+			report(field, "is %.80q; it must be an absolute path that is valid on every node", file)
 		}
 	}
 }

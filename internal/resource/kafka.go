@@ -72,19 +72,19 @@ type Kafka struct {
 // Exact reports whether records are written in transactions.
 func (k *Kafka) Exact() bool { return k.ExactlyOnce == nil || *k.ExactlyOnce }
 
-func (k *Kafka) check(s *Subscription, refuse refuseFunc) {
+func (k *Kafka) check(s *Subscription, report reportFunc) {
 	if k == nil {
 		return
 	}
 	const at = "to.kafka."
-	k.KafkaCluster.check(at, refuse)
+	k.KafkaCluster.check(at, report)
 	name, plain := k.Name()
 	if plain {
-		checkKafkaTopic(refuse, at+"topic", name)
+		checkKafkaTopic(report, at+"topic", name)
 	}
-	checkKafkaTopic(refuse, at+"cursors", k.Cursors)
+	checkKafkaTopic(report, at+"cursors", k.Cursors)
 	if plain && name == k.Cursors {
-		refuse(at+"cursors", "must differ from the topic that events are written to")
+		report(at+"cursors", "must differ from the topic that events are written to")
 	}
 }
 
@@ -128,9 +128,9 @@ type KafkaTopic struct {
 var kafkaTopicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
 
 // checkKafkaTopic reports an invalid Kafka topic name as a problem with the given field.
-func checkKafkaTopic(refuse refuseFunc, field, name string) {
+func checkKafkaTopic(report reportFunc, field, name string) {
 	if err := CheckKafkaTopic(name); err != nil {
-		refuse(field, "%s", err)
+		report(field, "%s", err)
 	}
 }
 
@@ -142,34 +142,34 @@ func CheckKafkaTopic(name string) error {
 	return fmt.Errorf("is %.80q, which is not a valid Kafka topic name; use a-z, A-Z, 0-9, dot, dash and underscore", name)
 }
 
-func (c *KafkaCluster) check(at string, refuse refuseFunc) {
+func (c *KafkaCluster) check(at string, report reportFunc) {
 	if len(c.Brokers) == 0 {
-		refuse(at+"brokers", "is empty; list at least one broker as host:port")
+		report(at+"brokers", "is empty; list at least one broker as host:port")
 	}
 	for _, b := range c.Brokers {
 		if host, port, err := net.SplitHostPort(b); err != nil || host == "" || port == "" || strings.Contains(b, "/") {
-			refuse(at+"brokers", "contains %.80q; use host:port, for example kafka:9092", b)
+			report(at+"brokers", "contains %.80q; use host:port, for example kafka:9092", b)
 		}
 	}
 	if t := c.TLS; t != nil && (t.Cert == "") != (t.Key == "") {
-		refuse(at+"tls", "must have both cert and key, or neither")
+		report(at+"tls", "must have both cert and key, or neither")
 	}
 	if c.SASL != nil {
-		c.SASL.check(at+"sasl.", refuse)
+		c.SASL.check(at+"sasl.", report)
 	}
 }
 
-func (s *KafkaSASL) check(at string, refuse refuseFunc) {
+func (s *KafkaSASL) check(at string, report reportFunc) {
 	token, password := s.Token != Text{}, s.Password != Text{}
 	switch byToken := s.Mechanism == "OAUTHBEARER"; {
 	case byToken && !token:
-		refuse(at+"token", "is missing; OAUTHBEARER requires a token, for example {secret: NAME}")
+		report(at+"token", "is missing; OAUTHBEARER requires a token, for example {secret: NAME}")
 	case byToken && (password || s.User != ""):
-		refuse(at+"mechanism", "is OAUTHBEARER, which uses only a token; remove user and password")
+		report(at+"mechanism", "is OAUTHBEARER, which uses only a token; remove user and password")
 	case !byToken && (s.User == "" || !password):
-		refuse(at+"mechanism", "is %s, which needs user and password", s.Mechanism)
+		report(at+"mechanism", "is %s, which needs user and password", s.Mechanism)
 	case !byToken && token:
-		refuse(at+"token", "is supported only with OAUTHBEARER")
+		report(at+"token", "is supported only with OAUTHBEARER")
 	}
 }
 
@@ -187,10 +187,10 @@ func (c *KafkaCluster) same(other *KafkaCluster) bool {
 	return slices.ContainsFunc(c.Brokers, func(b string) bool { return slices.Contains(other.Brokers, b) })
 }
 
-func (k *KafkaTopic) check(t *Topic, refuse refuseFunc) {
-	k.KafkaCluster.check("kafka.", refuse)
-	checkKafkaTopic(refuse, "kafka.topic", k.Topic)
+func (k *KafkaTopic) check(t *Topic, report reportFunc) {
+	k.KafkaCluster.check("kafka.", report)
+	checkKafkaTopic(report, "kafka.topic", k.Topic)
 	if t.Partitions > 1 || len(t.Shards) > 1 {
-		refuse("kafka", "requires a single shard; remove partitions and list at most one shard; use kafka.partitions to set the number of Kafka partitions")
+		report("kafka", "requires a single shard; remove partitions and list at most one shard; use kafka.partitions to set the number of Kafka partitions")
 	}
 }

@@ -7,12 +7,12 @@ type MySQL struct {
 	Table
 }
 
-func (m *MySQL) check(s *Subscription, refuse refuseFunc) {
+func (m *MySQL) check(s *Subscription, report reportFunc) {
 	if m == nil {
 		return
 	}
-	checkURL(refuse, "to.mysql.url", m.URL, "mysql", "mariadb")
-	m.Table.check("to.mysql.", refuse)
+	checkURL(report, "to.mysql.url", m.URL, "mysql", "mariadb")
+	m.Table.check("to.mysql.", report)
 }
 
 // MySQLSource configures change data capture from MySQL or MariaDB.

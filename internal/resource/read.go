@@ -78,21 +78,21 @@ type reader struct {
 
 // file parses all YAML documents in a file. It stops at the first syntax error.
 func (r *reader) file(f File) {
-	refuse := func(line int, format string, args ...any) {
+	report := func(line int, format string, args ...any) {
 		r.problems.Add(Problem{File: f.Name, Line: line, What: fmt.Sprintf(format, args...)})
 	}
 	text, err := jsondata.Text(f.Text)
 	if err != nil {
-		refuse(0, "%s", err)
+		report(0, "%s", err)
 		return
 	}
 	if i := bytes.IndexByte(text, 0); i >= 0 {
-		refuse(1+bytes.Count(text[:i], []byte("\n")), "contains a NUL byte; save the file as UTF-8")
+		report(1+bytes.Count(text[:i], []byte("\n")), "contains a NUL byte; save the file as UTF-8")
 		return
 	}
 	text = byteOrderMarks.ReplaceAll(text, nil)
 	if line := findInvisible(text); line > 0 {
-		refuse(line, "a line or value starts with a non-ASCII space or invisible character, often copied from a web page; replace it with a regular space")
+		report(line, "a line or value starts with a non-ASCII space or invisible character, often copied from a web page; replace it with a regular space")
 		return
 	}
 	text = normalize(text)
@@ -105,7 +105,7 @@ func (r *reader) file(f File) {
 		}
 		if err != nil {
 			line, what := explainSyntaxError(text, err)
-			refuse(line, "%s", what)
+			report(line, "%s", what)
 			return
 		}
 		if len(doc.Content) > 0 && doc.Content[0].Tag != "!!null" {
@@ -166,10 +166,10 @@ func (r *reader) document(file string, n *yaml.Node) {
 	switch n.Kind {
 	case yaml.MappingNode:
 	case yaml.SequenceNode:
-		c.refuse(n.Line, "", "a resource must be a mapping with kind and name, not a list; separate resources with a --- line")
+		c.report(n.Line, "", "a resource must be a mapping with kind and name, not a list; separate resources with a --- line")
 		return
 	default:
-		c.refuse(n.Line, "", "a resource must be a mapping with kind and name, each followed by a colon and a space, as in kind: topic")
+		c.report(n.Line, "", "a resource must be a mapping with kind and name, each followed by a colon and a space, as in kind: topic")
 		return
 	}
 	k, ok := c.kind(n)
@@ -177,7 +177,7 @@ func (r *reader) document(file string, n *yaml.Node) {
 		return
 	}
 	if key, err := r.checkExpansion(n); err != nil {
-		c.refuse(key.Line, key.Value, "%s", err)
+		c.report(key.Line, key.Value, "%s", err)
 		return
 	}
 	before := len(r.problems)
@@ -187,11 +187,11 @@ func (r *reader) document(file string, n *yaml.Node) {
 	}
 	d, err := k.declare(spec)
 	if err != nil {
-		c.refuse(n.Line, "", "%s", err)
+		c.report(n.Line, "", "%s", err)
 		return
 	}
 	d.file, d.lines = file, c.lines
-	r.take(d)
+	r.accept(d)
 }
 
 // kind returns a document's kind, which determines how its other fields are validated.
@@ -203,38 +203,38 @@ func (c *checker) kind(n *yaml.Node) (*kind, bool) {
 		name := n.Content[i+1].Value
 		at := indexOf(name)
 		if at < 0 {
-			c.refuse(n.Content[i+1].Line, "kind", "is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), suggest.DidYouMean(name, Kinds()))
+			c.report(n.Content[i+1].Line, "kind", "is %.60q; valid kinds are %s%s", name, strings.Join(Kinds(), ", "), suggest.DidYouMean(name, Kinds()))
 			return nil, false
 		}
 		return &kinds[at], true
 	}
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		if name := n.Content[i]; strings.EqualFold(name.Value, "kind") {
-			c.refuse(name.Line, name.Value, "must be lowercase: kind")
+			c.report(name.Line, name.Value, "must be lowercase: kind")
 			return nil, false
 		}
 	}
-	c.refuse(n.Line, "kind", "is missing; valid kinds are %s", strings.Join(Kinds(), ", "))
+	c.report(n.Line, "kind", "is missing; valid kinds are %s", strings.Join(Kinds(), ", "))
 	return nil, false
 }
 
-// take accepts a resource if it satisfies its kind's rules and its name is unique.
-func (r *reader) take(d *Declaration) {
+// accept accepts a resource if it satisfies its kind's rules and its name is unique.
+func (r *reader) accept(d *Declaration) {
 	before := len(r.problems)
-	refuse := func(field, format string, args ...any) { r.problems.Add(d.Problem(field, format, args...)) }
+	report := func(field, format string, args ...any) { r.problems.Add(d.Problem(field, format, args...)) }
 	if err := CheckName(d.Kind, d.Name); err != nil {
-		refuse("name", "%s", strings.TrimPrefix(err.Error(), "topic "))
+		report("name", "%s", strings.TrimPrefix(err.Error(), "topic "))
 	}
 	if len(d.Spec) > MaxBytes {
-		refuse("", "the resource has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), MaxBytes)
+		report("", "the resource has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), MaxBytes)
 	}
 	if d.Was == d.Name {
-		refuse("was", "equals name; specify the previous name of the %s, or omit it", d.Kind)
+		report("was", "equals name; specify the previous name of the %s, or omit it", d.Kind)
 	}
 	if first := r.first[d.Kind+"/"+d.Name]; first != nil {
-		refuse("name", "is already used by another %s (%s)", d.Kind, Problem{File: first.file, Line: first.lines.of("name"), What: "here"})
+		report("name", "is already used by another %s (%s)", d.Kind, Problem{File: first.file, Line: first.lines.of("name"), What: "here"})
 	}
-	d.Body.(body).check(refuse)
+	d.Body.(body).check(report)
 	if len(r.problems) == before {
 		r.first[d.Kind+"/"+d.Name] = d
 		r.found = append(r.found, d)
@@ -301,9 +301,9 @@ func Kinds() (all []string) {
 // body is implemented by the Go type of each kind.
 type body interface {
 	// check reports the problems that validating individual fields does not find.
-	check(refuse func(field, format string, args ...any))
-	// fill sets defaults that depend on other fields.
-	fill()
+	check(report func(field, format string, args ...any))
+	// setDefaults sets defaults that depend on other fields.
+	setDefaults()
 }
 
 func (k *kind) shape() *shape { return shapeOf(k.body) }
@@ -348,7 +348,7 @@ func Parse(name string, spec []byte) (any, error) {
 	if err := json.Unmarshal(spec, b.Interface()); err != nil {
 		return nil, err
 	}
-	b.Interface().(body).fill()
+	b.Interface().(body).setDefaults()
 	fillDefaults(b.Elem())
 	return b.Interface(), nil
 }

@@ -88,26 +88,26 @@ func cutLast(text, at string) (before, after string, found bool) {
 	return text, "", false
 }
 
-func (k *Keep) check(refuse refuseFunc) {
+func (k *Keep) check(report reportFunc) {
 	if k == nil {
 		return
 	}
 	name, version := k.StateType()
 	switch {
 	case *k == Keep{} || k.After != nil && *k == Keep{After: k.After}:
-		refuse("keep", "has no limit; set age, bytes, events, newest or state, or omit keep to retain all events")
+		report("keep", "has no limit; set age, bytes, events, newest or state, or omit keep to retain all events")
 	case k.Age > 0 && k.Age < minAge:
-		refuse("keep.age", "is %s; it must be at least %s, for example 30d", k.Age, minAge)
+		report("keep.age", "is %s; it must be at least %s, for example 30d", k.Age, minAge)
 	case k.Bytes > 0 && k.Bytes < minBytes:
-		refuse("keep.bytes", "is %s; it must be at least %s, for example 10GiB", k.Bytes, minBytes)
+		report("keep.bytes", "is %s; it must be at least %s, for example 10GiB", k.Bytes, minBytes)
 	case k.State != "" && (name == "" || !strings.HasSuffix(k.State, "/"+strconv.Itoa(int(version)))):
-		refuse("keep.state", "is %.60q; it must be a snapshot type and version, for example order/3", k.State)
+		report("keep.state", "is %.60q; it must be a snapshot type and version, for example order/3", k.State)
 	case k.Newest && k.State != "":
-		refuse("keep.newest", "cannot be combined with state; remove newest")
+		report("keep.newest", "cannot be combined with state; remove newest")
 	case k.States > 0 && k.State == "":
-		refuse("keep.states", "requires state, for example order/3")
+		report("keep.states", "requires state, for example order/3")
 	case k.After != nil && !k.Newest && k.State == "":
-		refuse("keep.after", "requires newest or state")
+		report("keep.after", "requires newest or state")
 	}
 }
 

@@ -54,34 +54,34 @@ func SplitDatabase(name string) (database, table string) {
 }
 
 // checkFrom validates the starting point of a database source.
-func (r *rowSource) checkFrom(s *Source, refuse refuseFunc) {
+func (r *rowSource) checkFrom(s *Source, report reportFunc) {
 	switch {
 	case s.From != FromStart && s.From != FromEnd && s.From != "":
-		refuse("from", "is %.60q; it must be start or end", s.From)
+		report("from", "is %.60q; it must be start or end", s.From)
 	case s.From == FromStart && r.outbox != "" && r.orderBy == "":
-		refuse("order_by", "is missing; set %s.order_by to the column that orders existing outbox rows, or use from: end", r.system)
+		report("order_by", "is missing; set %s.order_by to the column that orders existing outbox rows, or use from: end", r.system)
 	}
 }
 
-func (r *rowSource) check(s *Source, refuse refuseFunc) {
-	checkURL(refuse, r.system+".url", r.url, r.schemes...)
+func (r *rowSource) check(s *Source, report reportFunc) {
+	checkURL(report, r.system+".url", r.url, r.schemes...)
 	switch outbox := r.outbox != ""; {
 	case outbox && len(r.tables) > 0:
-		refuse(r.system+".outbox", "cannot be combined with tables; create a separate source for each")
+		report(r.system+".outbox", "cannot be combined with tables; create a separate source for each")
 	case !outbox && len(r.tables) == 0:
-		refuse(r.system+".tables", "is missing; list the tables to capture, or set outbox")
+		report(r.system+".tables", "is missing; list the tables to capture, or set outbox")
 	case outbox && r.onGap == Resync:
-		refuse(r.system+".on_gap", "cannot be resync for an outbox, whose earlier rows are deleted; remove on_gap")
+		report(r.system+".on_gap", "cannot be resync for an outbox, whose earlier rows are deleted; remove on_gap")
 	case outbox && len(r.excluded) > 0:
-		refuse(r.system+".exclude_columns", "is not supported with outbox")
+		report(r.system+".exclude_columns", "is not supported with outbox")
 	case !outbox && r.orderBy != "":
-		refuse(r.system+".order_by", "is supported only with outbox; tables are read in key order")
+		report(r.system+".order_by", "is supported only with outbox; tables are read in key order")
 	}
-	r.checkTables(s, refuse)
+	r.checkTables(s, report)
 }
 
 // checkTables validates the table names, and rejects tables that a per-table topic template maps to the same topic.
-func (r *rowSource) checkTables(s *Source, refuse refuseFunc) {
+func (r *rowSource) checkTables(s *Source, report reportFunc) {
 	topics := map[string]string{}
 	for i, name := range r.tables {
 		schema, table := r.split(name)
@@ -89,20 +89,20 @@ func (r *rowSource) checkTables(s *Source, refuse refuseFunc) {
 		field := r.system + ".tables[" + strconv.Itoa(i) + "]"
 		switch {
 		case table == "" || strings.HasPrefix(name, ".") || schema == "" && strings.Contains(s.Topic, "{"+NameSchema+"}"):
-			refuse(field, "is %.80q; expected %s", name, r.table)
+			report(field, "is %.80q; expected %s", name, r.table)
 		case slices.Contains(r.tables[:i], name):
-			refuse(field, "is %.80q, which is a duplicate", name)
+			report(field, "is %.80q, which is a duplicate", name)
 		case s.Single() == "" && topics[topic] != "":
-			refuse(field, "maps to topic %s, as does %s; add {schema} to the topic name, or create two sources", topic, topics[topic])
+			report(field, "maps to topic %s, as does %s; add {schema} to the topic name, or create two sources", topic, topics[topic])
 		case s.Single() == "" && event.CheckTopic(topic) != nil:
-			refuse(field, "maps to the invalid topic name %.160q; change the topic template", topic)
+			report(field, "maps to the invalid topic name %.160q; change the topic template", topic)
 		}
 		topics[topic] = name
 	}
 	for i, name := range r.excluded {
 		at := strings.LastIndexByte(name, '.')
 		if at < 0 || !slices.ContainsFunc(r.tables, func(t string) bool { return r.same(t, name[:at]) }) {
-			refuse(r.system+".exclude_columns["+strconv.Itoa(i)+"]", "is %.80q; expected %s.column for one of the captured tables", name, r.table)
+			report(r.system+".exclude_columns["+strconv.Itoa(i)+"]", "is %.80q; expected %s.column for one of the captured tables", name, r.table)
 		}
 	}
 }

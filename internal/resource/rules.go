@@ -11,11 +11,11 @@ import (
 	"github.com/gesta-db/gesta/internal/suggest"
 )
 
-// refuseFunc reports a validation problem. field is the path of the invalid field, and the formatted message completes
+// reportFunc reports a validation problem. field is the path of the invalid field, and the formatted message completes
 // a sentence that starts with that path, such as "is empty".
-type refuseFunc = func(field, format string, args ...any)
+type reportFunc = func(field, format string, args ...any)
 
-func (t *Topic) check(refuse refuseFunc) {
+func (t *Topic) check(report reportFunc) {
 	given := 0
 	for _, is := range []bool{t.Partitions > 0, len(t.Shards) > 0, t.Colocate != ""} {
 		if is {
@@ -23,41 +23,41 @@ func (t *Topic) check(refuse refuseFunc) {
 		}
 	}
 	if given > 1 {
-		refuse("partitions", "conflicts with another placement field; set only one of partitions, shards and colocate")
+		report("partitions", "conflicts with another placement field; set only one of partitions, shards and colocate")
 	}
 	if t.Colocate != "" {
-		checkTopic(refuse, "colocate", t.Colocate)
+		checkTopic(report, "colocate", t.Colocate)
 	}
 	if t.Kafka != nil {
-		t.Kafka.check(t, refuse)
+		t.Kafka.check(t, report)
 	}
-	t.Keep.check(refuse)
-	checkTexts(t, refuse)
+	t.Keep.check(report)
+	checkTexts(t, report)
 }
 
-func (s *Subscription) check(refuse refuseFunc) {
-	s.checkScope(refuse)
-	s.checkOrder(refuse)
+func (s *Subscription) check(report reportFunc) {
+	s.checkScope(report)
+	s.checkOrder(report)
 	if s.To.countSinks() > 1 {
-		refuse("to", "has more than one sink; create a subscription for each")
+		report("to", "has more than one sink; create a subscription for each")
 	}
 	for _, one := range []sinkConfig{s.To.Postgres, s.To.MySQL, s.To.SQLite, s.To.Kafka, s.To.HTTP, s.To.Entity, s.To.ChiefOfState} {
-		one.check(s, refuse)
+		one.check(s, report)
 	}
-	checkTexts(s, refuse)
+	checkTexts(s, report)
 }
 
 // checkTexts rejects invalid secret names and templates.
-func checkTexts(body any, refuse refuseFunc) {
+func checkTexts(body any, report reportFunc) {
 	walk(body, func(field string, v any) {
 		switch v := v.(type) {
 		case Text:
 			if v.Secret != "" && !secretName.MatchString(v.Secret) {
-				refuse(field, "refers to the secret %.60q; secret names may contain only a-z, 0-9 and dashes", v.Secret)
+				report(field, "refers to the secret %.60q; secret names may contain only a-z, 0-9 and dashes", v.Secret)
 			}
 		case Template:
 			if _, err := v.Parts(); err != nil {
-				refuse(field, "%s", err)
+				report(field, "%s", err)
 			}
 		}
 	})
@@ -65,15 +65,15 @@ func checkTexts(body any, refuse refuseFunc) {
 
 // sinkConfig is the configuration of one sink type. check must accept a nil receiver.
 type sinkConfig interface {
-	check(s *Subscription, refuse refuseFunc)
+	check(s *Subscription, report reportFunc)
 }
 
 var secretName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,62}[a-z0-9])?$`)
 
 // checkTopic rejects an invalid topic name.
-func checkTopic(refuse refuseFunc, field, name string) {
+func checkTopic(report reportFunc, field, name string) {
 	if err := event.CheckTopic(name); err != nil {
-		refuse(field, "%s", strings.TrimPrefix(err.Error(), "topic "))
+		report(field, "%s", strings.TrimPrefix(err.Error(), "topic "))
 	}
 }
 
@@ -91,12 +91,12 @@ func (s *Subscription) Reads(topic string) bool {
 }
 
 // checkScope validates the topics to read and the starting point.
-func (s *Subscription) checkScope(refuse refuseFunc) {
+func (s *Subscription) checkScope(report reportFunc) {
 	switch {
 	case s.Topic != "" && len(s.Topics) > 0:
-		refuse("topics", "cannot be combined with topic")
+		report("topics", "cannot be combined with topic")
 	case len(s.Patterns()) == 0:
-		refuse("topic", `is missing; specify the topic to read, or topics: ["*"] for all`)
+		report("topic", `is missing; specify the topic to read, or topics: ["*"] for all`)
 	}
 	for _, pattern := range s.Patterns() {
 		name := strings.ReplaceAll(pattern, "*", "")
@@ -107,30 +107,30 @@ func (s *Subscription) checkScope(refuse refuseFunc) {
 		if s.Topic == "" {
 			field = "topics"
 		}
-		checkTopic(refuse, field, name)
+		checkTopic(report, field, name)
 	}
 	switch point, err := event.ParsePoint(s.From, false); {
 	case err != nil:
-		refuse("from", "%s", strings.TrimPrefix(err.Error(), "from "))
+		report("from", "%s", strings.TrimPrefix(err.Error(), "from "))
 	case point.Kind == event.Number || point.Kind == event.AtID:
-		refuse("from", "cannot be a revision or event ID, because a subscription reads many streams; use start, end, pos:TOKEN, a time or -2h")
+		report("from", "cannot be a revision or event ID, because a subscription reads many streams; use start, end, pos:TOKEN, a time or -2h")
 	}
 }
 
 // checkOrder validates the fields that depend on order: concurrency and on_error.
-func (s *Subscription) checkOrder(refuse refuseFunc) {
+func (s *Subscription) checkOrder(report reportFunc) {
 	strict := s.Order == Strict
 	if strict && s.Concurrency > 1 {
-		refuse("concurrency", "is %d, but order: strict delivers one event at a time; remove one of the two", s.Concurrency)
+		report("concurrency", "is %d, but order: strict delivers one event at a time; remove one of the two", s.Concurrency)
 	}
 	if s.Concurrency > maxConcurrency && s.To.Consumers == nil {
-		refuse("concurrency", "is %d; the maximum for a sink is %d", s.Concurrency, maxConcurrency)
+		report("concurrency", "is %d; the maximum for a sink is %d", s.Concurrency, maxConcurrency)
 	}
 	if strict && s.OnError == Park {
-		refuse("on_error", "cannot be park with order: strict; use wait, park_event, skip or stop")
+		report("on_error", "cannot be park with order: strict; use wait, park_event, skip or stop")
 	}
 	if !strict && s.OnError == Wait {
-		refuse("on_error", "can be wait only with order: strict; use park, park_event, skip or stop")
+		report("on_error", "can be wait only with order: strict; use park, park_event, skip or stop")
 	}
 }
 
@@ -186,67 +186,67 @@ func (t *To) Rows() *Table {
 	return nil
 }
 
-func (p *Postgres) check(s *Subscription, refuse refuseFunc) {
+func (p *Postgres) check(s *Subscription, report reportFunc) {
 	if p == nil {
 		return
 	}
-	checkURL(refuse, "to.postgres.url", p.URL, "postgres", "postgresql")
-	p.Table.check("to.postgres.", refuse)
+	checkURL(report, "to.postgres.url", p.URL, "postgres", "postgresql")
+	p.Table.check("to.postgres.", report)
 }
 
-func (l *SQLite) check(s *Subscription, refuse refuseFunc) {
+func (l *SQLite) check(s *Subscription, report reportFunc) {
 	if l == nil {
 		return
 	}
 	if l.File != filepath.Base(l.File) || strings.ContainsAny(l.File, `/\:`) || strings.HasPrefix(l.File, ".") {
-		refuse("to.sqlite.file", "is %.80q; it must be a file name without a directory (the sqlite setting specifies the directory)", l.File)
+		report("to.sqlite.file", "is %.80q; it must be a file name without a directory (the sqlite setting specifies the directory)", l.File)
 	}
 	for _, part := range []string{"-wal", "-shm", "-journal"} {
 		if strings.HasSuffix(strings.ToLower(l.File), part) {
-			refuse("to.sqlite.file", "is %.80q; SQLite reserves the suffix %s, so choose another name", l.File, part)
+			report("to.sqlite.file", "is %.80q; SQLite reserves the suffix %s, so choose another name", l.File, part)
 		}
 	}
-	l.Table.check("to.sqlite.", refuse)
+	l.Table.check("to.sqlite.", report)
 }
 
 // checkURL rejects an invalid inline URL. The message does not quote it, because it may contain a password.
-func checkURL(refuse refuseFunc, field string, t Text, schemes ...string) {
+func checkURL(report reportFunc, field string, t Text, schemes ...string) {
 	if t.Secret != "" {
 		return
 	}
 	if strings.HasPrefix(t.Value, "$") || strings.Contains(t.Value, "${") {
-		refuse(field, "contains a variable, but variables are not expanded; specify the URL, or refer to a secret: {secret: NAME}")
+		report(field, "contains a variable, but variables are not expanded; specify the URL, or refer to a secret: {secret: NAME}")
 		return
 	}
 	u, err := url.Parse(t.Value)
 	if err != nil || u.Host == "" || !slices.Contains(schemes, u.Scheme) {
-		refuse(field, "is not a valid URL; it must start with %s:// and a host, and special characters in a password must be percent-encoded (%%40 for @)", schemes[0])
+		report(field, "is not a valid URL; it must start with %s:// and a host, and special characters in a password must be percent-encoded (%%40 for @)", schemes[0])
 	}
 }
 
-func (t *Table) check(at string, refuse refuseFunc) {
+func (t *Table) check(at string, report reportFunc) {
 	mapped := t.Upsert != nil || t.Columns.Members != "" || t.Columns.Each != nil || t.Delete != "" || t.Version != ""
 	switch {
 	case len(t.Statements) > 0 && (t.Table != "" || mapped || t.NoCreate):
-		refuse(at+"statements", "cannot be combined with table or its options; custom statements name their own tables")
+		report(at+"statements", "cannot be combined with table or its options; custom statements name their own tables")
 	case len(t.Statements) == 0 && t.Table == "":
-		refuse(at+"table", "is missing; specify a table or statements")
+		report(at+"table", "is missing; specify a table or statements")
 	case mapped && len(t.Upsert) == 0:
-		refuse(at+"upsert", "is missing; specify the key columns, for example {id: key}")
+		report(at+"upsert", "is missing; specify the key columns, for example {id: key}")
 	case t.OnLoss == "refill" && len(t.Upsert) == 0:
-		refuse(at+"on_loss", "can be refill only with upsert; other tables could get duplicate rows")
+		report(at+"on_loss", "can be refill only with upsert; other tables could get duplicate rows")
 	}
 	for name := range t.Columns.Each {
 		if _, twice := t.Upsert[name]; twice {
-			refuse(at+"columns."+name, "is already listed in upsert")
+			report(at+"columns."+name, "is already listed in upsert")
 		}
 	}
 	if _, known := t.Columns.Each[t.Version]; t.Version != "" && t.Columns.Members == "" && !known && !Grows(t.Version) {
-		refuse(at+"version", "is %.60q, which is not listed in columns%s", t.Version, suggest.DidYouMean(t.Version, keys(t.Columns.Each)))
+		report(at+"version", "is %.60q, which is not listed in columns%s", t.Version, suggest.DidYouMean(t.Version, keys(t.Columns.Each)))
 	}
 	for kind, list := range t.Statements {
 		if len(list) == 0 {
-			refuse(at+"statements."+kind, "has no statement")
+			report(at+"statements."+kind, "has no statement")
 		}
 	}
 }
@@ -266,37 +266,37 @@ func keys[T any](m map[string]T) (all []string) {
 	return all
 }
 
-func (h *HTTP) check(s *Subscription, refuse refuseFunc) {
+func (h *HTTP) check(s *Subscription, report reportFunc) {
 	if h == nil {
 		return
 	}
-	checkURL(refuse, "to.http.url", h.URL, "http", "https")
+	checkURL(report, "to.http.url", h.URL, "http", "https")
 	for name := range h.Headers {
 		if !headerName.MatchString(name) {
-			refuse("to.http.headers."+name, "is not a valid header name")
+			report("to.http.headers."+name, "is not a valid header name")
 		}
 	}
 	if h.Timeout == 0 {
-		refuse("to.http.timeout", "is 0; it must be a positive duration such as 30s")
+		report("to.http.timeout", "is 0; it must be a positive duration such as 30s")
 	}
 }
 
 var headerName = regexp.MustCompile("^[A-Za-z0-9!#$%&'*+.^_`|~-]+$")
 
-func (e *Entity) check(s *Subscription, refuse refuseFunc) {
+func (e *Entity) check(s *Subscription, report reportFunc) {
 	if e == nil {
 		return
 	}
 	if !strings.Contains(e.Kind, "{") {
-		checkTopic(refuse, "to.entity.kind", e.Kind)
+		checkTopic(report, "to.entity.kind", e.Kind)
 	}
 	if len(s.Types) == 0 && (s.Reads(e.Kind) || strings.Contains(e.Kind, "{")) {
-		refuse("types", "is missing; the subscription sends commands to a kind that it reads, and would loop on its own events")
+		report("types", "is missing; the subscription sends commands to a kind that it reads, and would loop on its own events")
 	}
 }
 
-func (c *ChiefOfState) check(s *Subscription, refuse refuseFunc) {
+func (c *ChiefOfState) check(s *Subscription, report reportFunc) {
 	if c != nil && !s.WithState {
-		refuse("with_state", "must be true for a Chief of State read handler")
+		report("with_state", "must be true for a Chief of State read handler")
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-func (s *EventSchema) fill() {}
+func (s *EventSchema) setDefaults() {}
 
 // The values of Mode and Compatibility, and of a topic's Schemas.
 const (
@@ -18,43 +18,43 @@ const (
 	Full     = "full"
 )
 
-func (s *EventSchema) check(refuse refuseFunc) {
-	checkTopic(refuse, "topic", s.Topic)
+func (s *EventSchema) check(report reportFunc) {
+	checkTopic(report, "topic", s.Topic)
 	switch {
 	case s.Type == "":
-		refuse("type", "is empty; specify the event type")
+		report("type", "is empty; specify the event type")
 	case strings.HasPrefix(s.Type, systemTypePrefix):
-		refuse("type", "starts with %s, which is reserved for system events", systemTypePrefix)
+		report("type", "starts with %s, which is reserved for system events", systemTypePrefix)
 	}
 	if len(s.Versions) == 0 {
-		refuse("versions", "is empty; define at least one version, for example 0: {json: {type: object}}")
+		report("versions", "is empty; define at least one version, for example 0: {json: {type: object}}")
 	}
-	s.checkAliases(refuse)
+	s.checkAliases(report)
 	first := s.Numbers()
 	for _, name := range slices.Sorted(maps.Keys(s.Versions)) {
 		field := join("versions", name)
 		if n, err := strconv.ParseUint(name, 10, 32); err != nil || strconv.FormatUint(n, 10) != name {
-			refuse(field,
+			report(field,
 				"is not a valid version; use the events' schema_version number, or 0 for events without one")
 		}
 		v := s.Versions[name]
-		v.check(field, refuse)
+		v.check(field, report)
 		if v.Migrate != nil && len(first) > 0 && name == strconv.FormatUint(uint64(first[0]), 10) {
-			refuse(join(field, "migrate"), "is not allowed on the lowest version, %s", name)
+			report(join(field, "migrate"), "is not allowed on the lowest version, %s", name)
 		}
 	}
 }
 
-func (s *EventSchema) checkAliases(refuse refuseFunc) {
+func (s *EventSchema) checkAliases(report reportFunc) {
 	for i, name := range s.Aliases {
 		field := "aliases[" + strconv.Itoa(i) + "]"
 		switch {
 		case name == "":
-			refuse(field, "is empty; specify a former name of the event type")
+			report(field, "is empty; specify a former name of the event type")
 		case strings.HasPrefix(name, systemTypePrefix):
-			refuse(field, "starts with %s, which is reserved for system events", systemTypePrefix)
+			report(field, "starts with %s, which is reserved for system events", systemTypePrefix)
 		case name == s.Type, slices.Contains(s.Aliases[:i], name):
-			refuse(field, "is a duplicate of %.80q", name)
+			report(field, "is a duplicate of %.80q", name)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func (s *EventSchema) checkAliases(refuse refuseFunc) {
 // systemTypePrefix is the prefix of the event types that the server reserves.
 const systemTypePrefix = "gesta."
 
-func (v *SchemaVersion) check(field string, refuse refuseFunc) {
+func (v *SchemaVersion) check(field string, report reportFunc) {
 	given := 0
 	for _, is := range []bool{len(v.JSON) > 0, v.Proto != "", v.Descriptors != ""} {
 		if is {
@@ -71,19 +71,19 @@ func (v *SchemaVersion) check(field string, refuse refuseFunc) {
 	}
 	switch {
 	case given == 0:
-		refuse(field, "has no definition; set json, proto or descriptors")
+		report(field, "has no definition; set json, proto or descriptors")
 	case given > 1:
-		refuse(field, "has several definitions; set only one of json, proto and descriptors")
+		report(field, "has several definitions; set only one of json, proto and descriptors")
 	case len(v.JSON) == 0 && v.Message == "":
-		refuse(join(field, "message"),
+		report(join(field, "message"),
 			"is missing; specify the fully qualified Protobuf message name, such as shop.OrderPlaced")
 	case len(v.JSON) > 0 && v.Message != "":
-		refuse(join(field, "message"), "is supported only with proto or descriptors")
+		report(join(field, "message"), "is supported only with proto or descriptors")
 	case len(v.Refs) > 0 && len(v.JSON) == 0:
-		refuse(join(field, "refs"), "is supported only with json")
+		report(join(field, "refs"), "is supported only with json")
 	}
 	if m := v.Migrate; m != nil && m.Data != "" && (len(m.Set) > 0 || len(m.Drop) > 0) {
-		refuse(join(field, "migrate"), "cannot combine data with set or drop")
+		report(join(field, "migrate"), "cannot combine data with set or drop")
 	}
 }
 

@@ -25,7 +25,7 @@ const (
 	NameAggregateType = "aggregatetype"
 )
 
-func (s *Source) fill() {
+func (s *Source) setDefaults() {
 	if s.From != "" {
 		return
 	}
@@ -98,7 +98,7 @@ func SplitTable(name string) (schema, table string) {
 	return "public", name
 }
 
-func (s *Source) check(refuse refuseFunc) {
+func (s *Source) check(report reportFunc) {
 	systems := 0
 	for _, is := range []bool{s.Postgres != nil, s.MySQL != nil, s.Kafka != nil, s.Events != nil} {
 		if is {
@@ -106,24 +106,24 @@ func (s *Source) check(refuse refuseFunc) {
 		}
 	}
 	if systems != 1 {
-		refuse("", "a source must have exactly one of postgres, mysql, kafka and events")
+		report("", "a source must have exactly one of postgres, mysql, kafka and events")
 		return
 	}
-	s.checkTopicName(refuse)
+	s.checkTopicName(report)
 	switch rows := s.rows(); {
 	case rows != nil:
-		rows.checkFrom(s, refuse)
-		rows.check(s, refuse)
+		rows.checkFrom(s, report)
+		rows.check(s, report)
 	case s.Kafka != nil:
-		s.Kafka.check(s, refuse)
+		s.Kafka.check(s, report)
 	default:
-		s.Events.check(s, refuse)
+		s.Events.check(s, report)
 	}
-	checkTexts(s, refuse)
+	checkTexts(s, report)
 }
 
 // checkTopicName validates the destination topic and its placeholders.
-func (s *Source) checkTopicName(refuse refuseFunc) {
+func (s *Source) checkTopicName(report reportFunc) {
 	known := []string{}
 	switch {
 	case s.Outbox():
@@ -136,13 +136,13 @@ func (s *Source) checkTopicName(refuse refuseFunc) {
 			continue
 		}
 		if len(known) == 0 {
-			refuse("topic", "contains {%.40s}, but this source type does not support placeholders", found[1])
+			report("topic", "contains {%.40s}, but this source type does not support placeholders", found[1])
 		} else {
-			refuse("topic", "contains unknown placeholder {%.40s}; use {%s}%s", found[1], strings.Join(known, "} or {"), suggest.DidYouMean(found[1], known))
+			report("topic", "contains unknown placeholder {%.40s}; use {%s}%s", found[1], strings.Join(known, "} or {"), suggest.DidYouMean(found[1], known))
 		}
 		return
 	}
-	checkTopic(refuse, "topic", s.TopicOf(map[string]string{NameSchema: "x", NameTable: "x", NameAggregateType: "x"}))
+	checkTopic(report, "topic", s.TopicOf(map[string]string{NameSchema: "x", NameTable: "x", NameAggregateType: "x"}))
 }
 
 // Patterns returns the input topic names and patterns. In a pattern, * matches any string.
@@ -158,15 +158,15 @@ func (e *EventsSource) Reads(topic string) bool {
 	return slices.ContainsFunc(e.Patterns(), func(pattern string) bool { return authz.Matches(pattern, topic) })
 }
 
-func (e *EventsSource) check(s *Source, refuse refuseFunc) {
+func (e *EventsSource) check(s *Source, report reportFunc) {
 	scope := Subscription{Topic: e.Topic, Topics: e.Topics, From: s.From}
 	scope.checkScope(func(field, format string, args ...any) {
 		if field != "from" {
 			field = "events." + field
 		}
-		refuse(field, format, args...)
+		report(field, format, args...)
 	})
 	if e.Reads(s.Topic) {
-		refuse("events.topic", "includes the output topic, which would create an infinite loop")
+		report("events.topic", "includes the output topic, which would create an infinite loop")
 	}
 }

@@ -96,13 +96,13 @@ func (a *Application) HasKafkaBacked() bool {
 func (a *Application) Removes() bool { return a.anyTopic(func(t *Topic) bool { return t.Keep != nil }) }
 
 // anyTopic reports whether the application contains a topic that satisfies the predicate.
-func (a *Application) anyTopic(holds func(*Topic) bool) bool {
+func (a *Application) anyTopic(predicate func(*Topic) bool) bool {
 	return slices.ContainsFunc(a.Items, func(d Item) bool {
 		if d.Kind != KindTopic {
 			return false
 		}
 		body, err := Parse(d.Kind, d.Spec)
-		return err == nil && holds(body.(*Topic))
+		return err == nil && predicate(body.(*Topic))
 	})
 }
 

@@ -33,8 +33,8 @@ type comparison struct {
 	identical bool
 }
 
-// maxCompareSteps bounds the comparison of two schemas. Recursive schemas can have millions of pairs of subschemas, each
-// with a path as long as the chain of pairs that leads to it.
+// maxCompareSteps bounds the comparison of two schemas. Recursive schemas can have millions of pairs of subschemas,
+// each with a path as long as the chain of pairs that leads to it.
 const maxCompareSteps = 20_000_000
 
 // tooComplexToCompare is reported in place of the differences if a comparison exceeds maxCompareSteps.

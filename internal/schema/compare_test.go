@@ -56,7 +56,7 @@ func TestBreakingChanges(t *testing.T) {
 	}
 }
 
-func anySchema(deep int, names []string) *rapid.Generator[any] {
+func anySchema(remainingDepth int, names []string) *rapid.Generator[any] {
 	return rapid.Custom(func(t *rapid.T) any {
 		s := map[string]any{}
 		if rapid.Bool().Draw(t, "typed") {
@@ -72,11 +72,11 @@ func anySchema(deep int, names []string) *rapid.Generator[any] {
 		if rapid.IntRange(0, 7).Draw(t, "values") == 0 {
 			s["enum"] = rapid.SliceOfN(rapid.SampledFrom([]any{nil, true, 1, "a", "b"}), 1, 3).Draw(t, "enum")
 		}
-		if deep == 0 {
+		if remainingDepth == 0 {
 			return s
 		}
 		if rapid.Bool().Draw(t, "fields") {
-			s["properties"] = rapid.MapOfN(rapid.SampledFrom(names), anySchema(deep-1, names), 1, 3).Draw(t,
+			s["properties"] = rapid.MapOfN(rapid.SampledFrom(names), anySchema(remainingDepth-1, names), 1, 3).Draw(t,
 				"properties")
 		}
 		if rapid.IntRange(0, 3).Draw(t, "needs") == 0 {
@@ -86,7 +86,7 @@ func anySchema(deep int, names []string) *rapid.Generator[any] {
 			s["additionalProperties"] = rapid.Bool().Draw(t, "open")
 		}
 		if rapid.IntRange(0, 3).Draw(t, "list") == 0 {
-			s["items"] = anySchema(deep-1, names).Draw(t, "items")
+			s["items"] = anySchema(remainingDepth-1, names).Draw(t, "items")
 		}
 		return s
 	})

@@ -28,7 +28,7 @@ func leaves(e *jsonschema.ValidationError) (all []*jsonschema.ValidationError) {
 			deepest = max(deepest, len(leaf.InstanceLocation))
 		}
 		if deepest <= len(e.InstanceLocation) {
-			return ofItsType(e, all)
+			return bestUnionError(e, all)
 		}
 		all = slices.DeleteFunc(all,
 			func(leaf *jsonschema.ValidationError) bool { return len(leaf.InstanceLocation) < deepest })
@@ -36,9 +36,10 @@ func leaves(e *jsonschema.ValidationError) (all []*jsonschema.ValidationError) {
 	return all
 }
 
-// ofItsType picks the most useful error for a union that no alternative matched. It discards the type mismatches from
-// all, which it modifies. If exactly one error remains, it returns that error, and otherwise the union's own error e.
-func ofItsType(e *jsonschema.ValidationError, all []*jsonschema.ValidationError) []*jsonschema.ValidationError {
+// bestUnionError picks the most useful error for a union that no alternative matched. It discards the type mismatches
+// from all, which it modifies. If exactly one error remains, it returns that error, and otherwise the union's own error
+// e.
+func bestUnionError(e *jsonschema.ValidationError, all []*jsonschema.ValidationError) []*jsonschema.ValidationError {
 	all = slices.DeleteFunc(all, func(leaf *jsonschema.ValidationError) bool {
 		_, other := leaf.ErrorKind.(*kind.Type)
 		return other

@@ -26,10 +26,10 @@ func draftOfAll(t interface{ Fatal(...any) }, all []string) *JSON {
 	return s
 }
 
-func anyValue(deep int) *rapid.Generator[any] {
+func anyValue(remainingDepth int) *rapid.Generator[any] {
 	return rapid.Custom(func(t *rapid.T) any {
 		kinds := 7
-		if deep == 0 {
+		if remainingDepth == 0 {
 			kinds = 5
 		}
 		switch rapid.IntRange(0, kinds-1).Draw(t, "kind") {
@@ -44,9 +44,9 @@ func anyValue(deep int) *rapid.Generator[any] {
 		case 4:
 			return rapid.Float64Range(-5, 5).Draw(t, "number")
 		case 5:
-			return rapid.SliceOfN(anyValue(deep-1), 0, 3).Draw(t, "list")
+			return rapid.SliceOfN(anyValue(remainingDepth-1), 0, 3).Draw(t, "list")
 		}
-		return rapid.MapOfN(rapid.SampledFrom([]string{"a", "b", "c", "", "x y"}), anyValue(deep-1), 0, 4).Draw(t,
+		return rapid.MapOfN(rapid.SampledFrom([]string{"a", "b", "c", "", "x y"}), anyValue(remainingDepth-1), 0, 4).Draw(t,
 			"object")
 	})
 }

@@ -20,14 +20,14 @@ import (
 type JSON struct {
 	graph *graph
 	documents
-	table *quick
+	table *fastRule
 }
 
 // base is the base URL against which a schema's documents reference each other. It is never fetched.
 const base = "schema://gesta/"
 
-// itself is the name of the main document among a schema's documents.
-const itself = "."
+// mainDocument is the name of the main document among a schema's documents.
+const mainDocument = "."
 
 // root is the path of the whole payload.
 const root = "data"
@@ -53,16 +53,16 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 	c.UseLoader(noLoader{})
 	s := &JSON{documents: documents{refs: map[string]any{}}}
 	all := linter{formats: formats}
-	for _, name := range append([]string{itself}, slices.Sorted(maps.Keys(refs))...) {
+	for _, name := range append([]string{mainDocument}, slices.Sorted(maps.Keys(refs))...) {
 		body, path := text, ""
-		if name != itself {
+		if name != mainDocument {
 			body, path = refs[name], name
 		}
 		doc, problem := document(path, body)
 		if problem != nil {
 			return nil, []Violation{*problem}
 		}
-		if name == itself {
+		if name == mainDocument {
 			s.doc = doc
 		} else {
 			s.refs[name] = doc
@@ -76,7 +76,7 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 	if len(all.problems) > 0 {
 		return nil, all.problems
 	}
-	compiled, err := c.Compile(addressOf(itself))
+	compiled, err := c.Compile(addressOf(mainDocument))
 	if err != nil {
 		return nil, []Violation{all.explain(err)}
 	}
@@ -84,7 +84,7 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 	if m := s.findCycle(); m != nil {
 		return nil, []Violation{*m}
 	}
-	s.table = s.quickOf()
+	s.table = s.buildFastPath()
 	return s, nil
 }
 
@@ -98,7 +98,7 @@ func (noLoader) Load(string) (any, error) {
 
 // addressOf returns the URL under which the library knows the named document.
 func addressOf(name string) string {
-	if name == itself {
+	if name == mainDocument {
 		return base + "main"
 	}
 	return base + (&url.URL{Path: strings.TrimPrefix(name, "./")}).EscapedPath()
@@ -200,7 +200,7 @@ func (s *JSON) Check(data []byte) *Violation {
 // validateFully decodes the data and runs the full validator.
 func (s *JSON) validateFully(data []byte) *Violation {
 	if err := cost.CheckJSON(data, cost.MaxPayload, ""); err != nil {
-		return overLimit(err)
+		return limitViolation(err)
 	}
 	if i := longNumber(data); i >= 0 {
 		return &Violation{Field: pathAfter(data[:i]),

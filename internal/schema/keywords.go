@@ -80,8 +80,8 @@ type linter struct {
 // reference is a $ref and its path in the schema.
 type reference struct{ path, to string }
 
-// refuse records a problem at a path in the schema. The caller may add to the result until the next call.
-func (r *linter) refuse(path, format string, args ...any) *Violation {
+// report records a problem at a path in the schema. The caller may add to the result until the next call.
+func (r *linter) report(path, format string, args ...any) *Violation {
 	r.problems = append(r.problems, Violation{Field: path, Rule: fmt.Sprintf(format, args...)})
 	return &r.problems[len(r.problems)-1]
 }
@@ -97,9 +97,9 @@ func (r *linter) schema(path string, v any) {
 		switch at := memberPath(path, name); {
 		case strings.HasPrefix(name, "x-"):
 		case !known:
-			r.refuse(at, "is not a JSON Schema keyword; prefix custom keywords with x-").Known = slices.Sorted(maps.Keys(keywords))
+			r.report(at, "is not a JSON Schema keyword; prefix custom keywords with x-").Known = slices.Sorted(maps.Keys(keywords))
 		case !k.in(r.draft):
-			r.refuse(at, "is not a keyword in this draft ($schema, default 2020-12) and would have no effect")
+			r.report(at, "is not a keyword in this draft ($schema, default 2020-12) and would have no effect")
 		default:
 			r.descend(at, k.has, object[name])
 		}
@@ -115,12 +115,12 @@ func (r *linter) ineffective(path string, object map[string]any) {
 	if _, conditional := object["if"]; !conditional {
 		for _, name := range []string{"then", "else"} {
 			if _, present := object[name]; present {
-				r.refuse(memberPath(path, name), "has no effect without if")
+				r.report(memberPath(path, name), "has no effect without if")
 			}
 		}
 	}
 	if format, is := object["format"].(string); is && !slices.Contains(r.formats, format) {
-		r.refuse(memberPath(path, "format"), "is %.60q, which is an unknown format and would have no effect",
+		r.report(memberPath(path, "format"), "is %.60q, which is an unknown format and would have no effect",
 			format).Known = r.formats
 	}
 	if _, refers := object["$ref"]; !refers || r.draft >= 2019 {
@@ -128,7 +128,7 @@ func (r *linter) ineffective(path string, object map[string]any) {
 	}
 	for name := range object {
 		if !slices.Contains(annotations, name) && !strings.HasPrefix(name, "x-") {
-			r.refuse(memberPath(path, name), "is ignored next to $ref in this draft; put both in allOf")
+			r.report(memberPath(path, name), "is ignored next to $ref in this draft; put both in allOf")
 		}
 	}
 }

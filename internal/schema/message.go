@@ -127,7 +127,7 @@ func (m *Message) validate(data []byte) *Violation {
 	}
 	if len(data) > m.safeSize {
 		if err := m.set.checkSize(data, m.kind); err != nil {
-			return overLimit(err)
+			return limitViolation(err)
 		}
 	}
 	if !m.requires {
@@ -157,9 +157,9 @@ func (m *Message) Unknown(data []byte) (fields []byte) {
 	return fields
 }
 
-// check validates an encoded message without decoding it. deep is the number of nesting levels that remain.
-func (l *layout) check(b []byte, deep int) *Violation {
-	if deep == 0 {
+// check validates an encoded message without decoding it. remainingDepth is the number of nesting levels that remain.
+func (l *layout) check(b []byte, remainingDepth int) *Violation {
+	if remainingDepth == 0 {
 		return &Violation{Rule: fmt.Sprintf("has more than %d levels of nested messages", maxMessageDepth)}
 	}
 	for len(b) > 0 {
@@ -173,7 +173,7 @@ func (l *layout) check(b []byte, deep int) *Violation {
 			return truncated()
 		}
 		if s := l.slot(number); s != nil {
-			if problem := s.check(number, wire, b[:size], deep); problem != nil {
+			if problem := s.check(number, wire, b[:size], remainingDepth); problem != nil {
 				problem.Field = strings.TrimSuffix(s.name+"."+problem.Field, ".")
 				return problem
 			}
@@ -186,8 +186,8 @@ func (l *layout) check(b []byte, deep int) *Violation {
 // truncated returns a copy of errTruncated, whose Field the caller may modify.
 func truncated() *Violation { m := *errTruncated; return &m }
 
-// check validates one occurrence of a field. deep is the number of nesting levels that remain.
-func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte, deep int) *Violation {
+// check validates one occurrence of a field. remainingDepth is the number of nesting levels that remain.
+func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte, remainingDepth int) *Violation {
 	switch {
 	case s.packed && wire == protowire.BytesType:
 		value, _ = protowire.ConsumeBytes(value)
@@ -196,13 +196,13 @@ func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte,
 		return &Violation{Rule: fmt.Sprintf("(field number %d) has a wire type that does not match the schema", number)}
 	case wire == protowire.StartGroupType:
 		value, _ = protowire.ConsumeGroup(number, value)
-		return s.in.check(value, deep-1)
+		return s.in.check(value, remainingDepth-1)
 	case wire != protowire.BytesType:
 		return nil
 	}
 	value, _ = protowire.ConsumeBytes(value)
 	if s.in != nil {
-		return s.in.check(value, deep-1)
+		return s.in.check(value, remainingDepth-1)
 	}
 	if s.text && !utf8.Valid(value) {
 		return &Violation{Rule: "is not valid UTF-8"}

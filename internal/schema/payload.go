@@ -100,7 +100,7 @@ func (m *Message) FromJSON(text []byte) (data []byte, problem *Violation) {
 	e := errs.As(err)
 	switch e.Code {
 	case errs.TooLarge:
-		return nil, overLimit(err)
+		return nil, limitViolation(err)
 	case errs.Internal:
 		return nil, &Violation{Field: root, Rule: "cannot be converted: " + e.Message, Panic: err}
 	}

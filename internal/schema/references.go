@@ -36,12 +36,12 @@ func References(doc []byte) (names []string) {
 	return slices.Compact(names)
 }
 
-// importing matches an import statement of a .proto file and captures its path.
-var importing = regexp.MustCompile(`(?m)^\s*import\s+(?:public\s+|weak\s+)?["']([^"']+)["']\s*;`)
+// importStatement matches an import statement of a .proto file and captures its path.
+var importStatement = regexp.MustCompile(`(?m)^\s*import\s+(?:public\s+|weak\s+)?["']([^"']+)["']\s*;`)
 
 // Imports returns the files that a .proto file imports, excluding the well-known types.
 func Imports(text []byte) (names []string) {
-	for _, found := range importing.FindAllSubmatch(text, -1) {
+	for _, found := range importStatement.FindAllSubmatch(text, -1) {
 		if name := string(found[1]); !strings.HasPrefix(name, wellKnown) {
 			names = append(names, name)
 		}

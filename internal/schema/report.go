@@ -32,9 +32,9 @@ func Guard(check func() *Violation) (m *Violation) {
 	return m
 }
 
-// overLimit returns the Violation for data that is too large or too deeply nested to decode. err is the too_large
+// limitViolation returns the Violation for data that is too large or too deeply nested to decode. err is the too_large
 // error, whose limit name is copied to Violation.Limit.
-func overLimit(err error) *Violation {
+func limitViolation(err error) *Violation {
 	return &Violation{Field: root, Rule: "cannot be decoded: " + err.Error(), Limit: errs.As(err).Details["limit"]}
 }
 

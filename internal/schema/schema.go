@@ -9,10 +9,10 @@
 // # Validating JSON
 //
 // The fast path (fastpath*.go) scans a document once against a table of simple constraints, and can only confirm that
-// it is valid. In every other case, the full validator (validate.go and assertions.go) decodes it and decides. As in the
-// JSON Schema specification, an instance is a value being validated, and an assertion is a keyword that constrains it.
-// An outcome summarizes the violations of one subschema by one instance. Validation and comparison count their work in
-// steps on a meter, and give up when the budget is exhausted, so that every node reaches the same result.
+// it is valid. In every other case, the full validator (validate.go and assertions.go) decodes it and decides. As in
+// the JSON Schema specification, an instance is a value being validated, and an assertion is a keyword that constrains
+// it. An outcome summarizes the violations of one subschema by one instance. Validation and comparison count their work
+// in steps on a meter, and give up when the budget is exhausted, so that every node reaches the same result.
 package schema
 
 import (
@@ -223,14 +223,14 @@ func (s *Set) checkSize(data []byte, d protoreflect.MessageDescriptor) error {
 	return cost.CheckProto(data, d, maxDecodedMessage, s.types)
 }
 
-// named extracts the field name from a protojson error.
-var named = regexp.MustCompile(`field "?([\w.]+)"?`)
+// fieldInError extracts the field name from a protojson error.
+var fieldInError = regexp.MustCompile(`field "?([\w.]+)"?`)
 
 // parseError converts a protojson error into one that names the field.
 func parseError(name string, err error) error {
 	text := strings.TrimLeft(strings.TrimPrefix(err.Error(), "proto:"), " \u00a0")
 	e := errs.New(errs.Invalid, "the data is not a valid %s: %s", name, text)
-	if field := named.FindStringSubmatch(text); field != nil {
+	if field := fieldInError.FindStringSubmatch(text); field != nil {
 		return e.With("field", "data."+field[1])
 	}
 	return e.With("field", "data")

@@ -181,7 +181,7 @@ func (v *validator) references(o *outcome, n *node, in *instance) {
 	v.require(o, n.Ref, in)
 	if target := n.RecursiveRef; target != nil {
 		if target.RecursiveAnchor {
-			target = v.outermost(target, func(s *jsonschema.Schema) *jsonschema.Schema {
+			target = v.resolveDynamic(target, func(s *jsonschema.Schema) *jsonschema.Schema {
 				if resourceOf(s).RecursiveAnchor {
 					return s
 				}
@@ -194,7 +194,7 @@ func (v *validator) references(o *outcome, n *node, in *instance) {
 		target := ref.Ref
 		if ref.Anchor != "" && target.DynamicAnchor == ref.Anchor {
 			name := reflect.ValueOf(ref.Anchor)
-			target = v.outermost(target, func(s *jsonschema.Schema) *jsonschema.Schema {
+			target = v.resolveDynamic(target, func(s *jsonschema.Schema) *jsonschema.Schema {
 				if anchor := dynamicAnchors(resourceOf(s)).MapIndex(name); anchor.IsValid() {
 					return schemaAt(anchor)
 				}
@@ -205,9 +205,9 @@ func (v *validator) references(o *outcome, n *node, in *instance) {
 	}
 }
 
-// outermost resolves a $dynamicRef or $recursiveRef. It calls find on each subschema in the dynamic scope, outermost
-// first, and returns the first result that is not nil, or fallback if there is none.
-func (v *validator) outermost(
+// resolveDynamic resolves a $dynamicRef or $recursiveRef. It calls find on each subschema in the dynamic scope,
+// outermost first, and returns the first result that is not nil, or fallback if there is none.
+func (v *validator) resolveDynamic(
 	fallback *jsonschema.Schema, find func(*jsonschema.Schema) *jsonschema.Schema,
 ) *jsonschema.Schema {
 	for _, a := range v.stack {

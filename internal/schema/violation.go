@@ -49,7 +49,8 @@ func (a *violation) describe() *Violation {
 
 // outcome is the result of applying a subschema to a value. It summarizes the violations in constant space.
 type outcome struct {
-	// first is the violation to report, or nil if the value is valid. deepest is the first of those with the longest path.
+	// first is the violation to report, or nil if the value is valid. deepest is the first of those with the longest
+	// path.
 	first, deepest *violation
 	// specific counts the violations other than a wrong type, and lastSpecific is one of them.
 	specific     int

@@ -69,7 +69,7 @@ func startDump(ctx context.Context, a *address.Address, serverID uint32, known g
 	}
 	defer context.AfterFunc(ctx, func() {
 		defer errs.Contain(ctx)
-		hangUp(c)
+		closeConn(c)
 	})()
 	// Request the server's checksums so that they can be verified. Raise the write timeout, because the source stops
 	// reading while an append is slow.
@@ -86,20 +86,20 @@ func startDump(ctx context.Context, a *address.Address, serverID uint32, known g
 	}
 	for _, one := range settings {
 		if _, err = c.Execute(one); err != nil {
-			hangUp(c)
+			closeConn(c)
 			return dump{}, err
 		}
 	}
 	c.ResetSequence()
 	if err = c.WritePacket(dumpCommand(serverID, known)); err != nil {
-		hangUp(c)
+		closeConn(c)
 		return dump{}, err
 	}
 	return dump{c}, nil
 }
 
-// hangUp closes the network connection. Unlike the library's Close, it is safe during a concurrent read.
-func hangUp(c *client.Conn) { _ = c.Conn.Conn.Close() }
+// closeConn closes the network connection. Unlike the library's Close, it is safe during a concurrent read.
+func closeConn(c *client.Conn) { _ = c.Conn.Conn.Close() }
 
 // dumpCommand returns the binlog dump command, preceded by four bytes for the packet header.
 func dumpCommand(serverID uint32, known gtids) []byte {

@@ -21,9 +21,9 @@ func (f *feed) findCascades(ctx context.Context) error {
 	return err
 }
 
-// readCascades schedules a snapshot of each table with cascading foreign keys whose last snapshot is older than
-// cascadesInterval. If periodic snapshots are disabled, it returns a warning for each such table instead.
-func (f *feed) readCascades(ctx context.Context) (warnings []string, err error) {
+// scheduleCascadeSnapshots schedules a snapshot of each table with cascading foreign keys whose last snapshot is older
+// than cascadesInterval. If periodic snapshots are disabled, it returns a warning for each such table instead.
+func (f *feed) scheduleCascadeSnapshots(ctx context.Context) (warnings []string, err error) {
 	every := f.connector.cascadesInterval
 	for name, why := range f.cascades {
 		if every == 0 {

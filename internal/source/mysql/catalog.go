@@ -190,9 +190,9 @@ func (m *tableState) same(now *tableState) bool {
 	return m.To == now.To && slices.Equal(m.Columns, now.Columns) && slices.Equal(m.Key, now.Key) && slices.Equal(m.Excluded, now.Excluded)
 }
 
-// split parses a table name from the source's configuration, database.table or just table. A name without a database
-// belongs to home, the database in the source's URL.
-func split(name, home string) (schema, table string) {
+// splitTableName parses a table name from the source's configuration, database.table or just table. A name without a
+// database belongs to home, the database in the source's URL.
+func splitTableName(name, home string) (schema, table string) {
 	if schema, table = resource.SplitDatabase(name); schema == "" {
 		schema = home
 	}
@@ -202,7 +202,7 @@ func split(name, home string) (schema, table string) {
 // databaseOf returns the cdc.Database for a MySQL source.
 func databaseOf(s *resource.MySQLSource, home string) *cdc.Database {
 	return &cdc.Database{
-		Tables: s.Tables, Excluded: s.ExcludeColumns, Folded: true, Home: home, Split: func(name string) (schema, table string) { return split(name, home) },
+		Tables: s.Tables, Excluded: s.ExcludeColumns, Folded: true, Home: home, Split: func(name string) (schema, table string) { return splitTableName(name, home) },
 		NotUTF8: "the row contains text that is invalid in its column's character set",
 		Codec:   func(c *cdc.Column) cdc.Codec { return codecs[c.Type] },
 	}

@@ -23,9 +23,9 @@ func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 	if errors.As(err, new(source.UnknownColumns)) {
 		return notes, err
 	}
-	var held *source.Stop
-	if err = classify(err, o.secrets); errors.As(err, &held) {
-		return nil, errs.New(errs.Invalid, "%s", held.Message)
+	var stopped *source.Stop
+	if err = classify(err, o.secrets); errors.As(err, &stopped) {
+		return nil, errs.New(errs.Invalid, "%s", stopped.Message)
 	}
 	return notes, err
 }
@@ -33,7 +33,7 @@ func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 // check verifies the tables and the binlog of a connected feed. It returns warnings about conditions that do not
 // prevent the source from working.
 func (f *feed) check(ctx context.Context) (notes []string, err error) {
-	catalog, err := f.connector.catalog(ctx, f.sql, f.server.folded)
+	catalog, err := f.connector.catalog(ctx, f.sql, f.server.caseInsensitive)
 	if err != nil {
 		return nil, err
 	}
@@ -122,10 +122,10 @@ func (f *feed) checkDump(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer hangUp(d.Conn)
+	defer closeConn(d.Conn)
 	defer context.AfterFunc(ctx, func() {
 		defer errs.Contain(ctx)
-		hangUp(d.Conn)
+		closeConn(d.Conn)
 	})()
 	if _, err = d.next(); errorNumber(err) == 0 && err != nil {
 		return stop("cannot stream the binlog from this address, which may be a proxy (%v); connect to the server directly", err)
@@ -144,7 +144,7 @@ func (f *feed) checkFilters(ctx context.Context) (notes []string, err error) {
 		all, err = queryRows(ctx, f.sql, "show master status")
 	}
 	if err != nil {
-		return []string{"cannot check whether the binlog filters out databases; " + f.server.monitor()}, nil
+		return []string{"cannot check whether the binlog filters out databases; " + f.server.monitorGrantHint()}, nil
 	}
 	for _, row := range all {
 		if only, without := row[2], row[3]; only != "" || without != "" {
@@ -155,8 +155,8 @@ func (f *feed) checkFilters(ctx context.Context) (notes []string, err error) {
 	return nil, nil
 }
 
-// monitor returns the advice to grant the privilege that shows the binlog's status.
-func (s *server) monitor() string {
+// monitorGrantHint returns the advice to grant the privilege that shows the binlog's status.
+func (s *server) monitorGrantHint() string {
 	if s.mariadb {
 		return "grant binlog monitor on *.* to the source's user"
 	}

@@ -88,7 +88,7 @@ func (c *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 		return c.finishSnapshot(ctx, name, m, nil)
 	}
 	if m.After == nil {
-		if err = c.begin(ctx, name, q.rel); err != nil {
+		if err = c.recordStartOffset(ctx, name, q.rel); err != nil {
 			return err
 		}
 	}
@@ -113,7 +113,7 @@ func (c *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 			}
 			continue
 		}
-		if err = c.awaitPassed(ctx, found.high); err != nil {
+		if err = c.awaitEmitted(ctx, found.high); err != nil {
 			return err
 		}
 		count := len(found.rows)
@@ -136,9 +136,9 @@ func (c *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 	return nil
 }
 
-// awaitPassed waits until the stream has emitted the given transactions.
-func (c *snapshotter) awaitPassed(ctx context.Context, high gtids) error {
-	for !c.merger.has(high) {
+// awaitEmitted waits until the stream has emitted the given transactions.
+func (c *snapshotter) awaitEmitted(ctx context.Context, high gtids) error {
+	for !c.merger.hasEmitted(high) {
 		select {
 		case <-c.merger.progressed:
 		case <-ctx.Done():
@@ -362,7 +362,8 @@ func (q *tableQuery) keyOf(row []cdc.Cell) []string {
 func (c *snapshotter) write(ctx context.Context, name string, m *tableState, q *tableQuery, found *chunk) (bool, error) {
 	c.merger.mu.Lock() // keeps the stream from queuing changes in between
 	defer c.merger.mu.Unlock()
-	// The stream has passed the query. If it saw no DDL since before the query, the lineage applies to the query's names.
+	// The stream has passed the query. If it saw no DDL since before the query, the lineage applies to the query's
+	// names.
 	if c.at.Tables[name] != m || q.tracked && q.ddlCount != c.ddlCount || !c.merger.merge(found) {
 		return false, nil
 	}

@@ -43,19 +43,19 @@ type Connector struct {
 // New returns the connector for a source.
 func New(at source.Environment, s *resource.Source, url string) (*Connector, error) {
 	m := s.MySQL
-	words := redact.Of(redact.Passwords(url)...)
+	secrets := redact.Of(redact.Passwords(url)...)
 	if m.URL.Secret != "" {
-		words = redact.Of(url)
+		secrets = redact.Of(url)
 	}
 	a, err := address.Parse(url)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Redact(err.Error()))
+		return nil, errs.New(errs.Invalid, "invalid database URL: %s", secrets.Redact(err.Error()))
 	}
 	o := &Connector{settings: settings{address: a, serverID: serverIDOf(at.ID), outbox: m.Outbox != "", orderBy: m.OrderBy, fromEnd: s.From == resource.FromEnd,
-		bounds: cdc.BoundsOf(at), cascadesInterval: time.Duration(m.CascadesEvery), declared: s, rows: databaseOf(m, a.Database)}, secrets: words, translate: translatorOf(s, a.Database), written: at.Written}
+		bounds: cdc.BoundsOf(at), cascadesInterval: time.Duration(m.CascadesEvery), declared: s, rows: databaseOf(m, a.Database)}, secrets: secrets, translate: translatorOf(s, a.Database), written: at.Written}
 	for _, name := range append(m.Tables[:len(m.Tables):len(m.Tables)], m.Outbox) {
 		if name != "" {
-			schema, table := split(name, a.Database)
+			schema, table := splitTableName(name, a.Database)
 			if schema == "" {
 				return nil, errs.New(errs.Invalid, "neither table %s nor the URL specifies a database; use database.table", name)
 			}
@@ -145,7 +145,7 @@ func (o *Connector) catalog(ctx context.Context, db querier, folded bool) (map[s
 
 // find looks up one selected table.
 func (f *feed) find(ctx context.Context, name string) (*table, error) {
-	all, err := f.connector.catalog(ctx, f.sql, f.server.folded)
+	all, err := f.connector.catalog(ctx, f.sql, f.server.caseInsensitive)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +155,7 @@ func (f *feed) find(ctx context.Context, name string) (*table, error) {
 // open determines whether the feed can start or resume.
 func (f *feed) open(ctx context.Context) error {
 	o := f.connector
-	catalog, err := o.catalog(ctx, f.sql, f.server.folded)
+	catalog, err := o.catalog(ctx, f.sql, f.server.caseInsensitive)
 	if err != nil {
 		return err
 	}

@@ -19,7 +19,7 @@ func (f *feed) applyStatement(ctx context.Context, schema, text string) (emptied
 	var all []effect
 	for _, e := range effects(schema, text) {
 		for _, t := range f.connector.tables {
-			if e.table == t || e.table == (tableName{schema: t.schema}) || f.server.folded && strings.EqualFold(e.table.String(), t.String()) {
+			if e.table == t || e.table == (tableName{schema: t.schema}) || f.server.caseInsensitive && strings.EqualFold(e.table.String(), t.String()) {
 				e.table = t
 				all = append(all, e)
 			}
@@ -69,9 +69,9 @@ const missingTableTimeout = 30 * time.Second
 func (f *feed) catalog(ctx context.Context) (all map[string]*table, err error) {
 	const again = 500 * time.Millisecond
 	for end := time.Now().Add(missingTableTimeout); ; {
-		all, err = f.connector.catalog(ctx, f.sql, f.server.folded)
-		var held *source.Stop
-		if !errors.As(err, &held) || time.Now().After(end) {
+		all, err = f.connector.catalog(ctx, f.sql, f.server.caseInsensitive)
+		var stopped *source.Stop
+		if !errors.As(err, &stopped) || time.Now().After(end) {
 			return all, err
 		}
 		if err = retry.Sleep(ctx, again); err != nil {

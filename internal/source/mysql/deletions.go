@@ -8,9 +8,9 @@ import (
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// begin records the log's end offset when a snapshot starts for a table that already has rows in the log. Every row
-// that exists upstream gets an event after that offset, from the snapshot or from the stream.
-func (c *snapshotter) begin(ctx context.Context, name string, of *cdc.Relation) error {
+// recordStartOffset records the log's end offset when a snapshot starts for a table that already has rows in the log.
+// Every row that exists upstream gets an event after that offset, from the snapshot or from the stream.
+func (c *snapshotter) recordStartOffset(ctx context.Context, name string, of *cdc.Relation) error {
 	known, err := c.streams.HasRows(ctx, of)
 	if err != nil || !known {
 		return err

@@ -47,7 +47,7 @@
 // # Design
 //
 // A feed has one session for the binlog stream and a pool for queries. Start reading at connector.go and feed.go.
-// listener.go converts binlog events into changes, transactions.go assembles them into batches, xa.go holds back
+// binlogevents.go converts binlog events into changes, transactions.go assembles them into batches, xa.go holds back
 // prepared XA transactions, and statements.go parses statements. Existing rows are read concurrently with the stream,
 // in chunks that resume after a crash. chunks.go runs the queries, and watermark.go orders each chunk among the
 // streamed changes.

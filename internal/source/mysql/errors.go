@@ -30,13 +30,13 @@ func malformed(err error) error {
 
 // errorNumber returns the server's error number for err, or 0.
 func errorNumber(err error) int {
-	var asked *driver.MySQLError
-	var dumped *mysql.MyError
+	var queryErr *driver.MySQLError
+	var binlogErr *mysql.MyError
 	switch {
-	case errors.As(err, &asked):
-		return int(asked.Number)
-	case errors.As(err, &dumped):
-		return int(dumped.Code)
+	case errors.As(err, &queryErr):
+		return int(queryErr.Number)
+	case errors.As(err, &binlogErr):
+		return int(binlogErr.Code)
 	}
 	return 0
 }
@@ -62,13 +62,13 @@ func tableChanged(err error) bool {
 var permanentErrors = []int{1044, 1045, 1049, 1095, 1142, 1143, 1227, 1370, 1698, 3118, 4151}
 
 // classify converts an error into a *source.Gap, a *source.Stop or a transient error, with secrets redacted.
-func classify(err error, words redact.Redactor) error {
+func classify(err error, secrets redact.Redactor) error {
 	var lost *source.Gap
-	var held *source.Stop
-	if err == nil || errors.As(err, &lost) || errors.As(err, &held) {
+	var stopped *source.Stop
+	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) {
 		return err
 	}
-	text := words.Redact(strings.ReplaceAll(err.Error(), "\n", "; "))
+	text := secrets.Redact(strings.ReplaceAll(err.Error(), "\n", "; "))
 	switch n := errorNumber(err); {
 	case n == errBinlogRead && strings.Contains(text, "same server"):
 		return errors.New("another client is reading the binlog with this source's server ID, possibly from a copy of this cluster: " + text)
@@ -102,8 +102,8 @@ type repeatedFailure struct {
 // binlog at the same position.
 func (s *repeatedFailure) check(at string, err error, number int) error {
 	var lost *source.Gap
-	var held *source.Stop
-	if err == nil || number != errBinlogRead || errors.As(err, &lost) || errors.As(err, &held) || strings.Contains(err.Error(), "same server") {
+	var stopped *source.Stop
+	if err == nil || number != errBinlogRead || errors.As(err, &lost) || errors.As(err, &stopped) || strings.Contains(err.Error(), "same server") {
 		return err
 	}
 	if s.at != at || s.text != err.Error() {

@@ -110,7 +110,7 @@ func (f *feed) flagExcluded(name string, of *cdc.Relation) (flagged *cdc.Relatio
 		return of, nil, nil
 	}
 	columns, editedAt := columnNames(of), l.EditedAt
-	f.finishEdit(l, f.merger.passed)
+	f.finishEdit(l, f.merger.emitted)
 	if l.Altered || l.Replaced || l.EditedAt != editedAt || !slices.Equal(l.Columns, columns) {
 		if suspicion := l.observe(columns); suspicion != "" {
 			return nil, nil, cdc.UncertainExclusion(name, suspicion, columns)
@@ -136,7 +136,7 @@ func (f *feed) followDDL(effects []effect) (patch, error) {
 		if l == nil || e.kind == tableTruncated {
 			continue
 		}
-		if f.finishEdit(l, f.merger.passed); e.renames != nil {
+		if f.finishEdit(l, f.merger.emitted); e.renames != nil {
 			l.alter(e.renames)
 		} else {
 			l.Replaced = true
@@ -151,7 +151,7 @@ func (f *feed) followDDL(effects []effect) (patch, error) {
 // which those columns are not excluded. A confirmation covers only the renames that precede it.
 func (f *feed) checkTableRename(e effect) error {
 	from, to := f.at.Lineages[f.configuredName(e.from.String())], f.at.Lineages[e.table.String()]
-	if from == nil || from.Confirmed && !f.passedEdit(from, f.merger.passed) {
+	if from == nil || from.Confirmed && !f.passedEdit(from, f.merger.emitted) {
 		return nil
 	}
 	for _, name := range from.Columns {

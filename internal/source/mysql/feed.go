@@ -85,12 +85,12 @@ func (f *feed) run(ctx context.Context) error {
 	streams := cdc.Streams{Events: rows, Written: f.connector.written, Queue: f.queue}
 	t := &transactions{
 		Translator: &recordingTranslator{to, f.merger}, bounds: f.connector.bounds, at: f.position, newest: f.at.Newest, part: f.at.Part, held: cloneHeld(f.at.Held),
-		xa: xaStates{waiting: map[string]*undecided{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
+		xa: xaStates{waiting: map[string]*bufferedXA{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
 		emit: func(b source.Batch) error {
 			_, err := f.queue.Put(ctx, b, 0)
 			return err
 		},
-		passed:     f.merger.pass,
+		passed:     f.merger.markEmitted,
 		onXACommit: f.merger.commitXA,
 		onRollback: f.merger.forget,
 		flag: func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error) {
@@ -120,7 +120,7 @@ func (f *feed) run(ctx context.Context) error {
 	for check := true; ; {
 		f.position, f.at.Newest, f.at.Held = t.at, t.newest, t.held
 		l := newListener(ctx, f, t)
-		err := l.follow(ctx, f.known(check))
+		err := l.follow(ctx, f.skippable(check))
 		if check && !l.received && errorNumber(err) == errBinlogRead {
 			check = false // the latest captured transaction was purged, which is not a gap by itself
 			continue

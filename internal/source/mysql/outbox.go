@@ -25,7 +25,7 @@ func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
 	var scanning sync.WaitGroup
 	scanning.Go(func() {
 		defer errs.Contain(ctx)
-		cancel(newListener(ctx, f, newer.transactions(f.position)).follow(ctx, f.known(false)))
+		cancel(newListener(ctx, f, newer.transactions(f.position)).follow(ctx, f.skippable(false)))
 	})
 	err := f.readInOrder(ctx, to, newer)
 	if cause := context.Cause(ctx); cause != nil {
@@ -60,7 +60,7 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 		if err = newer.tooMany(); err != nil {
 			return err
 		}
-		for !newer.merger.has(found.high) {
+		for !newer.merger.hasEmitted(found.high) {
 			select {
 			case <-newer.merger.progressed:
 			case <-ctx.Done():
@@ -140,9 +140,9 @@ const maxNewRows = 2_000_000
 func (n *newRows) transactions(from gtids) *transactions {
 	return &transactions{
 		Translator: n, bounds: cdc.Bounds{Events: math.MaxInt, Bytes: math.MaxInt}, at: from.clone(), held: map[string]preparedTxn{},
-		xa: xaStates{waiting: map[string]*undecided{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
+		xa: xaStates{waiting: map[string]*bufferedXA{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
 		emit:        func(source.Batch) error { return nil },
-		passed:      n.merger.pass,
+		passed:      n.merger.markEmitted,
 		onXACommit:  func([]note, gtid) {},
 		onRollback:  func() {},
 		onUnseenXA:  func(string) patch { return nil },

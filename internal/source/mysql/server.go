@@ -34,10 +34,10 @@ func open(a *address.Address) (*sql.DB, error) {
 
 // server holds the properties of a MySQL or MariaDB server.
 type server struct {
-	mariadb bool
-	version string
-	folded  bool // table names are case-insensitive
-	values  map[string]string
+	mariadb         bool
+	version         string
+	caseInsensitive bool // table names are case-insensitive
+	values          map[string]string
 }
 
 // variables lists the server variables that a source depends on. No server has all of them.
@@ -55,7 +55,7 @@ func inspectServer(ctx context.Context, db *sql.DB) (*server, error) {
 		s.values[strings.ToLower(row[0])] = row[1]
 	}
 	s.version = s.values["version"]
-	s.mariadb, s.folded = strings.Contains(s.version, "MariaDB"), s.values["lower_case_table_names"] != "0"
+	s.mariadb, s.caseInsensitive = strings.Contains(s.version, "MariaDB"), s.values["lower_case_table_names"] != "0"
 	return s, nil
 }
 

@@ -52,7 +52,7 @@ type transactions struct {
 	onRollback func()
 
 	at     gtids // transactions that have been captured
-	newest *stamp
+	newest *commitStamp
 	part   *part // progress within a transaction that is split
 	held   map[string]preparedTxn
 	xa     xaStates
@@ -160,7 +160,7 @@ func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
 	}
 	for _, h := range t.held {
 		// reread the rows of a prepared XA transaction, for when it commits
-		t.covered = t.covered && (h.GTID != name || h.Given)
+		t.covered = t.covered && (h.GTID != name || h.Emitted)
 	}
 	return nil
 }
@@ -347,7 +347,7 @@ func (t *transactions) markCaptured() {
 		return // an XA transaction whose rows were read again
 	}
 	t.at.add(g)
-	t.newest = &stamp{GTID: g.String(), Time: t.pos.time.UnixMicro(), Behind: t.behind}
+	t.newest = &commitStamp{GTID: g.String(), Time: t.pos.time.UnixMicro(), Behind: t.behind}
 	t.dirty[g.sourceID] = true
 }
 
@@ -382,8 +382,8 @@ func (t *transactions) checkpointPatch() json.RawMessage {
 
 // idle writes the checkpoint periodically, or immediately while draining, even though there are no events.
 func (t *transactions) idle() error {
-	hurry := t.draining()
-	if t.open || !hurry && (len(t.dirty) == 0 || t.size < idleBytes && time.Since(t.written) < idleTime) {
+	draining := t.draining()
+	if t.open || !draining && (len(t.dirty) == 0 || t.size < idleBytes && time.Since(t.written) < idleTime) {
 		return nil
 	}
 	if len(t.dirty) > 0 {
@@ -391,7 +391,7 @@ func (t *transactions) idle() error {
 			return err
 		}
 	}
-	if hurry {
+	if draining {
 		t.drained(t.at.clone())
 	}
 	return nil

@@ -19,10 +19,10 @@ import (
 // Every transaction streamed before the merger started recording must be in the first query's low watermark.
 type merger struct {
 	mu         sync.Mutex
-	passed     gtids // transactions that the stream has emitted
+	emitted    gtids // transactions that the stream has emitted
 	active     bool
 	notes      []note
-	lost       bool // notes were discarded: the current query is repeated, and the next low must cover passed
+	discarded  bool // notes were discarded: the current query is repeated, and the next low must cover emitted
 	progressed chan struct{}
 
 	newest   time.Time              // commit time of the latest transaction
@@ -43,7 +43,7 @@ const maxNotes = 200_000
 
 // newMerger returns a merger for a stream that has already emitted the given transactions.
 func newMerger(passed gtids) *merger {
-	return &merger{passed: passed.clone(), progressed: make(chan struct{}, 1)}
+	return &merger{emitted: passed.clone(), progressed: make(chan struct{}, 1)}
 }
 
 // change records a streamed change.
@@ -69,13 +69,13 @@ func (b *merger) change(c *cdc.Change, at *changePos) {
 			}
 		}
 	}
-	b.bound()
+	b.enforceLimit()
 }
 
-// bound discards the notes if there are more than maxNotes. The caller holds b.mu.
-func (b *merger) bound() {
+// enforceLimit discards the notes if there are more than maxNotes. The caller holds b.mu.
+func (b *merger) enforceLimit() {
 	if len(b.notes) > maxNotes {
-		b.notes, b.lost = nil, true
+		b.notes, b.discarded = nil, true
 	}
 }
 
@@ -90,21 +90,21 @@ func (b *merger) commitXA(notes []note, by gtid) {
 		notes[i].by = by
 	}
 	b.notes = append(b.notes, notes...)
-	b.bound()
+	b.enforceLimit()
 }
 
 // forget discards all notes, which forces the current query to be repeated.
 func (b *merger) forget() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.notes, b.lost = nil, true
+	b.notes, b.discarded = nil, true
 }
 
-// pass records that the binlog stream has emitted transaction g, which committed at the given time. It wakes a snapshot
-// that is waiting for the stream to reach its high watermark.
-func (b *merger) pass(g gtid, at time.Time) {
+// markEmitted records that the binlog stream has emitted transaction g, which committed at the given time. It wakes a
+// snapshot that is waiting for the stream to reach its high watermark.
+func (b *merger) markEmitted(g gtid, at time.Time) {
 	b.mu.Lock()
-	b.passed.add(g)
+	b.emitted.add(g)
 	b.newest = at
 	b.mu.Unlock()
 	select {
@@ -124,8 +124,8 @@ func (b *merger) setPrepared(all map[string]preparedTxn) {
 func (b *merger) begin() gtids {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.active, b.notes, b.lost = true, nil, false
-	return b.passed.clone()
+	b.active, b.notes, b.discarded = true, nil, false
+	return b.emitted.clone()
 }
 
 // end stops recording changes, because no snapshot is running.
@@ -135,17 +135,17 @@ func (b *merger) end() {
 	b.active, b.notes = false, nil
 }
 
-// has reports whether the stream has emitted all of the given transactions.
-func (b *merger) has(high gtids) bool {
+// hasEmitted reports whether the stream has emitted all of the given transactions.
+func (b *merger) hasEmitted(high gtids) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return high.within(b.passed)
+	return high.within(b.emitted)
 }
 
 // merge removes from a chunk the rows that the stream supersedes. It returns false if the query must be repeated. The
 // caller must hold b.mu until the remaining rows are queued.
 func (b *merger) merge(c *chunk) bool {
-	if b.lost {
+	if b.discarded {
 		return false
 	}
 	// later queries see these transactions too

@@ -11,16 +11,16 @@ import (
 // small transactions are buffered. Those of a large one are discarded and read again from the binlog if it commits.
 type xaStates struct {
 	name    string // XID of the current transaction, set by XA END
-	waiting map[string]*undecided
+	waiting map[string]*bufferedXA
 	bytes   int
 	// decided maps the GTIDs of transactions known to be committed to the GTIDs of their commits. Their rows are
 	// emitted as they are read.
 	decided map[string]gtid
 }
 
-// undecided holds the buffered events and merger notes of a prepared XA transaction. large means that they were
+// bufferedXA holds the buffered events and merger notes of a prepared XA transaction. large means that they were
 // discarded and must be read from the binlog again if it commits.
-type undecided struct {
+type bufferedXA struct {
 	events []source.Event
 	notes  []note
 	bytes  int
@@ -63,7 +63,7 @@ func (x *xaStates) statement(t *transactions, text string) error {
 func (x *xaStates) tooLarge(t *transactions) error {
 	t.events, t.bytes = t.events[:0], 0
 	*t.pos.notes = nil
-	t.xa.waiting[t.pos.gtid.String()] = &undecided{large: true}
+	t.xa.waiting[t.pos.gtid.String()] = &bufferedXA{large: true}
 	return nil
 }
 
@@ -76,7 +76,7 @@ func (t *transactions) prepared(decided bool) error {
 	case t.pos.notes == nil: // it was already known to be committed
 		delete(x.decided, g)
 		if h, known := t.held[x.name]; known {
-			h.Given = true
+			h.Emitted = true
 			t.held[x.name] = h
 			t.set("held", patch{x.name: h})
 		}
@@ -84,7 +84,7 @@ func (t *transactions) prepared(decided bool) error {
 	}
 	u := x.waiting[g]
 	if delete(x.waiting, g); u == nil {
-		u = &undecided{events: t.events, notes: *t.pos.notes, bytes: t.bytes}
+		u = &bufferedXA{events: t.events, notes: *t.pos.notes, bytes: t.bytes}
 	}
 	t.events, t.bytes = nil, 0
 	if u.large && decided {
@@ -98,7 +98,7 @@ func (t *transactions) prepared(decided bool) error {
 	}
 	if x.bytes += u.bytes; x.bytes > maxBufferedXABytes {
 		x.bytes -= u.bytes
-		u = &undecided{large: true}
+		u = &bufferedXA{large: true}
 	}
 	x.waiting[x.name] = u
 	t.held[x.name] = preparedTxn{GTID: g, Behind: t.behind, Since: t.pos.time.Unix()}
@@ -113,7 +113,7 @@ func (x *xaStates) commit(t *transactions, name string) error {
 	switch {
 	case t.covered:
 		return t.finish()
-	case h.Given:
+	case h.Emitted:
 		x.forget(t, name)
 		return t.finish()
 	case u == nil:

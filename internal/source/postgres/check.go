@@ -28,14 +28,14 @@ func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 		err = f.checkOutbox(ctx)
 	}
 	if err == nil {
-		notes, err = f.notes(ctx)
+		notes, err = f.checkWarnings(ctx)
 	}
 	if errors.As(err, new(source.UnknownColumns)) {
 		return notes, err
 	}
-	var held *source.Stop
-	if err = classify(err, o.secrets); errors.As(err, &held) {
-		return nil, errs.New(errs.Invalid, "%s", held.Message)
+	var stopped *source.Stop
+	if err = classify(err, o.secrets); errors.As(err, &stopped) {
+		return nil, errs.New(errs.Invalid, "%s", stopped.Message)
 	}
 	return notes, err
 }
@@ -48,7 +48,7 @@ func (f *feed) checkPublishable(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if p.foreign {
+	if p.userManaged {
 		if all[0][1] != "t" {
 			return stop("publication %s not found; ask the table owner to run: %s; or omit the publication field", p.name, p.statement(p.name, f.tables))
 		}
@@ -78,10 +78,10 @@ func (f *feed) checkOutbox(ctx context.Context) error {
 // which wrote to a table before it was published.
 var fixedMinorVersions = map[int]int{14: 18, 15: 13, 16: 9, 17: 5}
 
-// notes returns warnings about conditions that do not prevent the source from working.
-func (f *feed) notes(ctx context.Context) (notes []string, err error) {
+// checkWarnings returns warnings about conditions that do not prevent the source from working.
+func (f *feed) checkWarnings(ctx context.Context) (notes []string, err error) {
 	for _, t := range f.tables {
-		if lacks := t.limitation(); lacks != "" && !f.connector.outbox && (t.identified || !f.connector.publications.foreign) {
+		if lacks := t.limitation(); lacks != "" && !f.connector.outbox && (t.identified || !f.connector.publications.userManaged) {
 			notes = append(notes, lacks)
 		}
 	}
@@ -89,7 +89,7 @@ func (f *feed) notes(ctx context.Context) (notes []string, err error) {
 		notes = append(notes, "this PostgreSQL version can lose changes to tables that are added to a publication during writes; "+
 			"upgrade to the latest minor version")
 	}
-	broken, err := f.connector.publications.broken(ctx, f.sql, f.server.version, f.connector.outbox)
+	broken, err := f.connector.publications.configWarnings(ctx, f.sql, f.server.version, f.connector.outbox)
 	if err != nil {
 		return nil, err
 	}

@@ -43,7 +43,7 @@ func TestCheck(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.name = "gesta_check"
-			o, err := newOrigin(c.settings, nil)
+			o, err := newConnector(c.settings, nil)
 			must(t, err)
 			notes, err := o.Check(t.Context())
 			switch {
@@ -56,7 +56,7 @@ func TestCheck(t *testing.T) {
 			}
 		})
 	}
-	absent := publications{name: "absent", foreign: true} // dropped after it was looked up
+	absent := publications{name: "absent", userManaged: true} // dropped after it was looked up
 	if err := absent.covers(t.Context(), sql, []*table{{schema: "public", name: "days", kind: "p"}}); err == nil || !strings.Contains(err.Error(), "does not include table") {
 		t.Errorf("a dropped publication covers a partitioned table: %v", err)
 	}

@@ -128,7 +128,7 @@ func (c *snapshotter) read(ctx context.Context, t *table) error {
 			if limit /= 2; limit > 0 {
 				continue
 			}
-			found, err = c.refused(ctx, q, after, err)
+			found, err = c.unsendableRowChunk(ctx, q, after, err)
 		}
 		if err != nil {
 			return err
@@ -155,7 +155,7 @@ func (c *snapshotter) read(ctx context.Context, t *table) error {
 // emitWatermark hands a chunk to the merger and writes its watermark to the WAL.
 func (c *snapshotter) emitWatermark(ctx context.Context, found *chunk) error {
 	var number int
-	c.locked(func() { number = c.merger.read(found) })
+	c.locked(func() { number = c.merger.addChunk(found) })
 	_, err := c.sql.query(ctx, "select pg_logical_emit_message(true, $1, $2)", watermarkPrefix, fmt.Sprint(c.session, " ", number))
 	return err
 }
@@ -230,7 +230,7 @@ func (c *snapshotter) queryOf(ctx context.Context, t *table) (*tableQuery, error
 	if _, err := c.sql.run(ctx, beginLocked(t)); err != nil {
 		return nil, err
 	}
-	rel, numbers, where, err := c.readable(ctx, c.sql, t)
+	rel, numbers, where, err := c.publishedRelation(ctx, c.sql, t)
 	if err != nil {
 		return nil, err
 	}
@@ -305,15 +305,15 @@ func unsendable(err error) bool {
 	return slices.Contains([]string{"XX000", "54000", "22P05", "22021"}, sqlState(err))
 }
 
-// refused handles a row that the server failed to send, for example because a value is too large. why is the server's
-// error, and after is the key of the preceding row. It returns a one-row chunk with only the row's key and the reason,
-// so that the snapshot can report the row and continue.
-func (c *snapshotter) refused(ctx context.Context, q *tableQuery, after []string, why error) (*chunk, error) {
+// unsendableRowChunk handles a row that the server failed to send, for example because a value is too large. why is the
+// server's error, and after is the key of the preceding row. It returns a one-row chunk with only the row's key and the
+// reason, so that the snapshot can report the row and continue.
+func (c *snapshotter) unsendableRowChunk(ctx context.Context, q *tableQuery, after []string, why error) (*chunk, error) {
 	keyOnly := *q
 	keyOnly.sql = q.keyOnly
 	found, _, err := c.chunk(ctx, &keyOnly, after, 1)
 	if err == nil {
-		found.refused = "the database cannot send the row: " + c.connector.secrets.Redact(why.Error())
+		found.unsendableReason = "the database cannot send the row: " + c.connector.secrets.Redact(why.Error())
 	}
 	return found, err
 }
@@ -374,14 +374,14 @@ func (c *snapshotter) onWatermark(ctx context.Context, prefix, text []byte) erro
 // write queues a chunk's rows, together with checkpoint updates that record the snapshot's progress.
 func (c *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 	// Exclusions are applied only now, when the stream has shown every name that the columns had before the query.
-	if found.rel, err = c.excluded.flag(ctx, found.rel, found.numbers); err != nil {
+	if found.rel, err = c.excluded.markExcluded(ctx, found.rel, found.numbers); err != nil {
 		return err
 	}
 	name := found.rel.Schema + "." + found.rel.Table
 	b, size, at := source.Batch{}, 0, &changePos{lsn: c.at.At}
 	for i, row := range found.rows {
 		before := len(b.Events)
-		b.Events = c.translator.Append(b.Events, &Change{Op: opRead, Relation: found.rel, New: row, Refused: found.refused}, at)
+		b.Events = c.translator.Append(b.Events, &Change{Op: opRead, Relation: found.rel, New: row, Refused: found.unsendableReason}, at)
 		for n := before; n < len(b.Events); n++ {
 			size += cdc.SizeOf(&b.Events[n])
 		}

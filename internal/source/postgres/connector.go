@@ -70,27 +70,27 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 	if !set.outbox && !set.fromEnd {
 		set.declared = s
 	}
-	o, err := newOrigin(set, translatorOf(s))
+	o, err := newConnector(set, translatorOf(s))
 	if err == nil {
 		o.written = at.Written
 	}
 	return o, err
 }
 
-// newOrigin returns a connector for the given settings. It parses the URL but does not connect.
-func newOrigin(set settings, translate func() translator) (*Connector, error) {
-	words := redact.Of(redact.Passwords(set.url)...)
+// newConnector returns a connector for the given settings. It parses the URL but does not connect.
+func newConnector(set settings, translate func() translator) (*Connector, error) {
+	secrets := redact.Of(redact.Passwords(set.url)...)
 	if set.hidden {
-		words = redact.Of(set.url)
+		secrets = redact.Of(set.url)
 	}
 	config, err := pgconn.ParseConfig(set.url)
 	if err != nil {
-		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Redact(err.Error()))
+		return nil, errs.New(errs.Invalid, "invalid database URL: %s", secrets.Redact(err.Error()))
 	}
-	o := &Connector{settings: set, config: config, secrets: words, publications: publications{name: set.name}, translate: translate,
+	o := &Connector{settings: set, config: config, secrets: secrets, publications: publications{name: set.name}, translate: translate,
 		slotTimeout: slotTimeout, watchInterval: watchInterval, tablesInterval: tablesInterval, stuckAfter: readTimeout, maxCatalogAge: maxCatalogAge}
 	if set.publication != "" {
-		o.publications = publications{name: set.publication, foreign: true}
+		o.publications = publications{name: set.publication, userManaged: true}
 	}
 	return o, nil
 }
@@ -144,8 +144,8 @@ func (o *Connector) awaitShutdown(ctx context.Context) error {
 
 // restarted reports whether the server has restarted since the source last connected.
 func (o *Connector) restarted(ctx context.Context) bool {
-	met := o.serverStart.Load()
-	if met == nil {
+	lastStart := o.serverStart.Load()
+	if lastStart == nil {
 		return false
 	}
 	sql, err := connect(ctx, o.config, nil)
@@ -154,7 +154,7 @@ func (o *Connector) restarted(ctx context.Context) bool {
 	}
 	defer sql.disconnect()
 	now, err := sql.query(ctx, startTimeSQL)
-	return err == nil && now[0][0] != *met
+	return err == nil && now[0][0] != *lastStart
 }
 
 // open connects and determines whether the feed can start or resume.
@@ -363,7 +363,7 @@ func (o *Connector) cleanupError(p position, err error) error {
 		return nil
 	}
 	by := "select pg_drop_replication_slot(" + literal(p.Slot) + ")"
-	if !o.publications.foreign {
+	if !o.publications.userManaged {
 		by += "; drop publication if exists " + list(o.publications.names())
 	}
 	return errors.New(classify(err, o.secrets).Error() + ". The database retains WAL for this source until you run: " + by)

@@ -7,9 +7,10 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// begin records the log's end offset for each table whose snapshot is about to start and that already has rows in the
-// log. Every row that exists upstream gets an event after that offset, from the snapshot or from the stream.
-func (c *snapshotter) begin(ctx context.Context) error {
+// recordStartOffsets records the log's end offset for each table whose snapshot is about to start and that already has
+// rows in the log. Every row that exists upstream gets an event after that offset, from the snapshot or from the
+// stream.
+func (c *snapshotter) recordStartOffsets(ctx context.Context) error {
 	began := patch{}
 	for _, t := range c.unread() {
 		if !t.keyed || c.at.Tables[t.String()].After != nil {

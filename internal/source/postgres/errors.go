@@ -32,23 +32,23 @@ func isGap(err error) bool {
 func stopping(err error) bool { return strings.HasPrefix(sqlState(err), "57P0") }
 
 // classify converts an error into a *source.Gap, a *source.Stop or a transient error, with secrets redacted.
-func classify(err error, words redact.Redactor) error {
+func classify(err error, secrets redact.Redactor) error {
 	var lost *source.Gap
-	var held *source.Stop
-	if err == nil || errors.As(err, &lost) || errors.As(err, &held) {
+	var stopped *source.Stop
+	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) {
 		return err
 	}
 	var connecting *pgconn.ConnectError
 	if errors.As(err, &connecting) {
 		err = connecting.Unwrap()
 	}
-	text := words.Redact(strings.ReplaceAll(err.Error(), "\n", "; "))
+	text := secrets.Redact(strings.ReplaceAll(err.Error(), "\n", "; "))
 	var pgErr *pgconn.PgError
 	if !errors.As(err, &pgErr) {
 		return errors.New(text)
 	}
-	if text = words.Redact(pgErr.Message); pgErr.Hint != "" {
-		text += ". " + words.Redact(pgErr.Hint)
+	if text = secrets.Redact(pgErr.Message); pgErr.Hint != "" {
+		text += ". " + secrets.Redact(pgErr.Hint)
 	}
 	switch class := pgErr.Code[:min(2, len(pgErr.Code))]; {
 	case walRemoved(pgErr), pgErr.Code == "55000", pgErr.Code == "42704":
@@ -73,14 +73,14 @@ func (o *Connector) classify(err error) error {
 // withSuffix appends text to an error's message and preserves its classification.
 func withSuffix(more string, err error) error {
 	var lost *source.Gap
-	var held *source.Stop
+	var stopped *source.Stop
 	switch {
 	case more == "":
 		return err
 	case errors.As(err, &lost):
 		return &source.Gap{Message: lost.Message + more, Rereadable: lost.Rereadable}
-	case errors.As(err, &held):
-		return &source.Stop{Message: held.Message + more}
+	case errors.As(err, &stopped):
+		return &source.Stop{Message: stopped.Message + more}
 	}
 	return errors.New(err.Error() + more)
 }
@@ -99,8 +99,8 @@ type repeatedFailure struct {
 // position, for example on a value that it cannot encode or that is too large to send.
 func (s *repeatedFailure) check(at LSN, err error, code string) error {
 	var lost *source.Gap
-	var held *source.Stop
-	if err == nil || code == "" || strings.HasPrefix(code, "57") || errors.As(err, &lost) || errors.As(err, &held) {
+	var stopped *source.Stop
+	if err == nil || code == "" || strings.HasPrefix(code, "57") || errors.As(err, &lost) || errors.As(err, &stopped) {
 		return err
 	}
 	if s.at != at || s.text != err.Error() {

@@ -265,9 +265,9 @@ func (e *exclusions) applies(rel *Relation) bool {
 	return e.tracks(oidOf(rel), tableName{rel.Schema, rel.Table})
 }
 
-// flag returns rel with its excluded columns marked. rel was read from the catalog, and numbers holds the attribute
-// number of each of its columns.
-func (e *exclusions) flag(ctx context.Context, rel *Relation, numbers []int) (*Relation, error) {
+// markExcluded returns rel with its excluded columns marked. rel was read from the catalog, and numbers holds the
+// attribute number of each of its columns.
+func (e *exclusions) markExcluded(ctx context.Context, rel *Relation, numbers []int) (*Relation, error) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	l := e.lineages[oidOf(rel)]

@@ -20,11 +20,11 @@ import (
 // privacyRig is a source on the table users. Every value that must not be captured contains "secret".
 type privacyRig struct {
 	*journal
-	exec      func(statements ...string)
-	newOrigin func() *Connector
-	excluded  []string
-	others    []string // further selected tables
-	lastID    int
+	exec         func(statements ...string)
+	newConnector func() *Connector
+	excluded     []string
+	others       []string // further selected tables
+	lastID       int
 
 	otherExcluded []string // excluded columns of those tables, as table.column
 }
@@ -42,7 +42,7 @@ func newPrivacyRig(t *testing.T, publication string, setup ...string) *privacyRi
 		}
 	}
 	id := r.origin.name
-	r.newOrigin = func() *Connector {
+	r.newConnector = func() *Connector {
 		p := &resource.PostgresSource{Tables: append([]string{"users"}, r.others...), Publication: publication}
 		for _, column := range r.excluded {
 			p.ExcludeColumns = append(p.ExcludeColumns, "users."+column)
@@ -81,7 +81,7 @@ const publishAll = "create publication p for all tables"
 func (r *privacyRig) configure(columns ...string) {
 	r.close()
 	r.excluded = columns
-	r.origin = r.newOrigin()
+	r.origin = r.newConnector()
 }
 
 // catchUp inserts a row and consumes batches until it has arrived and no snapshot is pending. It reconnects after

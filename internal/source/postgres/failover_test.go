@@ -12,7 +12,7 @@ func (j *journal) atServer(p *servers.Postgres) *journal {
 	j.t.Helper()
 	set := j.origin.settings
 	set.url = p.URL
-	o, err := newOrigin(set, j.origin.translate)
+	o, err := newConnector(set, j.origin.translate)
 	must(j.t, err)
 	there := &journal{t: j.t, origin: o, cursor: map[string]any{}}
 	merge(there.cursor, j.cursor)

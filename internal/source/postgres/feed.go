@@ -24,9 +24,9 @@ type feed struct {
 	tables      []*table
 	absent      []string // selected tables that do not exist
 
-	excluded exclusions
-	layouts  map[string]*layout     // by table OID; used only by the stream
-	lost     atomic.Pointer[string] // a selected table whose changes arrived under another name and were skipped
+	excluded    exclusions
+	columnCache map[string]*publishedColumns // by table OID; used only by the stream
+	lost        atomic.Pointer[string]       // a selected table whose changes arrived under another name and were skipped
 
 	types    typeCache
 	pending  patch    // checkpoint changes made while opening that are not written yet
@@ -104,7 +104,7 @@ func (f *feed) createSlot(ctx context.Context) (snapshot string, err error) {
 func (f *feed) follow(ctx context.Context) error {
 	f.state.Phase("streaming")
 	snapshots := newSnapshotter(f, f.connector.translate())
-	if err := snapshots.begin(ctx); err != nil {
+	if err := snapshots.recordStartOffsets(ctx); err != nil {
 		return err
 	}
 	st, err := startStream(f.replication, f.at.Slot, f.at.At, f.connector.publications.names())
@@ -167,15 +167,15 @@ func (l *streamListener) message(b []byte) error { return l.into.handle(b) }
 
 // idle handles a keepalive. It writes the checkpoint at once if the server awaits a confirmation or a Drain call is
 // waiting.
-func (l *streamListener) idle(end LSN, asked bool) error {
-	if asked && l.into.open { // nothing new can be confirmed within a transaction
+func (l *streamListener) idle(end LSN, replyRequested bool) error {
+	if replyRequested && l.into.open { // nothing new can be confirmed within a transaction
 		return l.stream.status(false)
 	}
-	if asked {
+	if replyRequested {
 		l.stream.await(end)
 	}
 	drained := l.feed.draining.Load() > 0 && !l.into.open
-	err := l.into.idle(end, asked || drained)
+	err := l.into.idle(end, replyRequested || drained)
 	if drained {
 		l.feed.passed.Store(uint64(end))
 	}

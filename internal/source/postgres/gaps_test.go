@@ -121,7 +121,7 @@ func TestCatalogAgeLimit(t *testing.T) {
 
 // A source is removed while its database is unreachable. The error contains the cleanup SQL but no password.
 func TestRemoveReportsManualCleanup(t *testing.T) {
-	o, err := newOrigin(settings{url: "postgres://u:secret@127.0.0.1:1/x", name: "gesta_left"}, nil)
+	o, err := newConnector(settings{url: "postgres://u:secret@127.0.0.1:1/x", name: "gesta_left"}, nil)
 	must(t, err)
 	err = o.Remove(t.Context(), source.Cursor(`{"slot":"gesta_left","at":"0/1"}`))
 	want := `select pg_drop_replication_slot('gesta_left'); drop publication if exists "gesta_left","gesta_left_inserts"`
@@ -137,7 +137,7 @@ func TestSlotHeldByAnotherRole(t *testing.T) {
 	run(t, sql, "drop role if exists capturer; create role capturer login replication; grant select on items to capturer")
 	other := newJournal(t, j.origin.settings)
 	other.origin.config.User = "capturer"
-	other.origin.publications.foreign = true
+	other.origin.publications.userManaged = true
 	other.cursor = j.cursor
 	err := other.refused()
 	if !strings.Contains(err.Error(), "is in use by session") {

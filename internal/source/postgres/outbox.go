@@ -69,7 +69,7 @@ func (f *feed) beginSnapshot(ctx context.Context, snapshot string) error {
 
 // readTable queues the events for all rows of the outbox table. It runs in the transaction of beginSnapshot.
 func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
-	columns, where, err := f.connector.publications.parts(ctx, f.sql, t, f.server.version)
+	columns, where, err := f.connector.publications.columnsAndFilter(ctx, f.sql, t, f.server.version)
 	if err != nil {
 		return err
 	}
@@ -84,7 +84,7 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 	result := f.sql.ExecParams(ctx, query, nil, nil, nil, nil)
 	b := source.Batch{}
 	size, at, change := 0, &changePos{lsn: f.at.At}, Change{Op: opRead, Relation: rel, New: make([]Cell, len(rel.Columns))}
-	give := func() error {
+	flush := func() error {
 		f.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(b.Events)) })
 		_, err := f.queue.Put(ctx, b, 0)
 		b, size = source.Batch{Events: make([]source.Event, 0, len(b.Events))}, 0
@@ -103,7 +103,7 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 			size += cdc.SizeOf(&b.Events[before+i])
 		}
 		if len(b.Events) >= cdc.SnapshotEvents || size >= cdc.SnapshotBytes {
-			if err := give(); err != nil {
+			if err := flush(); err != nil {
 				_, _ = result.Close()
 				return err
 			}
@@ -113,14 +113,14 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 		return err
 	}
 	if len(b.Events) > 0 {
-		return give()
+		return flush()
 	}
 	return nil
 }
 
-// parts returns a table's published columns and row filter. Both are empty unless the user manages the publication and
-// the server is PostgreSQL 15 or later. version is server_version_num.
-func (p publications) parts(ctx context.Context, sql session, t *table, version int) (columns []string, where string, err error) {
+// columnsAndFilter returns a table's published columns and row filter. Both are empty unless the user manages the
+// publication and the server is PostgreSQL 15 or later. version is server_version_num.
+func (p publications) columnsAndFilter(ctx context.Context, sql session, t *table, version int) (columns []string, where string, err error) {
 	columns, where, published, err := p.lookUp(ctx, sql, t, version)
 	if err == nil && !published {
 		err = fmt.Errorf("table %s is no longer in publication %s", t, p.name)
@@ -128,9 +128,9 @@ func (p publications) parts(ctx context.Context, sql session, t *table, version 
 	return columns, where, err
 }
 
-// lookUp is like parts, but reports a table that is not published instead of failing.
+// lookUp is like columnsAndFilter, but reports a table that is not published instead of failing.
 func (p publications) lookUp(ctx context.Context, sql session, t *table, version int) (columns []string, where string, published bool, err error) {
-	if !p.foreign || version < 150000 {
+	if !p.userManaged || version < 150000 {
 		return nil, "", true, nil
 	}
 	all, err := sql.query(ctx, "select to_json(attnames), coalesce(rowfilter, '') from pg_publication_tables where pubname = $1 and schemaname = $2 and tablename = $3",

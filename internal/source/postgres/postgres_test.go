@@ -147,7 +147,7 @@ func newJournal(t *testing.T, s settings) *journal {
 	if s.name == "" {
 		s.name = "gesta_" + strings.ToLower(strings.NewReplacer("/", "_", "-", "_").Replace(t.Name()))
 	}
-	o, err := newOrigin(s, func() translator { return plain{} })
+	o, err := newConnector(s, func() translator { return plain{} })
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -11,8 +11,8 @@ import (
 // the application.
 type publications struct {
 	name string
-	// foreign is set for an existing publication that the user manages.
-	foreign bool
+	// userManaged is set for an existing publication that the user manages.
+	userManaged bool
 }
 
 // inserts returns the name of the inserts-only publication. Names are limited to 63 bytes, so it keeps the end of the
@@ -21,7 +21,7 @@ func (p publications) inserts() string { return p.name[max(0, len(p.name)-55):] 
 
 // names returns the names of the publications to stream.
 func (p publications) names() []string {
-	if p.foreign {
+	if p.userManaged {
 		return []string{p.name}
 	}
 	return []string{p.name, p.inserts()}
@@ -47,7 +47,7 @@ func (p publications) ensure(ctx context.Context, sql session, tables []*table, 
 		if len(all) > 0 {
 			continue
 		}
-		if p.foreign {
+		if p.userManaged {
 			return stop("publication %s not found; create it (%s), or omit the publication field", name, p.statement(name, tables))
 		}
 		if _, err = sql.run(ctx, p.statement(name, tables)); sqlState(err) == "42501" {
@@ -56,10 +56,10 @@ func (p publications) ensure(ctx context.Context, sql session, tables []*table, 
 			return err
 		}
 	}
-	if p.foreign {
+	if p.userManaged {
 		return p.covers(ctx, sql, tables)
 	}
-	return p.arrange(ctx, sql, tables, resync)
+	return p.syncTables(ctx, sql, tables, resync)
 }
 
 // statement returns the SQL that creates one of the publications.
@@ -129,9 +129,9 @@ const brokenTablesSQL = `select n.nspname || '.' || t.relname from pg_publicatio
 		r.prattrs is not null and (t.relreplident = 'f' or exists(select from unnest(i.indkey) k where k <> all(r.prattrs)))
 		or t.relreplident <> 'f' and exists(select from regexp_matches(r.prqual::text, ':varattno (\d+)', 'g') m where m[1]::int2 <> all(i.indkey)))`
 
-// broken warns if a user-managed publication omits operations, or makes updates and deletes fail upstream.
-func (p publications) broken(ctx context.Context, sql session, version int, outbox bool) (warnings []string, err error) {
-	if !p.foreign {
+// configWarnings warns if a user-managed publication omits operations, or makes updates and deletes fail upstream.
+func (p publications) configWarnings(ctx context.Context, sql session, version int, outbox bool) (warnings []string, err error) {
+	if !p.userManaged {
 		return nil, nil
 	}
 	if warnings, err = p.omittedOperations(ctx, sql, outbox); err != nil {
@@ -175,9 +175,9 @@ func (p publications) members(ctx context.Context, sql session) (map[tableName][
 	return members, nil
 }
 
-// arrange updates the source's own publications. Tables with a replica identity go into the main one, and all others
+// syncTables updates the source's own publications. Tables with a replica identity go into the main one, and all others
 // into the inserts-only one.
-func (p publications) arrange(ctx context.Context, sql session, tables []*table, resync bool) error {
+func (p publications) syncTables(ctx context.Context, sql session, tables []*table, resync bool) error {
 	published, err := p.members(ctx, sql)
 	if err != nil {
 		return err
@@ -215,7 +215,7 @@ func (p publications) arrange(ctx context.Context, sql session, tables []*table,
 
 // drop removes the publications that ensure created.
 func (p publications) drop(ctx context.Context, sql session) error {
-	if p.foreign {
+	if p.userManaged {
 		return nil
 	}
 	_, err := sql.run(ctx, "drop publication if exists "+list(p.names()))

@@ -86,7 +86,7 @@ func TestAPublicationThatBreaksUpdates(t *testing.T) {
 	}
 	run(t, sql, `create table items(id int primary key, name text); create table others(id int primary key, name text); create table fine(id int primary key);
 		create publication theirs for table items(name), others where (name > 'a'), fine where (id > 3)`)
-	o, err := newOrigin(settings{url: url, name: "gesta_theirs", publication: "theirs", tables: []tableName{{"public", "items"}}}, nil)
+	o, err := newConnector(settings{url: url, name: "gesta_theirs", publication: "theirs", tables: []tableName{{"public", "items"}}}, nil)
 	must(t, err)
 	notes, err := o.Check(t.Context())
 	must(t, err)

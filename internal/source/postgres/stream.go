@@ -97,9 +97,9 @@ func (s *stream) receive() (pgproto3.BackendMessage, error) {
 type listener interface {
 	// message handles one encoded pgoutput message.
 	message([]byte) error
-	// idle reports that the server has sent everything up to end. If asked is true, the server is waiting for a
-	// confirmation.
-	idle(end LSN, asked bool) error
+	// idle reports that the server has sent everything up to end. If replyRequested is true, the server is waiting for
+	// a confirmation.
+	idle(end LSN, replyRequested bool) error
 	notice(*pgconn.PgError) error
 }
 

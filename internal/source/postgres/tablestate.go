@@ -58,7 +58,7 @@ func (o *Connector) readTableStates(ctx context.Context, sql session) (map[strin
 		return nil, err
 	}
 	inserts := o.publications.inserts()
-	if o.publications.foreign {
+	if o.publications.userManaged {
 		inserts = ""
 	}
 	all, err := sql.query(ctx, tableStatesSQL, string(wanted), o.publications.name, inserts)
@@ -134,7 +134,7 @@ func (m *tableState) changed(now *tableState) string {
 			return why
 		}
 	}
-	return m.changedParts(now.Parts)
+	return m.changedPartitions(now.Parts)
 }
 
 // column splits an entry of tableState.Columns into default flag, number, type, modifier and name.
@@ -159,8 +159,8 @@ func (m *tableState) changedColumn(now []string) string {
 	return ""
 }
 
-// changedParts returns why a change of the leaf partitions requires a new snapshot, or "".
-func (m *tableState) changedParts(now []string) string {
+// changedPartitions returns why a change of the leaf partitions requires a new snapshot, or "".
+func (m *tableState) changedPartitions(now []string) string {
 	for _, was := range m.Parts {
 		oid, _, _ := strings.Cut(was, " ")
 		if !slices.ContainsFunc(now, func(p string) bool { return strings.HasPrefix(p, oid+" ") }) {

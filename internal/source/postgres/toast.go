@@ -31,16 +31,16 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 		return nil // the table was replaced, so a new snapshot follows
 	}
 	t := f.tables[i]
-	if !f.connector.publications.foreign && !f.excluded.applies(c.Relation) {
+	if !f.connector.publications.userManaged && !f.excluded.applies(c.Relation) {
 		_, err := f.fetch(ctx, t, c, missing, nil)
 		return err
 	}
-	if known := f.layouts[t.oid]; known != nil {
+	if known := f.columnCache[t.oid]; known != nil {
 		if found, err := f.fetchCaptured(ctx, t, c, missing, known); found || err != nil {
 			return err
 		}
 	}
-	current, err := f.lockLayout(ctx, t)
+	current, err := f.lockColumns(ctx, t)
 	if err == nil {
 		_, err = f.fetchCaptured(ctx, t, c, missing, current)
 	}
@@ -51,8 +51,9 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 	return err
 }
 
-// layout caches which columns of a table are published, so that fetching a TOAST value needs no catalog query.
-type layout struct {
+// publishedColumns caches which columns of a table are published, so that fetching a TOAST value needs no catalog
+// query.
+type publishedColumns struct {
 	rel         *Relation
 	numbers     []int
 	fingerprint string // the value of fingerprintSQL when the columns were read
@@ -68,12 +69,12 @@ func fingerprintSQL(t *table) string {
 		literal(t.quoted())+"::regclass")
 }
 
-// lockLayout begins a transaction in which a table cannot be altered, and reads and caches its layout.
-func (f *feed) lockLayout(ctx context.Context, t *table) (*layout, error) {
+// lockColumns begins a transaction in which a table cannot be altered, and reads and caches its published columns.
+func (f *feed) lockColumns(ctx context.Context, t *table) (*publishedColumns, error) {
 	if _, err := f.sql.run(ctx, beginLocked(t)); err != nil {
 		return nil, err
 	}
-	rel, numbers, _, err := f.readable(ctx, f.sql, t)
+	rel, numbers, _, err := f.publishedRelation(ctx, f.sql, t)
 	if err != nil {
 		return nil, err
 	}
@@ -81,17 +82,17 @@ func (f *feed) lockLayout(ctx context.Context, t *table) (*layout, error) {
 	if err != nil {
 		return nil, err
 	}
-	if f.layouts == nil {
-		f.layouts = map[string]*layout{}
+	if f.columnCache == nil {
+		f.columnCache = map[string]*publishedColumns{}
 	}
-	f.layouts[t.oid] = &layout{rel, numbers, found[0][0]}
-	return f.layouts[t.oid], nil
+	f.columnCache[t.oid] = &publishedColumns{rel, numbers, found[0][0]}
+	return f.columnCache[t.oid], nil
 }
 
 // fetchCaptured is like fetch, but skips the missing columns that are excluded or that are not among the published
 // columns in l. The table can be ahead of the stream, so a name from the stream may by now refer to such a column.
-func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing []string, l *layout) (bool, error) {
-	rel, err := f.excluded.flag(ctx, l.rel, l.numbers)
+func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing []string, l *publishedColumns) (bool, error) {
+	rel, err := f.excluded.markExcluded(ctx, l.rel, l.numbers)
 	if err != nil {
 		return false, err
 	}
@@ -105,8 +106,8 @@ func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing [
 }
 
 // fetch reads the missing columns of a changed row from its table, and reports whether it found the row. If l is not
-// nil, it finds the row only if the table still has that layout.
-func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string, l *layout) (bool, error) {
+// nil, it finds the row only if the table still has those columns.
+func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string, l *publishedColumns) (bool, error) {
 	from := t.quoted()
 	if t.kind != "p" {
 		from = "only " + from // a table that inherits from it can have a row with the same key

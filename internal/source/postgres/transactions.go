@@ -1,6 +1,8 @@
 package postgres
 
 import (
+	"time"
+
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -189,12 +191,12 @@ func (t *transactions) withLost(p patch) []byte {
 }
 
 // idle reports that the server has no more changes up to end. It is ignored within a transaction.
-func (t *transactions) idle(end LSN, asked bool) error {
+func (t *transactions) idle(end LSN, replyRequested bool) error {
 	if t.open {
 		return nil
 	}
 	t.at = max(t.at, end)
-	if asked {
+	if replyRequested {
 		return t.flush()
 	}
 	return t.flushIfIdle()
@@ -214,3 +216,13 @@ func (t *transactions) flush() error {
 	t.written = t.at
 	return t.emit(source.Batch{Patch: positionPatch(t.at), Due: true}, t.at)
 }
+
+// changePos is the position of a change in the replication stream.
+type changePos struct {
+	lsn  LSN
+	time time.Time
+	xid  uint32 // transaction ID
+}
+
+func (p *changePos) String() string  { return p.lsn.String() }
+func (p *changePos) When() time.Time { return p.time }

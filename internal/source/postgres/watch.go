@@ -92,7 +92,7 @@ func (w *watcher) protectUpdates(ctx context.Context) (warnings []string, err er
 	if err != nil {
 		return nil, err
 	}
-	if warnings, err = p.broken(ctx, w.sql, w.server.version, w.connector.outbox); err != nil {
+	if warnings, err = p.configWarnings(ctx, w.sql, w.server.version, w.connector.outbox); err != nil {
 		return nil, err
 	}
 	for _, row := range all {
@@ -105,10 +105,10 @@ func (w *watcher) protectUpdates(ctx context.Context) (warnings []string, err er
 		}
 		name := t.quoted()
 		move := "alter publication " + quoted(p.name) + " drop table only " + name
-		if row[2] != "t" && !p.foreign {
+		if row[2] != "t" && !p.userManaged {
 			_, err = w.sql.run(ctx, move+"; alter publication "+quoted(p.inserts())+" add table only "+name)
 		}
-		if row[2] != "t" && (p.foreign || err != nil) {
+		if row[2] != "t" && (p.userManaged || err != nil) {
 			warnings = append(warnings, "updates and deletes on "+name+" fail upstream because the table is published and has no key. "+
 				"Add a primary key, or run immediately: "+move)
 			continue
@@ -256,7 +256,7 @@ func (w *watcher) compare(ctx context.Context) error {
 // checkPublished stops the source if an existing publication no longer contains a selected table. Table states do not
 // show that when the table was published through its schema or its partition root.
 func (w *watcher) checkPublished(ctx context.Context) error {
-	if !w.connector.publications.foreign {
+	if !w.connector.publications.userManaged {
 		return nil
 	}
 	published, err := w.connector.publications.members(ctx, w.sql)

@@ -41,16 +41,16 @@ const maxNotes = 200_000
 
 // chunk is the result of one snapshot query.
 type chunk struct {
-	mark    int
-	seen    snapshot
-	rel     *Relation
-	numbers []int // the attribute numbers of the columns
-	rows    [][]Cell
-	keys    []int // indexes of the key columns, in sort order
-	// refused is set if the server could not send the chunk's only row. It holds the reason, and the row has only its
-	// key.
-	refused string
-	last    []string // key of the last row in text form, or nil at the end of the table
+	watermark int
+	seen      snapshot
+	rel       *Relation
+	numbers   []int // the attribute numbers of the columns
+	rows      [][]Cell
+	keys      []int // indexes of the key columns, in sort order
+	// unsendableReason is set if the server could not send the chunk's only row. It holds the reason, and the row has
+	// only its key.
+	unsendableReason string
+	last             []string // key of the last row in text form, or nil at the end of the table
 }
 
 // note records a streamed change.
@@ -85,20 +85,20 @@ func (b *merger) ready(now *snapshot) bool {
 	return b.fencePassed
 }
 
-// read registers the result of a query. The caller must then emit a watermark with the returned number.
-func (b *merger) read(c *chunk) (mark int) {
+// addChunk registers the result of a query. The caller must then emit a watermark with the returned number.
+func (b *merger) addChunk(c *chunk) (mark int) {
 	b.watermarks++
-	c.mark = b.watermarks
+	c.watermark = b.watermarks
 	b.chunk = c
 	b.notes = slices.DeleteFunc(b.notes, func(n note) bool { return c.seen.sees(n.xid) })
-	return c.mark
+	return c.watermark
 }
 
 // merge returns the chunk for a watermark, reduced to the rows that must be written at this position. It returns nil if
 // the chunk was discarded, in which case the query must be repeated.
 func (b *merger) merge(mark int) *chunk {
 	c := b.chunk
-	if c == nil || c.mark != mark {
+	if c == nil || c.watermark != mark {
 		return nil
 	}
 	b.chunk = nil

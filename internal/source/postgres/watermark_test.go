@@ -285,7 +285,7 @@ func (w *world) query() {
 	if len(c.rows) < worldChunk {
 		c.last = nil
 	}
-	if w.read(c); w.without == ruleMark {
+	if w.addChunk(c); w.without == ruleMark {
 		w.write()
 	}
 }

@@ -17,7 +17,7 @@ const watchInterval = 10 * time.Second
 // server.
 func (f *feed) watch(ctx context.Context) error {
 	for {
-		warnings, err := f.readCascades(ctx)
+		warnings, err := f.scheduleCascadeSnapshots(ctx)
 		if err != nil {
 			return err
 		}
@@ -33,8 +33,8 @@ func (f *feed) watch(ctx context.Context) error {
 // updateStatus publishes the source's position, lag and warnings. executed is the server's current GTID set.
 func (f *feed) updateStatus(executed gtids, warnings []string) {
 	f.merger.mu.Lock()
-	lag, place := time.Duration(0), f.merger.passed.String()
-	if newest := f.merger.newest; !newest.IsZero() && !executed.within(f.merger.passed) {
+	lag, place := time.Duration(0), f.merger.emitted.String()
+	if newest := f.merger.newest; !newest.IsZero() && !executed.within(f.merger.emitted) {
 		lag = max(time.Since(newest), 0)
 	}
 	oldest := ""

@@ -74,7 +74,7 @@ func corrupted(t *rapid.T, doc []byte) []byte {
 
 func TestFastPathFormats(t *testing.T) {
 	formats := map[string]*JSON{}
-	for name := range quickFormats {
+	for name := range fastFormats {
 		formats[name] = parsed(t, `{"format": "`+name+`"}`)
 	}
 	parts := rapid.SampledFrom([]string{

@@ -18,7 +18,7 @@ type position struct {
 	// At holds the captured transactions, by source ID.
 	At map[string]string `json:"at,omitempty"`
 	// Newest is the last captured transaction. It detects a server that was reset and has reused its GTID.
-	Newest *stamp `json:"newest,omitempty"`
+	Newest *commitStamp `json:"newest,omitempty"`
 	// Part is the progress within a transaction that is split into several commits.
 	Part *part `json:"part,omitempty"`
 	// Held lists the prepared, unresolved XA transactions by XID. Their rows are read again after a restart.
@@ -43,9 +43,9 @@ const (
 	resumeAccept = "accept"
 )
 
-// stamp identifies a transaction and its commit time, in Unix microseconds. Behind has the same meaning as in
+// commitStamp identifies a transaction and its commit time, in Unix microseconds. Behind has the same meaning as in
 // preparedTxn.
-type stamp struct {
+type commitStamp struct {
 	GTID   string `json:"gtid"`
 	Time   int64  `json:"time"`
 	Behind string `json:"behind,omitempty"`
@@ -67,7 +67,7 @@ type preparedTxn struct {
 	// Since is when it was prepared, in Unix seconds.
 	Since int64 `json:"since"`
 	// Emitted is true if the transaction's rows are already in the log, so that only its XA COMMIT remains to be read.
-	Given bool `json:"given,omitempty"`
+	Emitted bool `json:"given,omitempty"`
 }
 
 // readPosition decodes a checkpoint. An empty one belongs to a new source.
@@ -105,7 +105,7 @@ func (p *changePos) String() string  { return p.gtid.String() }
 func (p *changePos) When() time.Time { return p.time }
 
 // appendPositionPatch appends the most common checkpoint patch, which advances a single source ID.
-func appendPositionPatch(to []byte, s gtids, sourceID string, newest *stamp) []byte {
+func appendPositionPatch(to []byte, s gtids, sourceID string, newest *commitStamp) []byte {
 	to = append(append(append(to, `{"at":{"`...), sourceID...), `":"`...)
 	to = append(s.bySource[sourceID].append(to), `"},"newest":{"gtid":"`...)
 	to = append(append(to, newest.GTID...), `","time":`...)

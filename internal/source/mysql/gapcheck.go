@@ -43,7 +43,7 @@ func (f *feed) checkHistory(ctx context.Context, executed gtids) (err error) {
 	if f.purged, err = f.server.purged(ctx, f.sql); err != nil {
 		return err
 	}
-	if lost := f.purged.minus(f.known(false)); len(lost.bySource) > 0 {
+	if lost := f.purged.minus(f.skippable(false)); len(lost.bySource) > 0 {
 		return gap("the server purged transactions from its binlog before they were captured: %s. If they did not change "+
 			"the captured tables, resume the source with --accept-history", lost)
 	}
@@ -85,9 +85,9 @@ func (f *feed) checkDomains(ctx context.Context) error {
 	return nil
 }
 
-// known returns the transactions that the server does not need to send. If recheck is true, it omits the latest
+// skippable returns the transactions that the server does not need to send. If recheck is true, it omits the latest
 // captured transaction, so that it is sent again and its commit time can be compared.
-func (f *feed) known(recheck bool) gtids {
+func (f *feed) skippable(recheck bool) gtids {
 	known := f.position.clone()
 	back := func(name, behind string) {
 		all, err := readGTIDs(name, known.mariadb)
@@ -103,7 +103,7 @@ func (f *feed) known(recheck bool) gtids {
 		}
 	}
 	for _, h := range f.at.Held {
-		if !h.Given {
+		if !h.Emitted {
 			back(h.GTID, h.Behind)
 		}
 	}

@@ -66,7 +66,7 @@ func (l *listener) newParser() *replication.BinlogParser {
 // key returns a table's key in wanted. Names can contain dots, but not NUL.
 func (l *listener) key(schema, name []byte) string {
 	l.name = append(append(append(l.name[:0], schema...), 0), name...)
-	if l.feed.server.folded {
+	if l.feed.server.caseInsensitive {
 		return strings.ToLower(string(l.name))
 	}
 	return string(l.name)
@@ -109,10 +109,10 @@ func (l *listener) follow(ctx context.Context, known gtids) error {
 	if err != nil {
 		return err
 	}
-	defer hangUp(d.Conn)
+	defer closeConn(d.Conn)
 	defer context.AfterFunc(ctx, func() {
 		defer errs.Contain(ctx)
-		hangUp(d.Conn)
+		closeConn(d.Conn)
 	})()
 	for {
 		event, err := d.next()
@@ -303,7 +303,7 @@ func inTable(name string, err error) error {
 // configuredName returns a table's name as it is spelled in the source's configuration.
 func (f *feed) configuredName(key string) string {
 	for _, t := range f.connector.tables {
-		if t.String() == key || f.server.folded && strings.EqualFold(t.String(), key) {
+		if t.String() == key || f.server.caseInsensitive && strings.EqualFold(t.String(), key) {
 			return t.String()
 		}
 	}

@@ -10,7 +10,7 @@ import (
 )
 
 // certainlyValid reports whether data is known to be valid. A false result is inconclusive.
-func (q *quick) certainlyValid(data []byte) bool {
+func (q *fastRule) certainlyValid(data []byte) bool {
 	w := walk{b: data}
 	return w.value(q, maxWalkDepth) && w.next() == 0 && w.i == len(data)
 }
@@ -47,21 +47,21 @@ func (w *walk) consume(c byte) bool {
 }
 
 // anything is the fast-path entry that accepts every value.
-var anything = &quick{kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
+var anything = &fastRule{kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
 
 // value consumes one value. A nil q accepts any value.
-func (w *walk) value(q *quick, deep int) bool {
+func (w *walk) value(q *fastRule, remainingDepth int) bool {
 	if q == nil {
 		q = anything
 	}
-	if deep == 0 || q.unsure {
+	if remainingDepth == 0 || q.unsure {
 		return false
 	}
 	switch w.next() {
 	case '{':
-		return q.kinds&isObject != 0 && w.object(q, deep)
+		return q.kinds&isObject != 0 && w.object(q, remainingDepth)
 	case '[':
-		return q.kinds&isList != 0 && w.list(q, deep)
+		return q.kinds&isList != 0 && w.list(q, remainingDepth)
 	case '"':
 		text, ok := w.text()
 		return ok && q.kinds&isText != 0 && q.acceptsString(text)
@@ -82,13 +82,13 @@ func (w *walk) word(word string) bool {
 	return is
 }
 
-// list consumes an array. deep is the number of nesting levels that remain.
-func (w *walk) list(q *quick, deep int) bool {
+// list consumes an array. remainingDepth is the number of nesting levels that remain.
+func (w *walk) list(q *fastRule, remainingDepth int) bool {
 	w.i++
 	if w.take(']') {
 		return true
 	}
-	for w.value(q.items, deep-1) {
+	for w.value(q.items, remainingDepth-1) {
 		if !w.take(',') {
 			return w.take(']')
 		}
@@ -96,8 +96,8 @@ func (w *walk) list(q *quick, deep int) bool {
 	return false
 }
 
-// object consumes an object. deep is the number of nesting levels that remain.
-func (w *walk) object(q *quick, deep int) bool {
+// object consumes an object. remainingDepth is the number of nesting levels that remain.
+func (w *walk) object(q *fastRule, remainingDepth int) bool {
 	w.i++
 	if w.take('}') {
 		return q.required == 0
@@ -109,7 +109,7 @@ func (w *walk) object(q *quick, deep int) bool {
 		if !known {
 			f.is = q.others
 		}
-		if !ok || !known && q.closed || !w.take(':') || !w.value(f.is, deep-1) {
+		if !ok || !known && q.closed || !w.take(':') || !w.value(f.is, remainingDepth-1) {
 			return false
 		}
 		if found |= f.bit; !w.take(',') {
@@ -150,7 +150,7 @@ func (w *walk) text() (text []byte, ok bool) {
 func escape(b []byte) int {
 	const unicode = `\uxxxx`
 	switch {
-	case like(b[:min(len(b), len(unicode))], unicode):
+	case matchesTemplate(b[:min(len(b), len(unicode))], unicode):
 		return len(unicode)
 	case len(b) > 1 && strings.IndexByte(`"\/bfnrt`, b[1]) >= 0:
 		return 2
@@ -159,7 +159,7 @@ func escape(b []byte) int {
 }
 
 // acceptsString reports whether an unescaped string certainly satisfies the length, enum and format keywords.
-func (q *quick) acceptsString(text []byte) bool {
+func (q *fastRule) acceptsString(text []byte) bool {
 	if q.shortest > 0 || q.longest < math.MaxInt {
 		if n := utf8.RuneCount(text); n < q.shortest || n > q.longest {
 			return false
@@ -180,7 +180,7 @@ const (
 func margin(f float64) float64 { return max(math.Abs(f), 1) * 1e-9 }
 
 // number consumes a number without an exponent.
-func (w *walk) number(q *quick) bool {
+func (w *walk) number(q *fastRule) bool {
 	negative := w.consume('-')
 	zero := w.consume('0')
 	value, whole := w.digits(0)

@@ -67,10 +67,10 @@ func parseOffsets(text string) (map[int32]int64, error) {
 	return all, nil
 }
 
-func (k *KafkaSource) check(s *Source, refuse refuseFunc) {
-	k.KafkaCluster.check("kafka.", refuse)
-	checkKafkaTopic(refuse, "kafka.topic", k.Topic)
+func (k *KafkaSource) check(s *Source, report reportFunc) {
+	k.KafkaCluster.check("kafka.", report)
+	checkKafkaTopic(report, "kafka.topic", k.Topic)
 	if _, err := ParseKafkaFrom(s.From); err != nil {
-		refuse("from", "is %.60q: %s", s.From, err)
+		report("from", "is %.60q: %s", s.From, err)
 	}
 }

@@ -70,10 +70,10 @@ func errAltered(rel *Relation) error {
 	return fmt.Errorf("table %s.%s was altered during its snapshot; reconnecting", rel.Schema, rel.Table)
 }
 
-// readable returns the published columns of a table as it is now, with their attribute numbers and the publication's
-// row filter. The caller holds the lock of beginLocked.
-func (f *feed) readable(ctx context.Context, sql session, t *table) (rel *Relation, numbers []int, where string, err error) {
-	columns, where, err := f.connector.publications.parts(ctx, sql, t, f.server.version)
+// publishedRelation returns the published columns of a table as it is now, with their attribute numbers and the
+// publication's row filter. The caller holds the lock of beginLocked.
+func (f *feed) publishedRelation(ctx context.Context, sql session, t *table) (rel *Relation, numbers []int, where string, err error) {
+	columns, where, err := f.connector.publications.columnsAndFilter(ctx, sql, t, f.server.version)
 	if err != nil {
 		return nil, nil, "", err
 	}

@@ -12,17 +12,17 @@ import (
 // table for a fast path that scans the bytes once. The fast path can only confirm that a document is valid. In every
 // other case, the full validator decides.
 
-// quick is an entry of the fast-path table. It describes the values allowed at one location. If unsure is set, only the
-// full validator can decide.
-type quick struct {
+// fastRule is an entry of the fast-path table. It describes the values allowed at one location. If unsure is set, only
+// the full validator can decide.
+type fastRule struct {
 	unsure   bool
 	slow     string // the keyword that requires the full validator
 	kinds    kinds
 	fields   map[string]member
-	required uint64 // one bit per required field
-	closed   bool   // additional fields are not allowed
-	others   *quick // constraints on additional fields, or nil for none
-	items    *quick
+	required uint64    // one bit per required field
+	closed   bool      // additional fields are not allowed
+	others   *fastRule // constraints on additional fields, or nil for none
+	items    *fastRule
 	texts    map[string]bool // the allowed strings, or nil for any
 	shortest int
 	longest  int
@@ -31,10 +31,10 @@ type quick struct {
 	format   func(text []byte) bool // returns true only for certainly valid strings
 }
 
-// member describes a named field of an object for the fast path: its constraints, and its bit in quick.required, or 0
-// if it is optional.
+// member describes a named field of an object for the fast path: its constraints, and its bit in fastRule.required, or
+// 0 if it is optional.
 type member struct {
-	is  *quick
+	is  *fastRule
 	bit uint64
 }
 
@@ -57,8 +57,8 @@ var kindNamed = map[string]kinds{
 	"null": isNull, "boolean": isBool, "string": isText, "integer": isWhole, "number": isWhole | isNumber, "array": isList, "object": isObject,
 }
 
-// quickOf builds the fast-path table for a schema.
-func (d documents) quickOf() *quick {
+// buildFastPath builds the fast-path table for a schema.
+func (d documents) buildFastPath() *fastRule {
 	doc := d.doc
 	// the root's own ID does not affect internal references
 	if object, is := doc.(map[string]any); is && len(d.refs) == 0 {
@@ -68,9 +68,9 @@ func (d documents) quickOf() *quick {
 		doc = object
 	}
 	if hasNames(doc) {
-		return &quick{unsure: true, slow: "$id"}
+		return &fastRule{unsure: true, slow: "$id"}
 	}
-	return d.quick(d.doc, map[string]*quick{})
+	return d.fastRule(d.doc, map[string]*fastRule{})
 }
 
 // hasNames reports whether a document identifies subschemas by IDs or anchors.
@@ -95,19 +95,19 @@ func isName(name string, v any) bool {
 	return (text || strings.HasPrefix(name, "$")) && (name == "$id" || name == "id" || strings.HasSuffix(name, "nchor"))
 }
 
-// quick returns the fast-path entry for subschema v. known holds the entries built so far, by the address of their
+// fastRule returns the fast-path entry for subschema v. known holds the entries built so far, by the address of their
 // subschema, which ends the recursion for recursive schemas.
-func (d documents) quick(v any, known map[string]*quick) *quick {
+func (d documents) fastRule(v any, known map[string]*fastRule) *fastRule {
 	v = d.follow(v)
 	s, is := v.(map[string]any)
 	if !is {
-		return &quick{unsure: v != true, kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
+		return &fastRule{unsure: v != true, kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
 	}
 	at := pointer(s)
 	if q := known[at]; q != nil {
 		return q
 	}
-	q := &quick{kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
+	q := &fastRule{kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
 	known[at] = q
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		if !d.keyword(q, name, s[name], known) {
@@ -119,7 +119,7 @@ func (d documents) quick(v any, known map[string]*quick) *quick {
 }
 
 // keyword adds a keyword to the table. It returns false if the fast path cannot check it.
-func (d documents) keyword(q *quick, name string, v any, known map[string]*quick) bool {
+func (d documents) keyword(q *fastRule, name string, v any, known map[string]*fastRule) bool {
 	switch name {
 	case "$schema", "$id", "id", "$comment", "$defs", "definitions", "title", "description", "default", "examples", "readOnly", "writeOnly", "deprecated", "required":
 		return true
@@ -136,22 +136,22 @@ func (d documents) keyword(q *quick, name string, v any, known map[string]*quick
 			q.fields = map[string]member{}
 		}
 		for field, s := range object {
-			q.fields[field] = member{d.quick(s, known), q.fields[field].bit}
+			q.fields[field] = member{d.fastRule(s, known), q.fields[field].bit}
 		}
 		return true
 	case "additionalProperties":
 		if q.closed = v == false; !q.closed {
-			q.others = d.quick(v, known)
+			q.others = d.fastRule(v, known)
 		}
 		return true
 	case "items":
-		q.items = d.quick(v, known)
+		q.items = d.fastRule(v, known)
 		_, list := v.([]any)
 		return !list
 	case "enum":
 		return q.only(v)
 	case "format":
-		q.format = quickFormats[v.(string)]
+		q.format = fastFormats[v.(string)]
 		return q.format != nil
 	}
 	return strings.HasPrefix(name, "x-") || q.limit(name, v)
@@ -159,10 +159,10 @@ func (d documents) keyword(q *quick, name string, v any, known map[string]*quick
 
 // Slow lists the places at which only the full validator can decide, which is much slower. Each is preceded by the
 // keyword that causes it.
-func (s *JSON) Slow() []string { return s.table.slowAt(root, map[*quick]bool{}) }
+func (s *JSON) Slow() []string { return s.table.slowAt(root, map[*fastRule]bool{}) }
 
 // slowAt implements JSON.Slow for the entry at path and its descendants.
-func (q *quick) slowAt(path string, seen map[*quick]bool) (all []string) {
+func (q *fastRule) slowAt(path string, seen map[*fastRule]bool) (all []string) {
 	if q == nil || seen[q] {
 		return nil
 	}
@@ -177,7 +177,7 @@ func (q *quick) slowAt(path string, seen map[*quick]bool) (all []string) {
 }
 
 // only adds an enum keyword. It returns false unless all of its values are strings.
-func (q *quick) only(v any) bool {
+func (q *fastRule) only(v any) bool {
 	list, _ := v.([]any)
 	q.texts = map[string]bool{}
 	for _, one := range list {
@@ -193,7 +193,7 @@ func (q *quick) only(v any) bool {
 
 // limit adds a length or range keyword. It returns false for any other keyword, and for a bound that is too large to
 // compare as a float.
-func (q *quick) limit(name string, v any) bool {
+func (q *fastRule) limit(name string, v any) bool {
 	n, is := v.(json.Number)
 	f, err := n.Float64()
 	if !is || err != nil || math.Abs(f) > 1e15 {
@@ -223,7 +223,7 @@ func (q *quick) limit(name string, v any) bool {
 }
 
 // require assigns a bit to each required field.
-func (d documents) require(q *quick, s map[string]any) {
+func (d documents) require(q *fastRule, s map[string]any) {
 	for i, name := range stringsIn(s["required"]) {
 		if i >= 64 {
 			q.unsure, q.slow = true, "required"
