@@ -37,25 +37,26 @@ type agreement struct {
 	tries     int
 }
 
-func (r *Replica) agreement(id uint64) *agreement {
-	a := r.agreements[id]
+// agreement returns the record of how far a peer's log is known to match this one, and creates it if there is none.
+func (c *logComparer) agreement(id uint64) *agreement {
+	a := c.agreements[id]
 	if a == nil {
 		a = &agreement{}
-		r.agreements[id] = a
+		c.agreements[id] = a
 	}
 	return a
 }
 
 // agrees reports whether the sender of m is known to have every locally committed entry. If not, it queries the sender
 // and holds m until the response arrives.
-func (r *Replica) agrees(m *pb.Message) bool {
-	a := r.agreement(m.GetFrom())
+func (c *logComparer) agrees(m *pb.Message) bool {
+	a := c.agreement(m.GetFrom())
 	_, stamped := stampOf(m)
-	if a.upTo >= r.commit || r.openings.peers[m.GetFrom()] == 0 || a.tries >= maxUnstampedTries && !stamped {
+	if a.upTo >= c.state.commit || c.openings.peers[m.GetFrom()] == 0 || a.tries >= maxUnstampedTries && !stamped {
 		return true
 	}
 	a.held = m
-	r.askCommitted(m.GetFrom())
+	c.askCommitted(m.GetFrom())
 	return false
 }
 
@@ -65,51 +66,44 @@ const maxUnstampedTries = 10
 
 // mayLead reports whether to accept a message from a leader whose log has not yet been compared with this one in the
 // leader's term. After the comparison, the replica follows that leader.
-func (r *Replica) mayLead(m *pb.Message) bool {
-	compared := r.matched.leader == m.GetFrom() && r.matched.term == m.GetTerm()
-	return m.GetTerm() < r.term || compared || r.agreement(m.GetFrom()).upTo > 0 || r.agrees(m)
+func (c *logComparer) mayLead(m *pb.Message) bool {
+	compared := c.matched.leader == m.GetFrom() && c.matched.term == m.GetTerm()
+	return m.GetTerm() < c.state.term || compared || c.agreement(m.GetFrom()).upTo > 0 || c.agrees(m)
 }
 
-func (r *Replica) askCommitted(id uint64) {
-	r.agreement(id).needed = r.commit
-	r.askEntry(id, r.commit)
+// askCommitted asks a peer whether it has the newest entry that is committed here.
+func (c *logComparer) askCommitted(id uint64) {
+	c.agreement(id).needed = c.state.commit
+	c.askEntry(id, c.state.commit)
 }
 
-func (r *Replica) askEntry(id, index uint64) {
-	a := r.agreement(id)
+// askEntry asks a peer for the fingerprint of its entry at index.
+func (c *logComparer) askEntry(id, index uint64) {
+	a := c.agreement(id)
 	a.asked = index
 	a.tries++
-	r.sendControl(id, binary.LittleEndian.AppendUint64(bytes.Clone(entryRequestPrefix), index))
-}
-
-// sendControl queues a side-channel message, which the receiver does not pass to Raft.
-func (r *Replica) sendControl(to uint64, context []byte) {
-	r.outbox = append(r.outbox, r.controlMessage(to, context))
-}
-
-func (r *Replica) controlMessage(to uint64, context []byte) *pb.Message {
-	return &pb.Message{Type: pb.MsgPreVote.Enum(), To: new(to), From: new(r.cfg.ID), Term: new(r.term + 1), Context: context}
+	c.control.send(id, binary.LittleEndian.AppendUint64(bytes.Clone(entryRequestPrefix), index))
 }
 
 // mayElect reports whether a candidate passes the checks that this package adds to Raft's own voting rules.
-func (r *Replica) mayElect(m *pb.Message) bool {
-	if m.GetTerm() <= r.openings.voted {
+func (c *logComparer) mayElect(m *pb.Message) bool {
+	if m.GetTerm() <= c.openings.voted {
 		return false
 	}
 	s, stamped := stampOf(m)
-	if term, ok := r.termAt(r.last); !stamped || !ok || (logEnd{m.GetLogTerm(), m.GetIndex()}).less(logEnd{term, r.last}) {
+	if term, ok := c.log.termAt(c.log.last); !stamped || !ok || (logEnd{m.GetLogTerm(), m.GetIndex()}).less(logEnd{term, c.log.last}) {
 		// Raft itself rejects an older log, and a candidate without a stamp was chosen by a leadership transfer.
 		return true
-	} else if m.GetIndex() == r.last && m.GetLogTerm() == term && !fingerprintsDiffer(s.fingerprint, r.fingerprint(r.last)) {
+	} else if m.GetIndex() == c.log.last && m.GetLogTerm() == term && !fingerprintsDiffer(s.fingerprint, c.log.fingerprint(c.log.last)) {
 		return true
 	}
-	return r.agrees(m)
+	return c.agrees(m)
 }
 
 // handleEntryQuery handles requests and responses about entries, and reports whether m was one.
 func (r *Replica) handleEntryQuery(m *pb.Message) (taken bool) {
 	if b, ok := bytes.CutPrefix(m.GetContext(), entryRequestPrefix); ok && len(b) >= 8 {
-		r.reportEntry(m.GetFrom(), binary.LittleEndian.Uint64(b))
+		r.comparer.reportEntry(m.GetFrom(), binary.LittleEndian.Uint64(b))
 		return true
 	}
 	b, ok := bytes.CutPrefix(m.GetContext(), entryResponsePrefix)
@@ -127,35 +121,36 @@ type entryReport struct {
 	status           byte
 }
 
-func (r *Replica) reportEntry(to, index uint64) {
-	t := entryReport{index, r.commit, r.fingerprint(index), present}
+// reportEntry answers a peer's request for the fingerprint of the entry at index.
+func (c *logComparer) reportEntry(to, index uint64) {
+	t := entryReport{index, c.state.commit, c.log.fingerprint(index), present}
 	switch {
-	case index > r.last:
+	case index > c.log.last:
 		t.status = absent
 	case t.fingerprint == 0:
 		t.status = unreadable
 	}
 	b := binary.LittleEndian.AppendUint64(bytes.Clone(entryResponsePrefix), t.index)
 	b = binary.LittleEndian.AppendUint64(b, t.committed)
-	r.sendControl(to, append(binary.LittleEndian.AppendUint32(b, t.fingerprint), t.status))
+	c.control.send(to, append(binary.LittleEndian.AppendUint32(b, t.fingerprint), t.status))
 }
 
 // entryReported handles a response and then processes the message that was held for it.
 func (r *Replica) entryReported(from uint64, t entryReport) {
-	a := r.agreement(from)
+	a := r.comparer.agreement(from)
 	if t.index == 0 || t.index != a.asked {
 		return
 	}
 	// check that the peer's shorter log is a prefix of this one
 	if t.status == absent && t.committed > 0 && t.committed < t.index {
-		r.askEntry(from, t.committed)
+		r.comparer.askEntry(from, t.committed)
 		return
 	}
 	held, forgotten, whole := a.held, a.forgotten, t.index == a.needed && t.status != absent
 	a.asked, a.tries, a.held, a.forgotten = 0, 0, nil, 0
-	if t.status == present && fingerprintsDiffer(t.fingerprint, r.fingerprint(t.index)) {
-		if r.warnDiverged(from, t.index); t.committed >= t.index && isFromLeader(held) {
-			r.store.failed = r.divergedError(from, t.index)
+	if t.status == present && fingerprintsDiffer(t.fingerprint, r.log.fingerprint(t.index)) {
+		if r.comparer.warnDiverged(from, t.index); t.committed >= t.index && isFromLeader(held) {
+			r.store.failed = r.comparer.divergedError(from, t.index)
 		}
 		return
 	}
@@ -163,7 +158,7 @@ func (r *Replica) entryReported(from uint64, t entryReport) {
 		r.forgot(from, forgotten)
 	}
 	if !whole {
-		r.warnDiverged(from, t.index+1)
+		r.comparer.warnDiverged(from, t.index+1)
 		return
 	}
 	a.upTo, a.differs = max(a.upTo, t.index), false

@@ -1,7 +1,6 @@
 package replica
 
 import (
-	"bytes"
 	"math"
 	"slices"
 
@@ -143,84 +142,6 @@ func (d *doubt) newest(end logEnd) bool {
 	})
 }
 
-// Log requests and reports are pre-vote messages that never reach Raft. Their context is one of these prefixes followed
-// by the requester's nonce, so that a report sent before the requester was opened is ignored.
-var logRequestPrefix, logResponsePrefix = []byte("log?"), []byte("log!")
-
-// logQueryTicks is the number of ticks before a log request is repeated.
-const logQueryTicks = 5
-
-// queryLogs sends a log request to each voter that has not reported since this replica was opened.
-func (r *Replica) queryLogs() {
-	if r.doubt.settled(r.end()) || r.doubt.logTicks > 0 {
-		r.doubt.logTicks--
-		return
-	}
-	r.doubt.logTicks = logQueryTicks
-	for _, v := range r.doubt.unheard() {
-		r.outbox = append(r.outbox, r.logMessage(v, logRequestPrefix, r.confirms.nonce[:], logEnd{}))
-	}
-}
-
-// handleLogQuery handles log requests and reports, and reports whether m was one. Non-voters respond too, because the
-// requester may be waiting for a replica that has not learned of its promotion yet.
-func (r *Replica) handleLogQuery(m *pb.Message) (taken bool) {
-	if m.GetType() != pb.MsgPreVote {
-		return false
-	}
-	if nonce, ok := bytes.CutPrefix(m.GetContext(), logRequestPrefix); ok {
-		if r.doubt.silent(r.end()) {
-			return true
-		}
-		r.addLogQuery(m.GetFrom(), nonce)
-		r.outbox = append(r.outbox, r.answerLogQueries()...)
-		return true
-	}
-	nonce, ok := bytes.CutPrefix(m.GetContext(), logResponsePrefix)
-	if ok && bytes.Equal(nonce, r.confirms.nonce[:]) {
-		r.doubt.recordReport(m)
-	}
-	return ok
-}
-
-// logQuery is a pending request from a replica in doubt. upTo is the last local index, durable or not, when it arrived.
-type logQuery struct {
-	from  uint64
-	nonce []byte
-	upTo  uint64
-}
-
-// addLogQuery records a request. A repeated request keeps the original upTo; otherwise a steady stream of entries could
-// delay the response forever.
-func (r *Replica) addLogQuery(from uint64, nonce []byte) {
-	r.logQueries = slices.DeleteFunc(r.logQueries, func(q logQuery) bool { return q.from == from && !bytes.Equal(q.nonce, nonce) })
-	if !slices.ContainsFunc(r.logQueries, func(q logQuery) bool { return q.from == from }) {
-		r.logQueries = append(r.logQueries, logQuery{from, bytes.Clone(nonce), r.last})
-	}
-}
-
-// answerLogQueries responds to the requests whose entries have become durable. A leader sends entries concurrently with
-// its own write, so an entry that the requester stored, acknowledged and lost may not be durable here yet, and will be
-// committed once it is. Waiting ensures that the leader's report includes it.
-func (r *Replica) answerLogQueries() (out []*pb.Message) {
-	r.logQueries = slices.DeleteFunc(r.logQueries, func(q logQuery) bool {
-		if r.store.last < min(q.upTo, r.last) {
-			return false
-		}
-		if term, err := r.store.Term(r.store.last); err == nil {
-			out = append(out, r.logMessage(q.from, logResponsePrefix, q.nonce, logEnd{term, r.store.last}))
-		}
-		return true
-	})
-	return out
-}
-
-func (r *Replica) logMessage(to uint64, prefix, nonce []byte, end logEnd) *pb.Message {
-	return &pb.Message{
-		Type: pb.MsgPreVote.Enum(), To: new(to), From: new(r.cfg.ID), Term: new(r.term + 1), LogTerm: new(end.term), Index: new(end.index), Commit: new(min(r.commit, end.index)), Context: slices.Concat(prefix, nonce),
-	}
-}
-
 // Doubt describes the entries that a replica may have acknowledged and lost.
 type Doubt struct {
 	// UpTo is the highest index that may have been lost. It is 0 if there is none or the replica has caught up.
@@ -235,13 +156,13 @@ type Doubt struct {
 
 // Doubt describes the entries that this replica may have acknowledged and lost.
 func (r *Replica) Doubt() (d Doubt) {
-	for id, a := range r.agreements {
+	for id, a := range r.comparer.agreements {
 		if a.differs {
 			d.Differ = append(d.Differ, id)
 		}
 	}
 	slices.Sort(d.Differ)
-	if r.doubt.settled(r.end()) {
+	if r.doubt.settled(r.log.end()) {
 		return d
 	}
 	d.UpTo, d.Unheard, d.Older = r.doubt.upTo.index, r.doubt.unheard(), r.doubt.stale.on

@@ -198,7 +198,7 @@ func TestLeaderReportsSentEntries(t *testing.T) {
 	if n := entries(two.ready()); n != 1 {
 		t.Fatalf("%d entries were sent", n)
 	}
-	question := one.r.logMessage(2, logRequestPrefix, one.r.confirms.nonce[:], logEnd{})
+	question := one.r.reporter.logMessage(2, logRequestPrefix, one.r.confirms.nonce[:], logEnd{})
 	two.r.Step(question)
 	if last := tells(two.ready()); last != 0 {
 		t.Fatalf("leader reported a log up to %d, but has sent up to %d", last, two.r.Status().Last)

@@ -136,8 +136,8 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 		}
 		return fmt.Errorf("replica: propose membership change: %w", err)
 	}
-	r.last++
-	r.pendingConfIndex = r.last
+	r.log.last++
+	r.pendingConfIndex = r.log.last
 	return nil
 }
 
@@ -182,12 +182,12 @@ func (r *Replica) changing() bool {
 // leaveJoint leaves a joint configuration that Raft failed to leave automatically. Raft proposes nothing during a
 // leadership transfer and retries only when another entry is applied, which may never happen in an idle group.
 func (r *Replica) leaveJoint() {
-	if r.role != Leader || r.applied < r.last || r.node.BasicStatus().LeadTransferee != raft.None || len(r.Conf().VotersOutgoing) == 0 {
+	if r.role != Leader || r.applied < r.log.last || r.node.BasicStatus().LeadTransferee != raft.None || len(r.Conf().VotersOutgoing) == 0 {
 		return
 	}
 	if r.node.ProposeConfChange(&pb.ConfChangeV2{}) == nil {
-		r.last++
-		r.pendingConfIndex = r.last
+		r.log.last++
+		r.pendingConfIndex = r.log.last
 	}
 }
 

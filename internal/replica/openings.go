@@ -189,3 +189,11 @@ func VerifyOpenings(fsys vfs.FS, dir string) error {
 	}
 	return nil
 }
+
+// current returns the ID of the current opening, or 0 if it could not be saved.
+func (o *openings) current() uint64 {
+	if n := len(o.past); n > 0 {
+		return o.past[n-1]
+	}
+	return 0
+}

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strconv"
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -35,6 +36,14 @@ type Config struct {
 	// Damaged, if not nil, is called when a read for a peer finds corruption.
 	Damaged func(error)
 	Logger  *slog.Logger
+}
+
+// name returns a replica's display name.
+func (c *Config) name(id uint64) string {
+	if c.Name != nil {
+		return c.Name(id)
+	}
+	return strconv.FormatUint(id, 10)
 }
 
 // Role is a replica's Raft role.
@@ -85,56 +94,76 @@ type Replica struct {
 	node  *raft.RawNode
 	store *storage
 	m     Machine
-	doubt doubt
-	// outbox holds outgoing messages that do not come from Raft.
-	outbox []*pb.Message
-	// logQueries are the log requests that await a response; see answerLogQueries.
-	logQueries []logQuery
-	// held are outgoing messages whose entries are not yet durable here; see mustHold.
-	held     []*pb.Message
-	sole     bool
+	raftState
+
+	// The components hold pointers to the fields of the Replica that they need; see newReplica.
+	log      logView
+	control  controlQueue
+	reporter logReporter
+	comparer logComparer
+	doubt    doubt
 	confirms confirms
-	// These fields detect diverged logs and stale copies; see stamp.go, compare.go, agreement.go and stale.go. Unsaved
-	// openings are stored with the next write, which also releases the answers that depend on them.
-	recent          []*pb.Entry
-	lastFingerprint fingerprintCache
-	matched         matched
-	counted         map[uint64]uint64 // per replica, the first opening whose acks this leader counted in its term
-	agreements      map[uint64]*agreement
-	openings        openings
-	unsaved         bool
-	saving          int
-	answers         []*pb.Message
-	unrecognized    map[uint64]*pb.Message
-	greetings       greetings
-	forgotten       int
+
+	// held are outgoing messages whose entries are not yet durable here; see mustHold.
+	held []*pb.Message
+	sole bool // this replica is the only voter
+
+	// These fields detect stale copies; see stale.go. Unsaved openings are stored with the next write, which also
+	// releases the answers that depend on them.
+	openings     openings
+	unsaved      bool
+	saving       int // number of writes in flight that contain openings
+	answers      []*pb.Message
+	unrecognized map[uint64]*pb.Message // per peer, a message that waits until its opening is verified
+	greetings    greetings
+	forgotten    int // number of own openings that peers knew and the directory did not
 
 	offers  []Snapshot     // received snapshot offers
 	offered map[uint64]int // per replica, ticks since it was offered a snapshot
 
+	follows          bool   // see Follows
+	pendingConfIndex uint64 // the index of this leader's last proposed configuration change
+	warnTicks        int    // ticks until the next warning about corruption in transit
+	// The term and vote in the last write that had a hard state.
+	savedTerm, savedVote uint64
+}
+
+// raftState is the replica's Raft state as of the last Ready. Only Replica modifies it; its components read it.
+type raftState struct {
 	term               uint64
 	role               Role
 	leader             uint64
-	last               uint64 // the highest index assigned to an entry, durable or not
-	lastTerm           uint64 // the term of the last entry that Raft handed over for storage
 	commit             uint64
 	commitAtTermChange uint64 // the commit index at the last term change since the open
 	applied            uint64
 	appliedTerm        uint64 // the term of the last entry applied since the open
-	follows            bool   // see Follows
-	pendingConfIndex   uint64 // the index of this leader's last proposed configuration change
-	warnTicks          int    // ticks until the next warning about corruption in transit
-	// The term and vote in the last write that had a hard state.
-	savedTerm, savedVote uint64
+}
+
+// newReplica returns a replica without a Raft node, with its components connected.
+func newReplica(cfg Config, m Machine) *Replica {
+	r := &Replica{
+		cfg: cfg, store: newStorage(cfg), m: m, confirms: newConfirms(), offered: map[uint64]int{},
+		raftState:    raftState{applied: cfg.Disk.Loadable(), commit: cfg.Disk.commit},
+		unrecognized: map[uint64]*pb.Message{}, greetings: greetings{answered: map[uint64]bool{}},
+	}
+	r.log = logView{store: r.store, last: cfg.Disk.Log.Last(), lastTerm: cfg.Disk.end().term}
+	r.control = controlQueue{id: cfg.ID, state: &r.raftState}
+	r.reporter = logReporter{
+		id: cfg.ID, nonce: r.confirms.nonce[:], state: &r.raftState, store: r.store, log: &r.log,
+		control: &r.control, doubt: &r.doubt,
+	}
+	r.comparer = logComparer{
+		cfg: &r.cfg, state: &r.raftState, store: r.store, log: &r.log, control: &r.control,
+		openings: &r.openings, confirms: &r.confirms,
+		counted: map[uint64]uint64{}, agreements: map[uint64]*agreement{},
+	}
+	return r
 }
 
 // Open creates a replica from the contents of its disk. The state machine must load the entries up to Disk.Loadable
 // itself; Apply starts after them.
 func Open(cfg Config, m Machine) (_ *Replica, err error) {
-	s := newStorage(cfg)
-	applied := cfg.Disk.Loadable()
-	r := &Replica{cfg: cfg, store: s, m: m, confirms: newConfirms(), offered: map[uint64]int{}, counted: map[uint64]uint64{}, agreements: map[uint64]*agreement{},
-		unrecognized: map[uint64]*pb.Message{}, greetings: greetings{answered: map[uint64]bool{}}, applied: applied, commit: cfg.Disk.commit, last: cfg.Disk.Log.Last(), lastTerm: cfg.Disk.end().term}
+	r := newReplica(cfg, m)
 	defer r.guard(&err)
 	hs := cfg.Disk.State.Load()
 	r.term, r.savedTerm, r.savedVote = hs.Term, hs.Term, hs.Vote
@@ -146,8 +175,8 @@ func Open(cfg Config, m Machine) (_ *Replica, err error) {
 		ID:                        cfg.ID,
 		ElectionTick:              cfg.ElectionTicks,
 		HeartbeatTick:             cfg.HeartbeatTicks,
-		Storage:                   s,
-		Applied:                   applied,
+		Storage:                   r.store,
+		Applied:                   r.applied,
 		AsyncStorageWrites:        true,
 		MaxSizePerMsg:             cfg.EntryBytes,
 		MaxCommittedSizePerReady:  8 * cfg.EntryBytes,
@@ -188,7 +217,7 @@ func (r *Replica) Tick() {
 	r.expireOffers()
 	r.node.Tick()
 	r.leaveJoint()
-	r.queryLogs()
+	r.reporter.queryLogs()
 	r.greet()
 	r.doubt.transferTicks = max(0, r.doubt.transferTicks-1)
 	r.warnTicks = max(0, r.warnTicks-1)
@@ -205,31 +234,31 @@ func (r *Replica) Step(m *pb.Message) {
 		r.warnCorruptMessage(m, err)
 		return
 	}
-	if !r.compare(m) || !r.recognizes(m) {
+	if !r.comparer.compare(m) || !r.recognizes(m) {
 		return
 	}
-	accepted := r.doubt.mayAccept(m, r.end())
+	accepted := r.doubt.mayAccept(m, r.log.end())
 	if accepted && r.lacksCountedEntries(m) {
 		r.becomeStale()
 		r.doubt.stale.floor, accepted = m.GetTerm(), false
 	}
 	if !accepted {
 		if other := r.doubt.requestTransfer(m); other != nil {
-			r.outbox = append(r.outbox, other)
+			r.control.outbox = append(r.control.outbox, other)
 		}
 		return
 	}
 	switch m.GetType() {
 	case pb.MsgPreVote, pb.MsgVote:
-		if !r.mayElect(m) {
+		if !r.comparer.mayElect(m) {
 			return
 		}
 	case pb.MsgHeartbeat:
-		if !r.mayLead(m) {
+		if !r.comparer.mayLead(m) {
 			return
 		}
 	case pb.MsgSnap:
-		if r.agrees(m) {
+		if r.comparer.agrees(m) {
 			r.offer(m)
 		}
 		return
@@ -240,7 +269,7 @@ func (r *Replica) Step(m *pb.Message) {
 			return
 		}
 	case pb.MsgAppResp:
-		if !r.acceptAck(m) {
+		if !r.comparer.acceptAck(m) {
 			return
 		}
 	}
@@ -250,7 +279,7 @@ func (r *Replica) Step(m *pb.Message) {
 
 // handleControl handles side-channel messages, and reports whether m was one.
 func (r *Replica) handleControl(m *pb.Message) (taken bool) {
-	return m.GetType() == pb.MsgPreVote && (r.handleLogQuery(m) || r.handleEntryQuery(m) || r.handleOpeningQuery(m) || r.handleGreeting(m))
+	return m.GetType() == pb.MsgPreVote && (r.reporter.handleLogQuery(m) || r.handleEntryQuery(m) || r.handleOpeningQuery(m) || r.handleGreeting(m))
 }
 
 // verify checks the checksums of a leader's entries, so that this replica acknowledges exactly the proposed data.
@@ -301,15 +330,12 @@ func (r *Replica) Propose(data []byte) (index, term uint64, err error) {
 		}
 		return 0, 0, fmt.Errorf("replica: propose: %w", err)
 	}
-	r.last++
-	return r.last, r.term, nil
+	r.log.last++
+	return r.log.last, r.term, nil
 }
 
-// end returns the term and index of the last entry, durable or not.
-func (r *Replica) end() logEnd { return logEnd{r.lastTerm, r.last} }
-
 // Next returns the index of the next proposal.
-func (r *Replica) Next() uint64 { return r.last + 1 }
+func (r *Replica) Next() uint64 { return r.log.last + 1 }
 
 // Ready applies committed entries to the state machine and returns the data to store and send. Call it until it returns
 // false.
@@ -318,18 +344,18 @@ func (r *Replica) Ready() (out Output, more bool) {
 	if r.stopped() {
 		return Output{Damage: r.store.failed}, false
 	}
-	if !r.node.HasReady() && len(r.outbox) == 0 && len(r.offers) == 0 && !r.unsaved {
+	if !r.node.HasReady() && len(r.control.outbox) == 0 && len(r.offers) == 0 && !r.unsaved {
 		return Output{}, false
 	}
 	rd := r.node.Ready()
-	out = Output{Messages: r.outbox, Offers: r.offers}
-	r.outbox, r.offers = nil, nil
+	out = Output{Messages: r.control.outbox, Offers: r.offers}
+	r.control.outbox, r.offers = nil, nil
 	was := r.commit
 	r.observe(rd)
 	var apply *pb.Message
 	var asked []*pb.Message
 	for _, m := range rd.Messages {
-		r.prepareOutgoing(m)
+		r.comparer.prepareOutgoing(m)
 		switch m.GetTo() {
 		case raft.LocalAppendThread:
 			out.Write = r.newWrite(m)
@@ -345,7 +371,7 @@ func (r *Replica) Ready() (out Output, more bool) {
 				asked = append(asked, m)
 			case r.mustHold(m):
 				r.held = append(r.held, m)
-			case r.doubt.maySend(m, r.end()):
+			case r.doubt.maySend(m, r.log.end()):
 				out.Messages = append(out.Messages, m)
 			}
 		}
@@ -378,13 +404,13 @@ func (r *Replica) Follows(more bool) { r.follows = more }
 // The commit of a membership change, even one from an earlier leader, is always sent immediately, because a removed
 // replica gets no further messages, not even heartbeats.
 func (r *Replica) isRedundantCommit(m *pb.Message) bool {
-	return r.role == Leader && m.GetType() == pb.MsgApp && len(m.Entries) == 0 && m.GetIndex() == r.last &&
-		(r.follows || r.commit < r.last) && r.appliedTerm == r.term && !r.changing()
+	return r.role == Leader && m.GetType() == pb.MsgApp && len(m.Entries) == 0 && m.GetIndex() == r.log.last &&
+		(r.follows || r.commit < r.log.last) && r.appliedTerm == r.term && !r.changing()
 }
 
 func (r *Replica) observe(rd raft.Ready) {
 	if len(rd.Entries) > 0 {
-		r.addUnstable(rd.Entries)
+		r.log.addUnstable(rd.Entries)
 	}
 	termChanged := false
 	if rd.HardState != nil {
@@ -398,8 +424,8 @@ func (r *Replica) observe(rd raft.Ready) {
 	}
 	if termChanged {
 		r.pendingConfIndex = 0 // a proposal from another term may be lost; Raft tracks changes that are in the log
-		clear(r.counted)
-		clear(r.agreements)
+		clear(r.comparer.counted)
+		clear(r.comparer.agreements)
 	}
 	if termChanged || rd.SoftState != nil {
 		r.m.RoleChanged(r.term, r.role, r.leader)
@@ -441,18 +467,18 @@ func (r *Replica) Wrote(w *Write) (out []*pb.Message) {
 		return nil
 	}
 	r.store.append(w.entries)
-	r.dropStable(w.entries)
+	r.log.dropStable(w.entries)
 	if w.openings != nil {
 		r.saving--
 	}
 	for _, m := range w.responses {
 		if m.GetTo() == r.cfg.ID {
 			_ = r.node.Step(m)
-		} else if r.doubt.maySend(m, r.end()) {
+		} else if r.doubt.maySend(m, r.log.end()) {
 			out = append(out, m)
 		}
 	}
-	return append(append(out, r.releaseHeld()...), r.answerLogQueries()...)
+	return append(append(out, r.releaseHeld()...), r.reporter.answerLogQueries()...)
 }
 
 // Status is a replica's Raft state.
@@ -463,5 +489,5 @@ type Status struct {
 
 // Status returns the replica's current state.
 func (r *Replica) Status() Status {
-	return Status{Term: r.term, Last: r.last, Commit: r.commit, Applied: r.applied, Leader: r.leader, Role: r.role}
+	return Status{Term: r.term, Last: r.log.last, Commit: r.commit, Applied: r.applied, Leader: r.leader, Role: r.role}
 }

@@ -85,7 +85,7 @@ func (r *Replica) offer(m *pb.Message) {
 		Type: pb.MsgApp.Enum(), From: new(m.GetFrom()), To: new(m.GetTo()), Term: new(m.GetTerm()),
 		Index: new(meta.GetIndex()), LogTerm: new(meta.GetTerm()), Commit: new(meta.GetIndex()), Context: m.GetContext(),
 	}
-	if !r.compare(app) { // otherwise the response would be clamped to an older comparison
+	if !r.comparer.compare(app) { // otherwise the response would be clamped to an older comparison
 		return
 	}
 	_ = r.node.Step(app)

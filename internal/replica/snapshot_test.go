@@ -140,7 +140,7 @@ func TestAnOfferIsAnswered(t *testing.T) {
 		settle(a, b)
 	}
 	last, term := a.r.Status().Last, a.r.Status().Term
-	b.r.matched.upTo = 2
+	b.r.comparer.matched.upTo = 2
 	meta := &pb.SnapshotMetadata{Index: new(last), Term: new(term), ConfState: &pb.ConfState{Voters: []uint64{1, 2}}}
 	b.r.Step(&pb.Message{Type: pb.MsgSnap.Enum(), From: new(uint64(1)), To: new(uint64(2)), Term: new(term), Snapshot: &pb.Snapshot{Metadata: meta}})
 	for range 3 { // it may first ask whether the leader has its committed entries

@@ -62,20 +62,12 @@ type staleCopy struct {
 // logs.
 func (o *staleCopy) mayVoteIn(term uint64) bool { return !o.on || term > o.others }
 
-// opened returns the ID of the current opening, or 0 if it could not be saved.
-func (r *Replica) opened() uint64 {
-	if n := len(r.openings.past); n > 0 {
-		return r.openings.past[n-1]
-	}
-	return 0
-}
-
 // Openings returns the ID of the current opening and the newest durably recorded opening of each peer.
 func (r *Replica) Openings() (own uint64, peers map[uint64]uint64) {
 	if r.unsaved || r.saving > 0 {
-		return r.opened(), nil
+		return r.openings.current(), nil
 	}
-	return r.opened(), r.openings.peers
+	return r.openings.current(), r.openings.peers
 }
 
 // recordOpening records a new opening. If the disk is full, the replica behaves like a version without openings: it
@@ -143,20 +135,20 @@ func (r *Replica) knows(from, opening uint64) bool {
 	}
 	b := binary.LittleEndian.AppendUint64(bytes.Clone(openingRequestPrefix), known)
 	b = binary.LittleEndian.AppendUint64(b, r.commit)
-	r.sendControl(from, binary.LittleEndian.AppendUint32(b, r.fingerprint(r.commit)))
+	r.control.send(from, binary.LittleEndian.AppendUint32(b, r.log.fingerprint(r.commit)))
 	return false
 }
 
 // greet announces the current opening to the voters that have not confirmed it.
 func (r *Replica) greet() {
-	if r.greetings.ticks--; r.greetings.ticks > 0 || r.greetings.sent == maxGreetings || r.opened() == 0 {
+	if r.greetings.ticks--; r.greetings.ticks > 0 || r.greetings.sent == maxGreetings || r.openings.current() == 0 {
 		return
 	}
 	r.greetings.ticks = greetIntervalTicks
 	r.greetings.sent++
 	for _, id := range r.doubt.voters {
 		if id != r.cfg.ID && !r.greetings.answered[id] {
-			r.sendControl(id, binary.LittleEndian.AppendUint64(bytes.Clone(greetingPrefix), r.opened()))
+			r.control.send(id, binary.LittleEndian.AppendUint64(bytes.Clone(greetingPrefix), r.openings.current()))
 		}
 	}
 }
@@ -165,15 +157,15 @@ func (r *Replica) greet() {
 func (r *Replica) handleGreeting(m *pb.Message) (taken bool) {
 	from := m.GetFrom()
 	if b, ok := bytes.CutPrefix(m.GetContext(), greetingPrefix); ok && len(b) >= 8 {
-		if r.knows(from, binary.LittleEndian.Uint64(b)) && r.saving == 0 && !r.unsaved && r.opened() != 0 {
-			r.sendControl(from, append(bytes.Clone(greetingResponsePrefix), b[:8]...))
+		if r.knows(from, binary.LittleEndian.Uint64(b)) && r.saving == 0 && !r.unsaved && r.openings.current() != 0 {
+			r.control.send(from, append(bytes.Clone(greetingResponsePrefix), b[:8]...))
 		}
 		// the peer is up and may have missed the last greeting
 		r.greetings.sent = min(r.greetings.sent, maxGreetings-1)
 		return true
 	}
 	b, ok := bytes.CutPrefix(m.GetContext(), greetingResponsePrefix)
-	if ok && len(b) >= 8 && binary.LittleEndian.Uint64(b) == r.opened() {
+	if ok && len(b) >= 8 && binary.LittleEndian.Uint64(b) == r.openings.current() {
 		r.greetings.answered[from] = true
 	}
 	return ok
@@ -187,8 +179,8 @@ func (r *Replica) recordPeer(id, number uint64) {
 	}
 	r.openings = r.openings.clone()
 	r.openings.recordPeer(id, number)
-	r.unsaved = r.opened() != 0
-	delete(r.agreements, id)
+	r.unsaved = r.openings.current() != 0
+	delete(r.comparer.agreements, id)
 }
 
 // handleOpeningQuery handles requests and responses about openings, and reports whether m was one.
@@ -220,20 +212,20 @@ func (r *Replica) handleOpeningQuery(m *pb.Message) (taken bool) {
 // directory is a stale copy, unless the peer's log has diverged from the group's.
 func (r *Replica) checkOwnOpening(from, number, committed uint64, fingerprint uint32) {
 	switch {
-	case r.opened() == 0 || r.saving > 0 || r.unsaved: // the openings must be durable first; the peer will retry
+	case r.openings.current() == 0 || r.saving > 0 || r.unsaved: // the openings must be durable first; the peer will retry
 	case slices.Contains(r.openings.past, number):
-		r.sendControl(from, r.answerAbout(number))
-	case committed <= r.last && fingerprintsDiffer(fingerprint, r.fingerprint(committed)):
-	case committed <= r.last || r.commit == 0:
+		r.control.send(from, r.answerAbout(number))
+	case committed <= r.log.last && fingerprintsDiffer(fingerprint, r.log.fingerprint(committed)):
+	case committed <= r.log.last || r.commit == 0:
 		r.forgot(from, number)
 	default: // the peer is ahead; check that the logs match
-		r.agreement(from).forgotten = number
-		r.askCommitted(from)
+		r.comparer.agreement(from).forgotten = number
+		r.comparer.askCommitted(from)
 	}
 }
 
 func (r *Replica) answerAbout(number uint64) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(bytes.Clone(openingResponsePrefix), number), r.opened())
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(bytes.Clone(openingResponsePrefix), number), r.openings.current())
 }
 
 // forgot adopts an opening that the directory does not record. The peer gets its response once that is durable.
@@ -241,19 +233,19 @@ func (r *Replica) forgot(from, number uint64) {
 	if r.forgotten++; r.forgotten > maxForgotten {
 		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy, or another process is running with a copy of it: "+
 			"%s has seen a startup of this replica that the directory does not record. Make sure that only one process uses it; if the error "+
-			"persists, remove the node (gesta cluster remove) and restart it with an empty data directory", r.name(from))
+			"persists, remove the node (gesta cluster remove) and restart it with an empty data directory", r.cfg.name(from))
 		return
 	}
 	r.openings = r.openings.clone()
 	r.openings.forgot(number)
-	r.answers = append(r.answers, r.controlMessage(from, r.answerAbout(number)))
+	r.answers = append(r.answers, r.control.message(from, r.answerAbout(number)))
 	r.becomeStale()
 }
 
 // lacksCountedEntries reports whether an otherwise acceptable leader counts entries as stored here that the log does
 // not have. A truncated batch cannot explain that.
 func (r *Replica) lacksCountedEntries(m *pb.Message) bool {
-	return m.GetType() == pb.MsgHeartbeat && m.GetCommit() > r.last && m.GetTerm() >= r.term
+	return m.GetType() == pb.MsgHeartbeat && m.GetCommit() > r.log.last && m.GetTerm() >= r.term
 }
 
 const staleCopyMessage = "replica directory is a stale copy that lacks previously stored entries; until it catches up with a leader, " +
@@ -266,7 +258,7 @@ func (r *Replica) becomeStale() {
 			"remove the node (gesta cluster remove) and restart it with an empty data directory")
 		return
 	}
-	if r.opened() == 0 {
+	if r.openings.current() == 0 {
 		r.store.failed = errs.New(errs.NoSpace, "replica directory is a stale copy, and there is no disk space to record that; free space and restart the node")
 		return
 	}

@@ -97,8 +97,8 @@ var List = []Mutation{
 	},
 	{
 		Rule: "doubt: log reports sent to a previous incarnation are accepted",
-		File: "internal/replica/doubt.go",
-		Old:  "	if ok && bytes.Equal(nonce, r.confirms.nonce[:]) {",
+		File: "internal/replica/logreporter.go",
+		Old:  "	if ok && bytes.Equal(nonce, p.nonce) {",
 		New:  "	if ok && len(nonce) > 0 {",
 		Test: "./internal/replica -run TestLogQueries",
 		Why:  "it requires a late response, a log that advanced in the meantime, and corruption of the new entries",
@@ -128,7 +128,7 @@ var List = []Mutation{
 	{
 		Rule: "histories: a replica acknowledges entries that it has not compared",
 		File: "internal/replica/compare.go",
-		Old:  "		m.Index = new(r.matched.upTo)",
+		Old:  "		m.Index = new(c.matched.upTo)",
 		New:  "		_ = 0",
 	},
 	{
