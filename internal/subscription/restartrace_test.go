@@ -3,6 +3,7 @@ package subscription
 import (
 	"context"
 	"log/slog"
+	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -124,19 +125,27 @@ func TestCallsBackToBack(t *testing.T) {
 	}
 }
 
-// TestStatusDuringReplacement checks that a lane is reported throughout its replacement.
+// TestStatusDuringReplacement checks that every lane is listed throughout its replacement. It uses the real scheduler,
+// because a lane could be missing for less than an instant of virtual time.
 func TestStatusDuringReplacement(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		s, store, _ := slowNode(t)
-		<-time.After(time.Minute)
-		for i := range 50 {
-			_ = store.Pause(t.Context(), "", "table", i%2 == 0)
-			for range 20 {
-				stateOf(t, s.local, "table")
-				<-time.After(10 * time.Millisecond)
+	const lanes = 8
+	d, spec := &fakeResources{}, `{"lanes":8,`+mails[1:]
+	d.set(hook("mails", 1, false, spec))
+	m := lead(t, d, newMemLog(), &pickySink{})
+	for len(m.localLanes("mails", nil)) < lanes {
+		runtime.Gosched()
+	}
+	for i := range 100 {
+		paused := i%2 == 0
+		d.set(hook("mails", 1, paused, spec))
+		for replaced := false; !replaced; runtime.Gosched() {
+			all := m.localLanes("mails", nil)
+			if len(all) != lanes {
+				t.Fatalf("round %d: %d of %d lanes are listed", i, len(all), lanes)
 			}
+			replaced = all[0].sub.paused == paused
 		}
-	})
+	}
 }
 
 // TestOneStreamOnSeveralNodes checks that a command for one stream succeeds although the leader of the subscription's
