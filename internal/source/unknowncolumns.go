@@ -8,7 +8,7 @@ import (
 // UnknownColumn is an entry of exclude_columns that matches no upstream column.
 type UnknownColumn struct {
 	Entry string
-	// Hint suggests a similar column name. It is empty or the result of resource.Nearest.
+	// Hint suggests a similar column name. It is empty or the result of suggest.DidYouMean.
 	Hint string
 }
 
