@@ -34,11 +34,11 @@ func (s *Server) checkKeyCompaction(ctx context.Context, all []*resource.Declara
 		}
 		switch {
 		case service != "":
-			problems.Add(d.Problem("keep", "cannot be newest: service %s has a handler for this kind, which needs earlier events; compact by snapshot instead, for example {state: order/3}", service))
+			problems.Add(d.Problem("keep", "cannot be newest: service %s has a handler for this kind of entity, which needs earlier events; compact by snapshot instead, for example {state: order/3}", service))
 		case last != nil && event.Caused(last):
-			problems.Add(d.Problem("keep", "cannot be newest: these events were produced by a handler, which needs earlier events; compact by snapshot instead, for example {state: order/3}"))
+			problems.Add(d.Problem("keep", "cannot be newest: the topic's events were produced by a handler, which needs earlier events; compact by snapshot instead, for example {state: order/3}"))
 		case keyless != nil:
-			problems.Add(d.Problem("keep", "cannot be newest: the topic has events without a key, and only one of them would be retained; append them with keys to another topic, or use age, bytes or events"))
+			problems.Add(d.Problem("keep", "cannot be newest: the topic has events without a key, and only one of them would be retained; append them with keys to another topic, or limit retention with keep.age, keep.bytes or keep.events instead"))
 		}
 	}
 	return problems.Err()

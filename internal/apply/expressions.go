@@ -92,7 +92,7 @@ func (c *expressions) where(text string, withState bool) error {
 	}
 	if _, other := c.valuesOf(true).Condition(text, "where"); other == nil {
 		return errors.New("state is not available in where, because it is loaded only for matching events; " +
-			"filter on state in the sink instead, for example with delete")
+			"filter on state in the sink instead, for example in a table sink's delete condition")
 	}
 	return err
 }

@@ -83,7 +83,7 @@ func (s *Server) mixedVersionNotes(of *resource.EventSchema, older, newer uint32
 	if readers == nil {
 		return nil
 	}
-	return []string{fmt.Sprintf("version %d has no migrate, so these readers receive both version %d and version %d: %s",
+	return []string{fmt.Sprintf("version %d defines no migration (migrate), so these readers receive both version %d and version %d: %s",
 		newer, older, newer, strings.Join(readers, ", "))}
 }
 

@@ -66,7 +66,7 @@ func (r *Removal) notes(k *resource.Keep, when *resource.RetentionState, dry boo
 		notes = append(notes, fmt.Sprintf("%s %s permanently deleted immediately", what, verb))
 	}
 	for _, name := range sorted(r.Forever) {
-		notes = append(notes, fmt.Sprintf("topic %s has no retention policy and blocks deletion after its first event on %s; put topics with keep on a separate shard",
+		notes = append(notes, fmt.Sprintf("topic %s has no retention policy, so nothing after its first event can be deleted on %s; put topics that have a retention policy (keep) on a separate shard",
 			name, shardsText(r.Forever[name])))
 	}
 	if len(r.Silent) > 0 {
@@ -89,7 +89,7 @@ func (s *Server) snapshotMismatch(topic string, k *resource.Keep) string {
 		return "no connected handler reports its snapshot type; entities without a snapshot of type " + k.State + " are not compacted"
 	}
 	if is := fmt.Sprintf("%s/%d", state, version); is != k.State {
-		return fmt.Sprintf("the handler writes snapshots of type %s, not %s; entities without the latter are not compacted", is, k.State)
+		return fmt.Sprintf("the handler writes snapshots of type %s, not %s; entities without a snapshot of the configured type are not compacted", is, k.State)
 	}
 	return ""
 }

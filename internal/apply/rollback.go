@@ -46,7 +46,7 @@ func versionOf(r *resource.Resource, change uint64) (*resource.Version, error) {
 		kept = append(kept, fmt.Sprint(v.Change))
 	}
 	if change == 0 {
-		return nil, errs.New(errs.NotFound, "%s %s has no previous version", r.Kind, r.Name)
+		return nil, errs.New(errs.NotFound, "cannot roll back: %s %s has no previous version", r.Kind, r.Name)
 	}
 	return nil, errs.New(errs.NotFound, "%s %s has no version %d; available versions: %s", r.Kind, r.Name, change, strings.Join(kept, ", ")).With("field", "change")
 }

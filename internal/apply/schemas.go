@@ -33,7 +33,7 @@ func inlineAttachments(ctx context.Context, all []*resource.Declaration, sent []
 	for _, f := range sent {
 		if size += len(f.GetName()) + len(f.GetText()); size > maxAttachmentBytes {
 			return nil, errs.New(errs.TooLarge, "the files referenced by the schemas exceed %d bytes, which is a "+
-				"fixed limit; apply them in parts", maxAttachmentBytes).With("limit", "apply_text_bytes")
+				"fixed limit; apply fewer schemas at a time", maxAttachmentBytes).With("limit", "apply_text_bytes")
 		}
 		files[path.Clean(strings.ReplaceAll(f.GetName(), `\`, "/"))] = f.GetText()
 	}

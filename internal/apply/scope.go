@@ -74,7 +74,7 @@ func (s *Server) restartSource(
 	case err != nil:
 		return err
 	case was.Kind() != now.Kind():
-		return resource.Problems{d.Problem(now.Kind(), "cannot replace %s, because the source position would not apply; "+
+		return resource.Problems{d.Problem(now.Kind(), "cannot replace %s, because the stored source position is not valid for another type of upstream; "+
 			"create a source with another name", was.Kind())}.Err()
 	case now.Events == nil:
 		return nil
@@ -111,7 +111,7 @@ func (s *Server) restart(
 	}
 	if was.Lanes != now.Lanes {
 		return resource.Problems{d.Problem("lanes", "cannot change to %d from %d, because each lane has its own checkpoint; "+
-			"also change from to restart the subscription, or use another name", now.Lanes, was.Lanes)}.Err()
+			"to restart the subscription with the new lanes, also change its \"from\" setting, or use another name", now.Lanes, was.Lanes)}.Err()
 	}
 	if again := "gesta subscriptions restart " + d.Name + " --from start"; filtersDiffer(answer.Differences) {
 		answer.Notes = append(answer.Notes, "the new filter applies from the current checkpoint; to deliver earlier events too, run: "+again)
@@ -155,8 +155,8 @@ func (s *Server) widen(
 		item.Recreate = true
 		return s.from(ctx, d, now.Reads, &item.From, answer)
 	case len(kept) == resource.MaxScopes:
-		return resource.Problems{d.Problem("topics", "were extended %d times, which is a fixed limit; "+
-			"create the %s under another name, or use a pattern", resource.MaxScopes-1, d.Kind)}.Err()
+		return resource.Problems{d.Problem("topics", "have already been extended %d times, which is a fixed limit; "+
+			"create the %s under another name, or use a topic pattern such as invoices-*", resource.MaxScopes-1, d.Kind)}.Err()
 	}
 	next := resource.Scope{Topics: added}
 	item.Scopes = append(kept, next)

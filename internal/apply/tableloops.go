@@ -33,7 +33,7 @@ func (s *Server) checkTableLoops(effects []resource.Effect) error {
 			table, itself := out.Feeds(in)
 			if itself && (changes(resource.KindSource, name) || changes(resource.KindSubscription, r.Name)) {
 				return errs.New(errs.Invalid, "subscription %s would create a loop: it writes to table %s, which source %s captures "+
-					"into a topic that the subscription reads; use another table, or exclude those events with where", r.Name, table, name).
+					"into a topic that the subscription reads; use another table, or exclude those events with a \"where\" filter", r.Name, table, name).
 					With("subscription", r.Name).With("source", name)
 			}
 		}

@@ -246,7 +246,7 @@ func (t *trial) notes(dry bool) (notes []string) {
 		notes = append(notes, fmt.Sprintf("%d of them cannot be migrated and would not be delivered, for example %s", u.failed, u.why))
 	}
 	if u := &t.filterErrors; u.failed > 0 {
-		notes = append(notes, fmt.Sprintf("where cannot be evaluated for %d of them, which would be skipped, for example %s", u.failed, u.why))
+		notes = append(notes, fmt.Sprintf("the filter in where cannot be evaluated for %d of them, which would be skipped, for example %s", u.failed, u.why))
 	}
 	for _, x := range t.values {
 		if x.failed > 0 {

@@ -88,7 +88,7 @@ func checkBeforePolicy(identity *Identity, a Action) error {
 	if identity.Server || identity.Admin || a == Observe || a > Admin {
 		return nil
 	}
-	return errs.New(errs.Unavailable, "this node has not loaded the access rules yet; nothing was written: retry, or use another node").With("reason", "access")
+	return errs.New(errs.Unavailable, "this node has not loaded the access rules yet; nothing was written; retry, or use another node").With("reason", "access")
 }
 
 // May reports whether Allow would succeed, without recording a denial. Use it to filter items out of a response.

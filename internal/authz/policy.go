@@ -168,7 +168,7 @@ func (p *Policy) override(identity *Identity) *Decision {
 		return &Decision{By: identity.AuthErr.Error(), reauthenticate: errs.CodeOf(identity.AuthErr) == errs.Unavailable, err: identity.AuthErr}
 	case !strings.HasPrefix(identity.Subject, "token:") && identity.TokenID != "" && !p.ids[identity.TokenID]:
 		return &Decision{By: "the token's issuer was modified", reauthenticate: true, err: errs.New(errs.Unavailable,
-			"the issuer of the token for %s was modified or deleted; nothing was written: retry to validate the token again", identity.Subject)}
+			"the issuer of the token for %s was modified or deleted; nothing was written; retry to validate the token again", identity.Subject)}
 	case identity.TokenID != "" && !p.ids[identity.TokenID]:
 		return &Decision{By: "the token was revoked", err: errRevoked(identity)}
 	}

@@ -114,7 +114,7 @@ func (a *admin) checkVoter(number uint32, to meta.Member) error {
 			voters = append(voters, r.Node)
 		}
 	}
-	return errs.New(errs.Conflict, "node %s is not a voter in %s and cannot lead it: its replica is catching up, or would make the number of voters even; choose a voter (%s), or retry later", to.Node, groupName(number), strings.Join(voters, ", ")).
+	return errs.New(errs.Conflict, "node %s is not a voter in %s and cannot lead it: its replica is a learner, either because it is catching up or to keep the number of voters odd; choose a voter (%s), or retry later", to.Node, groupName(number), strings.Join(voters, ", ")).
 		With("node", to.Node)
 }
 

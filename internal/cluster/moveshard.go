@@ -91,7 +91,7 @@ func (a *admin) checkMove(s meta.Shard, from, to string) error {
 	}
 	if v.Tolerates == 0 && len(v.Voters) > 1 && slices.Contains(v.Voters, from) && !slices.Contains(v.Lost, from) {
 		// Moving away from a lost node is allowed, because that repairs the shard.
-		return errs.New(errs.Conflict, "shard %d cannot tolerate another failure, and its quorum depends on node %s; restore the other replicas first", s.Number, from).With("node", from)
+		return errs.New(errs.Conflict, "cannot move the replica: shard %d cannot tolerate another failure, and its quorum depends on node %s; restore the other replicas first", s.Number, from).With("node", from)
 	}
 	return nil
 }

@@ -113,7 +113,7 @@ func (nr *nodeRemover) checkRemoval(ctx context.Context, member meta.Member) ([]
 // continues from its surviving replicas. It fails while the node is reachable, because data loss is then avoidable.
 func (nr *nodeRemover) checkLossyRemoval(ctx context.Context, member meta.Member) ([]uint32, error) {
 	if nr.roster.isReachable(member.Replica) {
-		return nil, errs.New(errs.Conflict, "node %s is reachable, so data loss is avoidable; run gesta cluster remove without --accept-data-loss, or stop the node first if its disk was lost", member.Node).With("node", member.Node)
+		return nil, errs.New(errs.Conflict, "node %s is reachable, so data loss is avoidable; run gesta cluster remove without --accept-data-loss. If the node is running but has lost its disk, stop it and repeat this command", member.Node).With("node", member.Node)
 	}
 	if err := nr.checkGroup(ctx, metaGroup, member); err != nil {
 		return nil, err

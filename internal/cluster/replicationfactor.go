@@ -70,7 +70,7 @@ func (a *admin) withFactor(s meta.Shard, factor int) (meta.Shard, error) {
 		s.Leader, s.Pinned = 0, false
 	}
 	if lost := slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return !silent(id) }); 2*len(lost) >= len(s.Replicas) {
-		return s, errs.New(errs.Conflict, "shard %d would have no reachable quorum (node %s is unreachable); start the unreachable nodes first, or undrain others", s.Number, a.roster.Name(lost[0])).
+		return s, errs.New(errs.Conflict, "cannot change the replication factor: shard %d would have no reachable quorum (node %s is unreachable); start the unreachable nodes first, or undrain other nodes so that they can hold replicas", s.Number, a.roster.Name(lost[0])).
 			With("node", a.roster.Name(lost[0]))
 	}
 	return s, nil

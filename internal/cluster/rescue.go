@@ -108,7 +108,7 @@ func (re *rescuer) rescueShard(ctx context.Context, number uint32) error {
 	case err != nil:
 		if now := re.o.Clock.Now(); now.Sub(re.loggedAt) > waitLogInterval {
 			re.loggedAt = now
-			re.o.Logger.Warn("cannot recover shard until every node reports its replica; start the unreachable node, or remove it too", "shard", number, "error", err)
+			re.o.Logger.Warn("cannot recover shard until every node has reported the state of its replica; start the unreachable node, or remove it from the cluster too", "shard", number, "error", err)
 		}
 		return nil
 	case best.Led:
@@ -200,7 +200,7 @@ func (re *rescuer) fork(ctx context.Context, s meta.Shard) error {
 		return err
 	}
 	re.replicas.updateLineage(next)
-	re.o.Logger.Warn("shard started a new history; older positions beyond this offset are rejected", "shard", s.Number, "offset", st.LastOffset)
+	re.o.Logger.Warn("shard started a new history (timeline) after losing its quorum; positions from the old history that are beyond this offset are now rejected", "shard", s.Number, "offset", st.LastOffset)
 	return nil
 }
 

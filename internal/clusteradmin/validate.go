@@ -57,7 +57,7 @@ func checkMove(q *gestav1.MoveShardRequest) error {
 // requireShard rejects shard 0, which is also the value of an unset field.
 func requireShard(shard uint32) error {
 	if shard == 0 {
-		return errs.New(errs.Invalid, "a shard number is required; shard 0 is the meta group, which runs on every node").With("field", "shard")
+		return errs.New(errs.Invalid, "a shard number of 1 or higher is required; shard 0 is the meta group, which runs on every node").With("field", "shard")
 	}
 	return nil
 }

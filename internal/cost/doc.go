@@ -21,6 +21,6 @@ const (
 )
 
 func tooManyElements(limit int) error {
-	return errs.New(errs.TooLarge, "too many elements: decoding them would take more than %d MiB of memory, "+
+	return errs.New(errs.TooLarge, "too many elements (fields and list items): decoding them would take more than %d MiB of memory, "+
 		"which is a fixed limit; send fewer elements at once", limit/limits.MiB).With("limit", "decoded_bytes")
 }

@@ -97,7 +97,7 @@ func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decisio
 		return cb.errIncomplete()
 	}
 	if w.commit.Bytes > cb.cfg.Limits.CommitBytes {
-		return errs.New(errs.TooLarge, "the decision is %d bytes including its reply and state, which exceeds commit_bytes (%d)", w.commit.Bytes, cb.cfg.Limits.CommitBytes).With("limit", "commit_bytes")
+		return errs.New(errs.TooLarge, "the command's events, reply and snapshot total %d bytes, which exceeds commit_bytes (%d); make the handler return less data, or raise the limit", w.commit.Bytes, cb.cfg.Limits.CommitBytes).With("limit", "commit_bytes")
 	}
 	return nil
 }
@@ -156,7 +156,7 @@ func (cb *commitBuilder) reportStateMismatch(b *binding, e *entity, state *event
 		return
 	}
 	b.stateMismatchReported = true
-	cb.faults.report(b, Fault{Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the state is %.80q version %d, but the handler declared %q version %d; no snapshot is stored, so loading replays all events; return the declared type and version", state.Type, state.Version, b.conf.State, b.conf.Version)})
+	cb.faults.report(b, Fault{Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the handler returned a state of type %.80q version %d, but declared %q version %d when it attached; return the declared type and version. Until then, no snapshot is stored, and loading an entity replays all its events", state.Type, state.Version, b.conf.State, b.conf.Version)})
 }
 
 // dropInvalidState removes the state from a decision if it is too large or otherwise unfit to store or cache. The

@@ -21,7 +21,7 @@ func (d *Dispatcher) checkCompaction(k *KindConfig, h *Hello) error {
 	policy := d.cfg.Kept(k.Name)
 	switch {
 	case policy.Newest:
-		return errs.New(errs.Unsupported, "topic %s is compacted to the newest event of each key, but a handler needs all events or a snapshot; retain snapshots (keep: {state: TYPE/VERSION}) or all events, or rename the kind", k.Name).
+		return errs.New(errs.Unsupported, "topic %s is compacted to the newest event of each key, but a handler needs all events or a snapshot; configure the topic to retain snapshots (keep: {state: TYPE/VERSION}) or all events, or give the entity kind another name", k.Name).
 			With("kind", k.Name).With("topic", k.Name)
 	case policy.State != "" && !k.States.Has(policy.State, policy.Version):
 		return errs.New(errs.Unsupported, "topic %s is compacted to snapshots of type %s/%d, which build %q of %s cannot read; add support for version %d of %s, or run a build that has it", k.Name, policy.State, policy.Version, h.Build, h.Service, policy.Version, policy.State).

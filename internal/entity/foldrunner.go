@@ -53,7 +53,7 @@ type foldRunner struct {
 func (fr *foldRunner) query(call *Call, at uint64) {
 	k := fr.entities.kind(call.Kind)
 	if k.queued >= k.queueLimit() {
-		fr.out.answer(call, errs.New(errs.Busy, "%d commands are queued for entity kind %s; retry later", k.queued, k.name).With("limit", "queue"))
+		fr.out.answer(call, errs.New(errs.Busy, "cannot compute the entity's state: %d commands are queued for entity kind %s; retry later", k.queued, k.name).With("limit", "queue"))
 		return
 	}
 	f := &fold{call: call, kind: k, revision: at, fromEvents: call.FromEvents}

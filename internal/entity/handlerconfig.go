@@ -113,7 +113,7 @@ func (k *KindConfig) Ignores(recorded []byte) bool {
 // errs.Unsupported for an unknown protocol version.
 func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 	if m == nil {
-		return nil, invalidField("hello", "is missing; a handler's first frame must be a hello")
+		return nil, invalidField("hello", "is missing; a handler's first message must be a Hello")
 	}
 	if m.Protocol == 0 {
 		return nil, invalidField("hello.protocol", "is 0; set it to the handler's protocol version, for example 1")
@@ -163,12 +163,12 @@ func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 		NewLife: m.NewLife, CheckReplay: m.CheckReplay, Every: defaultSnapshotInterval}
 	k.States = event.States{Type: k.State, Versions: append([]uint32{k.Version}, m.GetState().GetReads()...)}
 	if len(k.State) > maxTextBytes || len(k.States.Versions) > maxNames+1 || k.State == event.Tombstone {
-		return nil, invalidField(field+".state", "is too long, or uses the reserved tombstone type")
+		return nil, invalidField(field+".state", "is invalid: its name is too long or is the reserved type gesta.deleted, or it lists too many versions in reads")
 	}
 	switch p := m.GetSnapshots().GetPolicy().(type) {
 	case *gestav1.SnapshotPolicy_Every:
 		if k.Every = uint64(p.Every); p.Every == 0 {
-			return nil, invalidField(field+".snapshots.every", "is 0; use 1 or more, or the policy never")
+			return nil, invalidField(field+".snapshots.every", "is 0; use 1 or more, or set snapshots.never to store no snapshots")
 		}
 	case *gestav1.SnapshotPolicy_Never:
 		if p.Never {

@@ -86,7 +86,7 @@ func (p *handlerPool) Result(a *Attachment, r *Result) {
 	if t == nil {
 		if !a.detached {
 			p.out.evictLate(a, r.TaskID)
-			p.faults.report(a.bindings[0], Fault{TaskID: r.TaskID, Err: errs.New(errs.Invalid, "task %d is not in flight: it was already answered, timed out or never existed", r.TaskID)})
+			p.faults.report(a.bindings[0], Fault{TaskID: r.TaskID, Err: errs.New(errs.Invalid, "received a result for task %d, which is not in flight: it was already answered, timed out or never existed", r.TaskID)})
 		}
 		return
 	}
@@ -237,7 +237,7 @@ func (p *handlerPool) Displace(kind, service string) {
 // ErrServed returns the error for a handler of service other that tried to attach for a kind, while the service named
 // by already serves that kind.
 func ErrServed(kind, by, other string) error {
-	return errs.New(errs.Exists, "entity kind %s is already served by service %s, so service %s cannot attach; stop the first service, or rename the kind", kind, by, other).With("kind", kind).With("service", by)
+	return errs.New(errs.Exists, "entity kind %s is already served by service %s, so service %s cannot attach; stop the first service, or give the entity kind another name", kind, by, other).With("kind", kind).With("service", by)
 }
 
 // requeueTask takes a task back from a handler that has detached or crashed, and schedules its commands or fold again.

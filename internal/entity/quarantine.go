@@ -77,7 +77,7 @@ func (m *crashMonitor) quarantineError(cmd *command, s *crashStats) error {
 // errNameQuarantined returns the error for a command that is rejected until the given time, because commands with its
 // name have crashed that many handler processes.
 func errNameQuarantined(cmd *command, crashes int, until string) error {
-	return errs.New(errs.Unavailable, "%d handler processes of entity kind %s crashed or hung while executing %s, and no command with that name has completed since; the command was not executed; check the handler logs; one such command will be allowed at %s to test for recovery", crashes, cmd.entity.kind.name, cmd.call.Command, until).
+	return errs.New(errs.Unavailable, "%d handler processes of entity kind %s crashed or hung while executing %s, and no command with that name has completed since; the command was not executed; check the handler logs; at %s, one such command will be let through to test whether the handler has recovered", crashes, cmd.entity.kind.name, cmd.call.Command, until).
 		With("reason", "circuit_breaker")
 }
 
@@ -91,7 +91,7 @@ func errEntityQuarantined(kind, key string, streak int, until string) error {
 // errLastProcessProtected returns the error for a suspect that was not sent because it might crash the kind's last
 // handler process.
 func errLastProcessProtected(kind, key string) error {
-	return errs.New(errs.Unavailable, "several handler processes of entity kind %s just crashed, possibly because of this command for %s/%s; it was not executed, to protect the last process; check the handler logs and start more processes", kind, kind, key).
+	return errs.New(errs.Unavailable, "several handler processes of entity kind %s just crashed, possibly because of this command for %s/%s; the command was not executed, so that it cannot crash the last remaining process; check the handler logs and start more processes", kind, kind, key).
 		With("reason", "handler_lost").With("kind", kind)
 }
 

@@ -125,7 +125,7 @@ func (x *executor) processDecision(b *binding, e *entity, cmd *command, d *Decis
 func (x *executor) handleMissing(t *activeTask) {
 	if t.entity.missingSessions++; t.entity.missingSessions > maxMissingSessions {
 		t.entity.missingSessions = 0
-		x.rejectResult(t, "reported a missing base state %d times in a row", maxMissingSessions)
+		x.rejectResult(t, "reported %d times in a row that the entity is not cached (missing: true), even after the entity was reloaded", maxMissingSessions)
 		return
 	}
 	x.entities.dropSession(t.entity)

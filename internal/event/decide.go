@@ -137,10 +137,10 @@ func (s *Stamper) prepare(st *Stamp, i int, b []byte, events []Prepared, slab []
 	name, bad := p.scan(b)
 	s.scratch = s.scratch[:0]
 	if bad == nil && string(p.typ) == Tombstone {
-		name, bad = "type", invalid("%s is reserved; set delete in the decision instead", Tombstone)
+		name, bad = "type", invalid("%s is reserved; to delete the entity, set the decision's delete field instead", Tombstone)
 	}
 	if bad == nil && st.Declared != nil && !st.Declared(p.typ, uint32(p.schemaVersion)) {
-		name, bad = "type", invalid("%.80q (version %d) was not declared by the handler; list it in the Hello message", p.typ, p.schemaVersion)
+		name, bad = "type", invalid("%.80q (version %d) was not declared by the handler; list it in the events of the Hello message that the handler sends when it attaches", p.typ, p.schemaVersion)
 	}
 	if bad == nil {
 		s.complete(st, i, &p)

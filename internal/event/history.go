@@ -133,7 +133,7 @@ func (m *builder) rejectStates() error {
 func (m *builder) checkState(s *State, i int, deleted bool) error {
 	switch empty := s.Type == "" && s.Version == 0 && s.ContentType == "" && len(s.Data) == 0; {
 	case deleted && !empty:
-		return m.reject(stateField(i), invalid("must be empty after a deletion"))
+		return m.reject(stateField(i), invalid("must be empty, because its event deletes the stream"))
 	case !deleted && empty:
 		return m.reject(stateField(i), invalid("is empty; set its type, or omit states"))
 	case s.Type == Tombstone:

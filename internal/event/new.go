@@ -176,7 +176,7 @@ func (m *builder) takeDecision(spec *CommitSpec) error {
 	}
 	if c.Reply != nil {
 		if spec.CommandID == "" {
-			return m.reject("reply", invalid("requires command_id, because it is stored to answer duplicate commands"))
+			return m.reject("reply", invalid("requires command_id, because the reply is stored under that ID and returned when the command is retried"))
 		}
 		if err := CheckPayload("reply", c.Reply, "reply_bytes", m.lim.ReplyBytes); err != nil {
 			return err

@@ -182,7 +182,7 @@ func (a *appender) check(caller Caller, commit *event.Commit) error {
 			return err
 		}
 		if a.reserved != nil && a.reserved(topic) {
-			return errs.New(errs.Forbidden, "cannot append to topic %s: it has writers: handler, so only its entity handler can write events; send a command instead (gesta send)", topic).
+			return errs.New(errs.Forbidden, "cannot append to topic %s: it is configured with \"writers: handler\", so only its entity handler can write events; send a command instead (gesta send)", topic).
 				With("topic", string(topic))
 		}
 	}

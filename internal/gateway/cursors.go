@@ -153,7 +153,7 @@ func (c cursorsServer) checkShardPosition(ctx context.Context, p position.Positi
 	case p.History != last.History:
 		return errForeignPosition()
 	case p.Offset > last.Offset:
-		return errs.New(errs.Invalid, "position is beyond the end of the shard (offset %d); use one returned by this cluster", last.Offset).With("field", "position")
+		return errs.New(errs.Invalid, "position is beyond the end of the shard (its last offset is %d); use one returned by this cluster", last.Offset).With("field", "position")
 	}
 	return nil
 }

@@ -121,7 +121,7 @@ func (l *entityLog) Versions(ctx context.Context, topic, after string, found fun
 			after = "" // the next events were deleted; restart the scan
 		}
 		if err != nil {
-			return after, errs.New(errs.Unavailable, "still scanning the events of entity kind %s for schema versions; attach again: %w", topic, err).With("reason", "versions")
+			return after, errs.New(errs.Unavailable, "still scanning the events of entity kind %s to find out which schema versions the handler must read; attach again shortly: %w", topic, err).With("reason", "versions")
 		}
 		for _, e := range b.Events {
 			var v eventwire.View

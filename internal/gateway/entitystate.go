@@ -104,7 +104,7 @@ func (es *entityService) revisionBeforeOldest(ctx context.Context, kind, key str
 		err = eventwire.ViewRecorded(b.Events[0], &v)
 	}
 	if err != nil || v.Revision <= 1 {
-		return 0, errs.New(errs.NotFound, "entity %s/%s had no events at that point", kind, key)
+		return 0, errs.New(errs.NotFound, "entity %s/%s had no events at the requested point in its history", kind, key)
 	}
 	return v.Revision - 1, nil
 }

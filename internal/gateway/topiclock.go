@@ -36,7 +36,7 @@ func (n *nameLocks) lock(ctx context.Context, name string) error {
 		select {
 		case <-freed:
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "topic %s is being created or deleted by another request; nothing was changed: %w", name, ctx.Err()).With("topic", name)
+			return errs.New(errs.Unavailable, "topic %s is being created or deleted by another request; nothing was changed, retry later: %w", name, ctx.Err()).With("topic", name)
 		}
 	}
 }

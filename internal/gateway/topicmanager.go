@@ -127,7 +127,7 @@ func (m *topicManager) deleteTopic(ctx context.Context, name string) error {
 func (m *topicManager) awaitAppends(ctx context.Context, t *Topic) error {
 	before := m.startEpoch()
 	if err := before.wait(ctx); err != nil {
-		return errs.New(errs.Unavailable, "cannot delete topic %s: appends are still in flight: %w", t.Name, err)
+		return errs.New(errs.Unavailable, "cannot delete topic %s: appends are still in flight; retry later: %w", t.Name, err)
 	}
 	m.dropEpoch(before)
 	return m.log.Settle(ctx, t)

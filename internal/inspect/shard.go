@@ -100,7 +100,7 @@ func (c *checker) openIndex() error {
 	}
 	ix, err := index.Open(index.Options{Dir: dir, BlockCacheBytes: 64 << 20, HeadsCacheBytes: 16 << 20, ReadOnly: true})
 	if err != nil {
-		c.report(Finding{File: dir, Message: fmt.Sprintf("cannot open the index (%v); delete the directory, and the next start rebuilds it", err)})
+		c.report(Finding{File: dir, Message: fmt.Sprintf("cannot open the index (%v); delete the index directory, and the next start rebuilds it", err)})
 		return nil
 	}
 	c.index = ix
@@ -179,7 +179,7 @@ func (c *checker) event(e *index.Event, segment string, pos int64) {
 	}
 	c.shard.Indexed++
 	if loc, err := c.index.Locate(e.Offset); err != nil || loc != e.Loc {
-		c.report(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: "index has a wrong entry for offset " + strconv.FormatUint(e.Offset, 10) + "; delete the directory, and the next start rebuilds it"})
+		c.report(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: "index has a wrong entry for offset " + strconv.FormatUint(e.Offset, 10) + "; delete the index directory, and the next start rebuilds it"})
 		c.indexed = 0 // the index must be rebuilt, so further mismatches are irrelevant
 	}
 }
@@ -192,7 +192,7 @@ func (c *checker) checkOffset(offset uint64, segment string, pos int64) {
 	}
 	c.missing = offset - 1
 	if at := due + c.gaps.explained(due, offset); at < offset {
-		c.report(Finding{File: segment, Offset: pos, Message: fmt.Sprintf("events before offset %d are missing, starting at offset %d, and no removal record accounts for them", offset, at)})
+		c.report(Finding{File: segment, Offset: pos, Message: fmt.Sprintf("events before offset %d are missing from the log (the gap starts at offset %d), and no removal record accounts for them", offset, at)})
 	}
 }
 
@@ -205,7 +205,7 @@ func (c *checker) compareHeads() {
 		topic, key, _ := strings.Cut(stream, "\x00")
 		h, _, err := c.index.Head([]byte(topic), []byte(key))
 		if err != nil || h.Revision != want.revision {
-			c.report(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: fmt.Sprintf("stream %s/%s ends at revision %d in the index but at %d in the log; delete the directory, and the next start rebuilds it", topic, key, h.Revision, want.revision)})
+			c.report(Finding{File: ShardDir(c.o.Dir, IndexDir, c.shard.Number), Message: fmt.Sprintf("stream %s/%s ends at revision %d in the index but at %d in the log; delete the index directory, and the next start rebuilds it", topic, key, h.Revision, want.revision)})
 			return
 		}
 	}

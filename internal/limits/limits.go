@@ -87,15 +87,15 @@ func (l *Limits) Validate() error {
 func (l *Limits) validateTogether() error {
 	switch {
 	case l.EventBytes > l.CommitBytes:
-		return invalidLimit("event_bytes", "is %d, more than commit_bytes (%d): such an event could never be committed", l.EventBytes, l.CommitBytes)
+		return invalidLimit("event_bytes", "is %d, more than commit_bytes (%d): such an event could never be committed; lower it, or raise commit_bytes", l.EventBytes, l.CommitBytes)
 	case l.StateBytes > l.CommitBytes:
-		return invalidLimit("state_bytes", "is %d, more than commit_bytes (%d): such a snapshot could never be committed", l.StateBytes, l.CommitBytes)
+		return invalidLimit("state_bytes", "is %d, more than commit_bytes (%d): such a snapshot could never be committed; lower it, or raise commit_bytes", l.StateBytes, l.CommitBytes)
 	case l.SegmentBytes < 4*l.LargestEntry():
-		return invalidLimit("segment_bytes", "is %d, less than 4 × the largest entry (%d): raise it, or lower commit_bytes or commit_events", l.SegmentBytes, l.LargestEntry())
+		return invalidLimit("segment_bytes", "is %d, less than 4 times the largest possible log entry (%d bytes); raise it, or lower commit_bytes or commit_events", l.SegmentBytes, l.LargestEntry())
 	case l.UncommittedBytes < l.LargestEntry():
-		return invalidLimit("uncommitted_bytes", "is %d, less than the largest entry (%d): it could never be proposed", l.UncommittedBytes, l.LargestEntry())
+		return invalidLimit("uncommitted_bytes", "is %d, less than the largest possible log entry (%d bytes), which could then never be written; raise it, or lower commit_bytes or commit_events", l.UncommittedBytes, l.LargestEntry())
 	case l.InFlightBytes < int64(l.CommitBytes):
-		return invalidLimit("in_flight_bytes", "is %d, less than commit_bytes (%d): such a commit could never be sent", l.InFlightBytes, l.CommitBytes)
+		return invalidLimit("in_flight_bytes", "is %d, less than commit_bytes (%d): such a commit could never be sent; raise it, or lower commit_bytes", l.InFlightBytes, l.CommitBytes)
 	}
 	return nil
 }

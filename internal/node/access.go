@@ -119,7 +119,7 @@ func (n *Node) callMembers(ctx context.Context, method string, body []byte) (ans
 		asked.Go(func() {
 			a := &answers[i]
 			if a.Node = m.Node; n.engine.peers == nil {
-				a.Err = errs.New(errs.Unavailable, "this node has no peer connections")
+				a.Err = errs.New(errs.Unavailable, "cannot query the other nodes: this node has no peer listener; start it with --peer-listen")
 				return
 			}
 			a.Body, a.Err = nodes.Call(ctx, m.Replica, method, body)

@@ -199,7 +199,7 @@ func checkAdvertised(name, addr string) error {
 		return invalidSetting(name, "is %q; expected HOST:PORT", addr)
 	}
 	if ip := net.ParseIP(host); host == "" || ip != nil && ip.IsUnspecified() {
-		return invalidSetting(name, "is required when the node listens on all interfaces; set it to the address that other nodes use to reach this one, HOST:%s", port)
+		return invalidSetting(name, "is required when the node listens on all interfaces; set it to the address that other nodes use to reach this one, in the form HOST:%s", port)
 	}
 	if n, err := strconv.Atoi(port); err != nil || n == 0 {
 		return invalidSetting(name, "is %q; it must include a nonzero port", addr)

@@ -43,7 +43,7 @@ type followedShard struct {
 }
 
 func (followedShard) Append(context.Context, *event.Commit) (event.Outcome, error) {
-	return event.Outcome{}, errs.New(errs.Unsupported, "internal appends are supported only on the shard's leader")
+	return event.Outcome{}, errs.New(errs.Unsupported, "cannot store the subscription's internal event: only the shard's leader can append it")
 }
 
 // Read evaluates the read's filter on this node. A subscription's filter counts its own failures, so it cannot be sent

@@ -168,7 +168,7 @@ func (f *dataDir) checkTokenPolicy(policy Tokens) error {
 	for _, name := range slices.Sorted(maps.Keys(tokens)) {
 		all = append(all, fmt.Sprintf("%s (created %s)", name, tokens[name].Created.Format(time.DateOnly)))
 	}
-	return errs.New(errs.Conflict, "the data directory contains tokens that would become valid again if they were revoked after it was copied: %s. Run gesta recover with --keep-tokens, or with --drop-tokens to revoke them all; admin.token remains valid either way", strings.Join(all, ", ")).
+	return errs.New(errs.Conflict, "the data directory contains access tokens: %s. Any of them that was revoked after this directory was last updated would become valid again. Run gesta recover with --keep-tokens to accept that, or with --drop-tokens to revoke them all; admin.token remains valid either way", strings.Join(all, ", ")).
 		With("field", "keep-tokens")
 }
 

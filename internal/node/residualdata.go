@@ -20,11 +20,11 @@ func residualData(name string, s *resource.Subscription) string {
 	case to.Rows() != nil:
 		return residualRows(name, s, to.Rows())
 	case to.Kafka != nil && !recordsKeyedByStream(s, to.Kafka):
-		return "its Kafka records are addressed by event data, so they remain until the Kafka topic's retention deletes them"
+		return "the topic or key of its Kafka records is computed from event data, so no tombstone can be sent for them; they remain until the Kafka topic's retention deletes them"
 	case to.Kafka != nil:
 		return "its Kafka records remain until the Kafka topic's compaction or retention deletes them"
 	case to.HTTP != nil && to.HTTP.Body != "" && needsData(s, to.HTTP.Body):
-		return "its webhook body is built from event data, which a tombstone does not have; notify the endpoint's owner"
+		return "its webhook body is built from event data, which a tombstone does not have; notify the endpoint's owner that the data must be deleted"
 	case to.Entity != nil && !slices.Contains(s.Types, event.Tombstone):
 		return "it delivers events to entities, which are not notified of deletions; erase the data that they derived from the events"
 	case to.ChiefOfState != nil:

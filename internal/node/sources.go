@@ -84,7 +84,7 @@ func (t sourceTopics) Ensure(ctx context.Context, topic string, shard uint32, wh
 		return errs.New(errs.Conflict, "topic %s accepts appends only from its entity handler; choose another topic for the source", topic).With("topic", topic)
 	}
 	if shards := t.Shards(topic); !slices.Contains(shards, shard) || whole && len(shards) > 1 {
-		return errs.New(errs.Conflict, "topic %s is on different shards than the source, which writes to shard %d; write the source to a new topic and derive %s from it", topic, shard, topic).
+		return errs.New(errs.Conflict, "topic %s is on different shards than the source, which writes to shard %d; make the source write to a new topic, and fill %s from that one as a derived topic", topic, shard, topic).
 			With("topic", topic)
 	}
 	return nil

@@ -195,7 +195,7 @@ func (d *Disk) Store(ws []*Write) error {
 		}
 		if w.openings != nil {
 			if err := saveOpenings(d.fs, d.dir, *w.openings); err != nil {
-				return fmt.Errorf("replica: save openings: %w", err)
+				return fmt.Errorf("replica: save startup history: %w", err)
 			}
 		}
 		commit = max(commit, w.commit)

@@ -183,7 +183,7 @@ func VerifyOpenings(fsys vfs.FS, dir string) error {
 	for at := int64(0); at < 2*slotOpenings; at += slotOpenings {
 		n, _ := f.ReadAt(b, at)
 		if _, ok := decodeOpenings(b[:n]); !ok && (n < slotOpenings || slices.ContainsFunc(b, func(c byte) bool { return c != 0 })) {
-			return errs.New(errs.Corrupt, "replica start history %s is stored twice, and at least one copy is corrupt; start the node, which uses the intact copy or, if there is none, catches up from its peers as a stale replica", name).
+			return errs.New(errs.Corrupt, "file %s stores the replica's startup history twice, and at least one copy is corrupt; start the node. It uses the intact copy; if there is none, it treats the replica as stale and catches up from its peers", name).
 				With("file", name).With("offset", strconv.FormatInt(at, 10))
 		}
 	}

@@ -76,7 +76,7 @@ func (r *Replica) recordOpening() error {
 	d := r.cfg.Disk
 	o, err := loadOpenings(d.fs, d.dir)
 	if err != nil {
-		return fmt.Errorf("replica: read openings: %w", err)
+		return fmt.Errorf("replica: read startup history: %w", err)
 	}
 	o.begin(max(binary.LittleEndian.Uint64(r.confirms.nonce[:]), 2))
 	o.seq++
@@ -86,7 +86,7 @@ func (r *Replica) recordOpening() error {
 		o.past, err = nil, nil
 	}
 	if err != nil {
-		return fmt.Errorf("replica: save openings: %w", err)
+		return fmt.Errorf("replica: save startup history: %w", err)
 	}
 	if r.openings = o; o.since > 0 {
 		r.doubt.stale = staleCopy{on: true, recent: o.recent(), term: r.term}

@@ -320,7 +320,7 @@ func slotSum(b []byte, n int) uint32 {
 
 func decodeSlot(b []byte) (uint64, HardState, error) {
 	var h HardState
-	bad := errs.New(errs.Corrupt, "corrupt hard state")
+	bad := errs.New(errs.Corrupt, "corrupt Raft hard state (term and vote)")
 	if len(b) != slotBytes || binary.LittleEndian.Uint32(b) != stateMagic {
 		return 0, h, bad
 	}

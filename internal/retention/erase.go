@@ -255,7 +255,7 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 	}
 	o, err := w.Log.Append(ctx, commit)
 	if errs.CodeOf(err) == errs.Invalid && errs.As(err).Details["field"] == "id" {
-		err = errs.New(errs.Conflict, "this request already deleted %s/%s, and another request has deleted it since; newer events were kept, so send a new request to delete them", q.Topic, q.Key)
+		err = errs.New(errs.Conflict, "an earlier attempt of this request already deleted %s/%s, and another request has deleted the stream again since then; this retry deleted nothing, so send a new request to delete any newer events", q.Topic, q.Key)
 	}
 	if err != nil {
 		return e, 0, err

@@ -39,7 +39,7 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 		return nil, err
 	}
 	if q.GetLimit() > maxPage || len(q.GetKeys()) > maxErasuresPerCall {
-		return nil, errs.New(errs.TooLarge, "request exceeds the limits of %d erasures per page or %d keys", maxPage, maxErasuresPerCall)
+		return nil, errs.New(errs.TooLarge, "cannot list erasures: limit must be at most %d, and at most %d keys can be given", maxPage, maxErasuresPerCall)
 	}
 	p := listRequest{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage)}
 	all, err := fanOut(ctx, s, methodList, p, s.handleList)
@@ -212,7 +212,7 @@ func (f *eraseResult) nodeCopyReason(node string, nodes map[string]fileProgress)
 	case !answers:
 		return "unreachable; it will erase the events when it returns"
 	case f.Removal == 0 && f.Due.IsZero():
-		return "files will be rewritten when compaction is worthwhile; use gesta erase to set a deadline"
+		return "files will be rewritten once enough of their events have been deleted; use gesta erase to set a deadline"
 	case f.Removal == 0:
 		return "files will be rewritten at " + f.Due.Format("2006-01-02 15:04 MST") + " or later"
 	case !known || upTo < f.Removal:

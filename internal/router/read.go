@@ -73,7 +73,7 @@ func checkSingleShard(spec *event.ReadSpec, shard uint32, what string) error {
 	p, ok := place.In(shard)
 	if !ok || spec.Scope != event.ScopeStream {
 		return errs.New(errs.Invalid,
-			"position refers to %s, but %s is only in shard %d; use a position returned by the same kind of read",
+			"position refers to %s, but %s is only in shard %d; use a position returned by a read of the same stream, topic or shard",
 			formatShards(place), what, shard).With("field", "from")
 	}
 	spec.From.Position, spec.From.Others = p, nil

@@ -60,7 +60,7 @@ func (c *confirmations) roundSucceeded(n, index uint64) {
 // unconfirmed follower barriers wait for the next leader.
 func (c *confirmations) leaderChanged() {
 	for _, a := range c.replies {
-		a.fail(errs.New(errs.NoLeader, "leadership changed before the result was confirmed; nothing was written, retry"))
+		a.fail(errs.New(errs.NoLeader, "leadership changed before the append's result was confirmed; nothing was written, retry"))
 		c.out.Done = append(c.out.Done, a.to)
 	}
 	c.replies = nil

@@ -55,7 +55,7 @@ type Command struct {
 func (f *Fold) Entry(e replica.Entry) error {
 	walk := seglog.WalkRecords(e.Data)
 	if !walk.Next() || event.Kind(walk.Kind()).Base() != event.KindPrelude {
-		return errInconsistent(e, "does not begin with a prelude")
+		return errInconsistent(e, "does not begin with a header record")
 	}
 	p, err := event.DecodePrelude(walk.Payload())
 	if err != nil {

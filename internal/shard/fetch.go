@@ -132,7 +132,7 @@ func (f *FetchOptions) fetchSegment(ctx context.Context, in string, p *Piece) (e
 	if err := f.FS.Remove(filepath.Join(in, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return diskError(err, in) // it was of another generation, or corrupt
 	}
-	err = errs.New(errs.Unavailable, "no replica is available to fetch %s from", name)
+	err = errs.New(errs.Unavailable, "no replica is available from which to fetch segment %s", name)
 	for _, src := range f.Sources {
 		if err = f.fetchFrom(ctx, src, in, p); err == nil || ctx.Err() != nil {
 			return err

@@ -308,7 +308,7 @@ func (l *loader) errTrimmed(first uint64) error {
 	if err != nil {
 		return err
 	}
-	err = errs.New(errs.Trimmed, "cannot load %s/%s at revision %d: events before revision %d have been deleted, and no compatible snapshot covers them", l.spec.Topic, l.spec.Key, l.upTo, first)
+	err = errs.New(errs.Trimmed, "cannot load %s/%s at revision %d: events before revision %d have been deleted, and there is no snapshot that includes them and that the handler can read", l.spec.Topic, l.spec.Key, l.upTo, first)
 	if readable == 0 {
 		return err
 	}

@@ -91,7 +91,7 @@ func removalAt(log *seglog.Log, entry uint64) (*event.Removal, error) {
 	}
 	r, err := removalOf(es[0])
 	if err == nil && r == nil {
-		err = errs.New(errs.Corrupt, "entry %d is not a removal record", entry)
+		err = errs.New(errs.Corrupt, "log entry %d should be a removal record (a list of deleted events) but is not; stop the node and run gesta check", entry)
 	}
 	return r, err
 }
@@ -113,7 +113,7 @@ func removalOf(e seglog.Entry) (*event.Removal, error) {
 func preludeOf(e seglog.Entry) (event.Prelude, error) {
 	w := seglog.WalkRecords(e.Data)
 	if !w.Next() {
-		return event.Prelude{}, errInconsistent(e, "does not begin with a prelude")
+		return event.Prelude{}, errInconsistent(e, "does not begin with a header record")
 	}
 	return event.DecodePrelude(w.Payload())
 }
@@ -149,7 +149,7 @@ func pastOf(log *seglog.Log, s seglog.Segment, f *Fold) (index.Past, error) {
 		return past, nil
 	}
 	if s.Generation > s.Last {
-		return past, errs.New(errs.Corrupt, "segment %s was compacted, but its removal record (entry %d) is missing", s.Name, s.Generation)
+		return past, errs.New(errs.Corrupt, "segment %s was compacted, but its removal record (entry %d) is missing from the log; stop the node and run gesta check", s.Name, s.Generation)
 	}
 	return past, nil
 }

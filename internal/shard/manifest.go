@@ -180,11 +180,11 @@ func buildManifest(cfg *Config, disk *replica.Disk, ix *index.Index, history uin
 		m.Index = s.Last
 	}
 	if len(m.Segments) == 0 {
-		return m, errs.New(errs.Unavailable, "shard %d has no sealed segment yet", cfg.Number)
+		return m, errs.New(errs.Unavailable, "cannot send segments to another replica: shard %d has no sealed segment yet", cfg.Number)
 	}
 	ok, err := coversLogStart(disk.Log, ix, l, &m)
 	if err == nil && !ok {
-		err = errs.New(errs.Unavailable, "the removal record for the start of shard %d is not sealed yet", cfg.Number)
+		err = errs.New(errs.Unavailable, "cannot send segments to another replica: the oldest segments of shard %d were deleted, and the segment that records the deletion is not sealed yet", cfg.Number)
 	}
 	if err != nil {
 		return m, err

@@ -124,7 +124,7 @@ func (r *reader) fromPosition(p event.Point) error {
 		return e
 	}
 	if at.Offset > r.end {
-		return errs.New(errs.Invalid, "position is beyond the end of the shard (offset %d); read from start or from a time", r.end).
+		return errs.New(errs.Invalid, "position is beyond the end of the shard (its last offset is %d); read from start or from a time", r.end).
 			With("field", "from").With("kept_offset", strconv.FormatUint(r.end, 10))
 	}
 	r.next = at.Offset + 1

@@ -118,6 +118,6 @@ func (c *Core) beginSegment() {
 		return
 	}
 	if _, _, err := c.rep.Propose(nil); err != nil {
-		c.cfg.Logger.Debug("failed to start a new segment after a removal; deferring it", "error", err)
+		c.cfg.Logger.Debug("failed to start a new segment after deleting events; deferring it", "error", err)
 	}
 }

@@ -121,7 +121,7 @@ func repairFromManifest(ctx context.Context, cfg Config, o ScrubOptions, g seglo
 	}
 	offers, err := o.Peers.Offers(ctx, o.Number)
 	if err == nil {
-		err = errs.New(errs.Unavailable, "no reachable replica has sealed the entries that this segment depends on; retrying")
+		err = errs.New(errs.Unavailable, "no reachable replica has sealed the log entries that are needed to repair this segment; retrying")
 	}
 	for _, id := range slices.Sorted(maps.Keys(offers)) {
 		m := offers[id]

@@ -94,7 +94,7 @@ func (s *store) checkSystemStream(topic, key []byte, head index.Head, segment, f
 	if err != nil || !behind {
 		return err
 	}
-	return errs.New(errs.Conflict, "cannot trim the log: it would delete the latest state of internal stream %s/%s", topic, key).With("topic", string(topic)).With("key", string(key))
+	return errs.New(errs.Conflict, "cannot delete the oldest segments of the log: that would delete the latest state of internal stream %s/%s", topic, key).With("topic", string(topic)).With("key", string(key))
 }
 
 // stateIsBefore reports whether a system stream's newest event or newest snapshot precedes a segment, whose first
@@ -110,7 +110,7 @@ func firstOffset(log *seglog.Log, entry uint64) (uint64, error) {
 	if found || err != nil {
 		return p.FirstOffset, err
 	}
-	return 0, errs.New(errs.Invalid, "no entry with events follows entry %d, so nothing would be retained", entry)
+	return 0, errs.New(errs.Invalid, "cannot delete the log before entry %d: no later entry has events, so nothing would be retained", entry)
 }
 
 // mergeLosses merges the per-topic summaries of earlier and new removals. Both are sorted by topic.

@@ -88,7 +88,7 @@ func (c *Core) checkDeadline(t *task) error {
 // created, regardless of the current limits.
 func (a *appliedState) checkSize(t *task) error {
 	if n := t.encodedSize() + recordOverhead; int64(n) > a.settings.SegmentBytes/2 {
-		return errs.New(errs.TooLarge, "commit of %d bytes is too large for shard %d, whose segments have %d bytes; split it", n, a.shard, a.settings.SegmentBytes).With("limit", "segment_bytes")
+		return errs.New(errs.TooLarge, "commit of %d bytes is too large for shard %d, where a commit must fit in half a segment (segment size: %d bytes); split the commit", n, a.shard, a.settings.SegmentBytes).With("limit", "segment_bytes")
 	}
 	return nil
 }
@@ -340,7 +340,7 @@ func conflict(s *event.Append, actual uint64, permanent bool) error {
 
 // errBaseChanged returns the error for a commit that depends on an event other than the stream's current head.
 func errBaseChanged(s *event.Append, actual uint64) error {
-	e := errs.New(errs.Conflict, "stream %s/%s has a different event at revision %d than this commit depends on; reload the stream and retry", s.Topic, s.Key, actual)
+	e := errs.New(errs.Conflict, "stream %s/%s was modified concurrently: its event at revision %d is not the one that this commit was based on; reload the stream and retry", s.Topic, s.Key, actual)
 	return conflictDetails(e, s, actual, true)
 }
 

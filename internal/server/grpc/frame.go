@@ -32,11 +32,11 @@ func splitFrame(b []byte, calls []callWire) ([]callWire, error) {
 		rest, ok := f.Next(b)
 		switch {
 		case !f.Is(1, wire.Bytes):
-			return nil, badFrame(errs.Invalid, "malformed frame: it must contain only calls")
+			return nil, badFrame(errs.Invalid, "malformed streaming request: it must contain only the field calls")
 		case !ok:
-			return nil, badFrame(errs.Invalid, "truncated frame")
+			return nil, badFrame(errs.Invalid, "streaming request message is truncated")
 		case len(calls) == maxCallsPerFrame:
-			return nil, badFrame(errs.TooLarge, "frame exceeds the limit of %d calls; send several frames", maxCallsPerFrame)
+			return nil, badFrame(errs.TooLarge, "streaming request message exceeds the limit of %d calls; split it into several messages", maxCallsPerFrame)
 		}
 		calls = append(calls, splitCall(f.Bytes))
 		b = rest
@@ -55,7 +55,7 @@ func splitCall(b []byte) (c callWire) {
 			c.err = errUnknownField("calls.")
 			return c
 		case f.Number > 0 && seen&(1<<f.Number) != 0:
-			return c.malformed("call has a duplicate field")
+			return c.malformed("a call in the streaming request has a duplicate field")
 		case ok && f.Is(1, wire.Varint):
 			c.id = f.Value
 		case ok && f.Is(2, wire.Bytes):
@@ -65,7 +65,7 @@ func splitCall(b []byte) (c callWire) {
 				c.err = errs.New(errs.Invalid, "timeout must be greater than 0 and at most 1h").With("field", "timeout")
 			}
 		default:
-			return c.malformed("call is malformed")
+			return c.malformed("a call in the streaming request is not valid Protobuf")
 		}
 		seen |= 1 << f.Number
 		b = rest

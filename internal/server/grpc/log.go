@@ -66,7 +66,7 @@ func (srv *Server) append(stream grpc.ServerStream) error {
 func (srv *Server) appendOne(ctx context.Context, stream grpc.ServerStream) error {
 	var in rpc.Received
 	if err := srv.receive(stream, &in); errors.Is(err, io.EOF) {
-		return errs.New(errs.Invalid, "call has no request message")
+		return errs.New(errs.Invalid, "the client closed the Append call without sending a request message")
 	} else if err != nil {
 		return err
 	}

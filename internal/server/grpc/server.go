@@ -83,7 +83,7 @@ func (srv *Server) checkClusterID(ctx context.Context) error {
 	if len(cluster) == 0 || cluster[0] == node.ClusterID {
 		return nil
 	}
-	return errs.New(errs.Unavailable, "node %s belongs to cluster %s, but this client is bound to cluster %s; nothing was written. gesta recover creates a new cluster, so configure the client with the addresses of only one", node.NodeID, node.ClusterID, cluster[0]).
+	return errs.New(errs.Unavailable, "node %s belongs to cluster %s, but this client is bound to cluster %s; nothing was written. Configure the client with the addresses of one cluster only (a node belongs to a new cluster after gesta recover)", node.NodeID, node.ClusterID, cluster[0]).
 		With("reason", eventwire.Cluster)
 }
 
@@ -98,7 +98,7 @@ func (srv *Server) admitCallStream(ctx context.Context) (release func(), err err
 	release = func() { c.Waiting.Add(-1) }
 	if c.Waiting.Add(1) > maxAppendStreams {
 		release()
-		return nil, errs.New(errs.Busy, "connection has reached the limit of %d append streams; share a stream between callers", maxAppendStreams)
+		return nil, errs.New(errs.Busy, "connection has reached the limit of %d AppendStream and ExecuteStream calls; share one gRPC stream between callers", maxAppendStreams)
 	}
 	return release, nil
 }

@@ -149,7 +149,7 @@ func (q *appendRequest) parseHeaders() (err error) {
 		return err
 	}
 	if q.scope == scopeCommit && q.condition.given {
-		return invalidField("If-Match", "a conditional header applies to a single stream; set each stream's expectation in the body")
+		return invalidField("If-Match", "If-Match and If-None-Match apply to a single stream, but a commit can have several; set each stream's expectation in the body")
 	}
 	if q.URL.RawQuery != "" {
 		values, err := parseQuery(q.Request, "no_create")

@@ -91,7 +91,7 @@ func (q *appendRequest) groupBySubject(events []cloudEvent) error {
 		streams[i] = append(streams[i], e)
 	}
 	if len(streams) > 1 && q.condition.header {
-		return invalidField("If-Match", "a conditional header applies to a single stream, but the events have %d subjects; use /v1/commits", len(streams))
+		return invalidField("If-Match", "If-Match and If-None-Match apply to a single stream, but the events have %d subjects (stream keys); use /v1/commits to set an expected revision for each stream", len(streams))
 	}
 	q.byStream = streams
 	return nil

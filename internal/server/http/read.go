@@ -176,7 +176,7 @@ func (r *readParams) parseEnvelope(q query) error {
 		r.encoder.cloud = true
 	case v == "gesta" && r.format != formatBatch:
 	default:
-		return invalidField("envelope", "invalid envelope %.40q: must be gesta or cloudevents, and cloudevents for a CloudEvents batch", v)
+		return invalidField("envelope", "invalid envelope %.40q: must be gesta or cloudevents; when Accept requests a CloudEvents batch, it must be cloudevents", v)
 	}
 	return nil
 }

@@ -65,7 +65,7 @@ func checkUnknownField(message string, number, kind int) error {
 		return wire.ErrOutcomes
 	}
 	const text = "%s has unknown field %d; " +
-		"upgrade the server, or use the protocol version from the welcome frame"
+		"upgrade the server, or use the protocol version that the server sent in its Welcome message"
 	return errs.New(errs.Unsupported, text, message, number).With("field", message)
 }
 
@@ -74,8 +74,8 @@ func frameError(err error) error {
 	var many wire.TooMany
 	switch {
 	case errors.Is(err, wire.ErrElements):
-		return errs.New(errs.TooLarge, "a frame has more than %d results, decisions, events and states in total, "+
-			"which is a fixed limit; send several frames", maxFrameElements).With("limit", "frame_elements")
+		return errs.New(errs.TooLarge, "a handler message (HandlerFrame) has more than %d results, decisions, events and states in total, "+
+			"which is a fixed limit; split it into several messages", maxFrameElements).With("limit", "frame_elements")
 	case errors.As(err, &many):
 		return errs.New(errs.TooLarge, "%w", many)
 	case errors.Is(err, wire.ErrOutcomes):
@@ -88,6 +88,6 @@ func frameError(err error) error {
 
 // errMalformedFrame returns the error for a frame that cannot be decoded.
 func errMalformedFrame() error {
-	return errs.New(errs.Invalid, "a frame is not a valid gesta.v1.HandlerFrame: use code generated from runtime.proto").
+	return errs.New(errs.Invalid, "the handler sent a message that is not a valid gesta.v1.HandlerFrame; use code generated from runtime.proto").
 		With("field", "frame")
 }

@@ -81,7 +81,7 @@ func Serve(stream Stream, attach Attach) error {
 		err = stream.Send(&first)
 	}
 	if err != nil {
-		a.Detach("failed to send the welcome frame")
+		a.Detach("failed to send the Welcome message to the handler")
 		return err
 	}
 	ended := make(chan error, 1)
@@ -101,7 +101,7 @@ func readHello(b []byte) (*gestav1.Hello, error) {
 		return nil, err
 	}
 	if f.Hello == nil {
-		return nil, errs.New(errs.Invalid, "the first frame must contain hello, the message that registers the handler").With("field", "hello")
+		return nil, errs.New(errs.Invalid, "the first message on the stream must set hello, which registers the handler").With("field", "hello")
 	}
 	m := &gestav1.Hello{}
 	if err := cost.CheckProto(f.Hello, m.ProtoReflect().Descriptor(), cost.MaxMessage, nil); err != nil {

@@ -84,7 +84,7 @@ func (h *hook) foldPart(t *entity.Task, events [][]byte) error {
 	case r.Failed:
 		return &partError{r}
 	case r.State == nil:
-		return errs.New(errs.TooLarge, "the events of %s/%s exceed the webhook's request limit of %d bytes and cannot be folded in parts, because the webhook did not return `state` for `want_state`; return it, or raise request_bytes in the webhook configuration", t.Kind, t.Key, h.config.RequestBytes).
+		return errs.New(errs.TooLarge, "the events of %s/%s exceed the webhook's request limit of %d bytes and cannot be sent in several requests, because the webhook did not return `state` when the request set `want_state`; make the webhook return it, or raise request_bytes in the webhook configuration", t.Kind, t.Key, h.config.RequestBytes).
 			With("limit", "request_bytes")
 	}
 	t.Carried, t.CarriedAt = r.State, last.Revision

@@ -322,7 +322,7 @@ func unparsableResult(id uint64, err error) *entity.Result {
 // fails.
 func decideAll(t *entity.Task, d decision) *entity.Result {
 	if len(t.Commands) == 0 {
-		return failedResult(t.ID, errors.New("the webhook did not return the state"))
+		return failedResult(t.ID, errors.New("the webhook did not return the requested entity state"))
 	}
 	a := responseBody{}
 	for range t.Commands {
