@@ -8,7 +8,7 @@
 // The package refers to other packages by name only, and no package imports it.
 package arch
 
-// rule gives a package's layer and the packages that it may import in addition to the foundation, the public packages
+// rule specifies a package's layer and the packages that it may import in addition to the foundation, the public packages
 // and other modules. Every import must point to the same layer or a lower one.
 type rule struct {
 	layer   int
@@ -204,11 +204,16 @@ var plan = map[string]rule{
 	"test/arch":              {layer: layerTop},
 	"test/doctest":           {layer: layerTop}, // documentation tests; use only public interfaces
 
+	// Tests of whole nodes and clusters in one process.
+	"test/integration": {layer: layerTop, imports: []string{"client", "internal/node", "internal/cluster"}},
+
 	// Backward compatibility tests.
 	"test/compat": {layer: layerTop, imports: []string{".", "client", "internal/cli/localcluster", "internal/node", "internal/cli"}},
 
 	// Chaos tests of the binary.
 	"test/chaos": {layer: layerTop, imports: []string{"client"}},
+	// Tests that kill the binary, then read back its log and tables.
+	"test/chaos/process": {layer: layerTop, imports: []string{"client", "internal/subscription/sink/sqlite"}},
 	// Chaos tests of replication between databases.
 	"test/chaos/databases": {layer: layerTop},
 	// Chaos tests of the Kafka integration.
@@ -292,11 +297,7 @@ var upwardTestImports = map[string][]string{
 	"client":                 {"internal/errs", "internal/limits"},
 	"internal/source/backed": {"internal/kafka", "internal/kafka/kafkatest"},
 	"internal/cli/bench":     {"internal/node"},
-	// Cluster tests use the public client and real connectors.
-	"internal/node": {"client", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/kafka", "internal/kafka", "internal/source/kafka"},
-	// Tests kill the binary, then read back its log and tables.
-	"cmd/gesta":         {"client", "internal/subscription/sink/sqlite"},
-	"internal/cli/demo": {"internal/node"},
+	"internal/cli/demo":      {"internal/node"},
 
 	// tests use a real node and client
 	"internal/source/backed/writer": {"internal/node", "internal/source/kafka", "client"},

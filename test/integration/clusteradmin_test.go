@@ -1,4 +1,4 @@
-package node
+package integration
 
 import (
 	"encoding/json"
