@@ -20,11 +20,14 @@ const (
 // layouts lists the sections in display order, each with its targets.
 var layouts = []sectionLayout{
 	{Growth, "Log growth",
-		"Single-event commits of 256 bytes go to 2,000,000 uniformly chosen streams until the log has 20,000,000 " +
-			"events. The rate in the last five seconds is compared with the five seconds after event 100,000. To " +
-			"cancel out changes in disk speed, the large server also alternates with one that has 100,000 events. " +
-			"RssAnon is sampled every second. Startup time runs from process start until /ready succeeds, with a warm" +
-			" page cache. Index size covers index/ and the per-segment tables, counting each file once.", []row{
+		"Single-event commits of 256 bytes go to 2,000,000 uniformly chosen streams until the log has " +
+			"20,000,000 events. The rate in the last five seconds is compared with the five seconds after event " +
+			"100,000. To cancel out changes in disk speed, the load then alternates between this server and one " +
+			"with a small log of 100,000 events. RssAnon (resident memory, excluding mapped files) is sampled every " +
+			"second. Startup time runs from process start until /ready succeeds, with a warm page cache. Index size " +
+			"covers the `index/` directory and the segment index files (`*.idx`); a file that is hard-linked in " +
+			"both places counts once. The server rebuilds `index/` from the segment index files or, if those are " +
+			"deleted too, by reading the whole log.", []row{
 			{key: "events", workload: "events in the log", unit: "events"},
 			{key: "rate", workload: "overall append rate", unit: "events/s"},
 			{key: "first", workload: "append rate at 100,000 events", unit: "events/s"},
@@ -34,10 +37,10 @@ var layouts = []sectionLayout{
 			{key: "ready clean", workload: "startup after a clean shutdown", unit: "s", target: target{upper: 1}},
 			{key: "ready killed", workload: "startup after kill -9 under load", unit: "s", target: target{upper: 5}},
 			{key: "log", workload: "log size", unit: "MiB"},
-			{key: "index", workload: "index size, including IDs", unit: "MiB", baseline: "log", baselineName: "the log", target: target{upper: 0.1}},
+			{key: "index", workload: "index size, including event IDs for deduplication", unit: "MiB", baseline: "log", baselineName: "the log", target: target{upper: 0.1}},
 			{key: "ready no index", workload: "startup after deleting index/", unit: "s", target: target{upper: 60}},
-			{key: "ready no tables", workload: "startup after also deleting the per-segment tables", unit: "s", target: target{upper: 60}},
-			{key: "progress lines", workload: "progress messages during the rebuild", unit: "lines", target: target{lower: 1}},
+			{key: "ready no tables", workload: "startup after also deleting the segment index files", unit: "s", target: target{upper: 60}},
+			{key: "progress lines", workload: "progress messages logged during the index rebuild", unit: "lines", target: target{lower: 1}},
 			{key: "anon ready", workload: "RssAnon after the rebuild", unit: "MiB"},
 		}},
 	{Restart, "Restart with many segments",
@@ -51,10 +54,10 @@ var layouts = []sectionLayout{
 		}},
 	{Delivery, "Subscriptions",
 		"The log contains JSON orders of about 150 bytes for 50,000 keys. Each round times a subscription from " +
-			"apply to the last delivery. The SQL baselines upsert the same rows with pgx or Gesta's SQLite driver, " +
-			"1,000 per transaction. The webhook baseline posts the same bodies to the same endpoint. Consumers " +
-			"acknowledge each 256-byte event. JetStream uses a shared durable consumer with explicit acknowledgments," +
-			" file storage and its default sync.", []row{
+			"its creation to the last delivery. The SQL baselines (direct upserts) write the same rows with pgx or " +
+			"Gesta's SQLite driver, 1,000 per transaction. The webhook baseline (direct requests) posts the same " +
+			"bodies to the same endpoint. Consumers acknowledge each 256-byte event. JetStream uses a shared " +
+			"durable consumer with explicit acknowledgments, file storage and its default sync.", []row{
 			{key: "postgres", workload: "upserts in PostgreSQL", unit: "events/s", baseline: "postgres bare", baselineName: "direct upserts", target: target{lower: 0.6}},
 			{key: "sqlite", workload: "upserts in SQLite", unit: "events/s", baseline: "sqlite bare", baselineName: "direct upserts", target: target{lower: 0.6}},
 			{key: "webhook", workload: "webhooks, batches of 100, 8 in flight", unit: "events/s", baseline: "webhook bare", baselineName: "direct requests", target: target{lower: 0.7}},
@@ -68,9 +71,11 @@ var layouts = []sectionLayout{
 		}},
 	{Capture, "PostgreSQL CDC",
 		"The source takes a snapshot of a table and then reads a backlog of changes: one single-row transaction " +
-			"per table row, plus the same number of rows in transactions of 100. Debezium's embedded engine reads the" +
-			" same server and discards the events, whereas Gesta stores them. Both are timed from the first event to " +
-			"the last. The large transaction has five times as many rows as the table.", []row{
+			"per table row, plus the same number of rows in transactions of 100. Debezium's embedded engine reads " +
+			"the same server and discards the events, whereas Gesta stores them. Both are timed from the first " +
+			"event to the last. Table-to-table latency is the time for a change to pass through Gesta into a " +
+			"destination table. The memory figure is the peak increase while Gesta ingests one transaction with " +
+			"five times as many rows as the table.", []row{
 			{key: "read", workload: "initial snapshot", unit: "rows/s", baseline: "read debezium", baselineName: "Debezium", target: target{lower: 2}},
 			{key: "stream", workload: "change streaming", unit: "rows/s", baseline: "stream debezium", baselineName: "Debezium", target: target{lower: 2}},
 			{key: "row p50", workload: "table-to-table latency, idle: p50", unit: "ms"},
@@ -92,9 +97,11 @@ var layouts = []sectionLayout{
 			{key: "records bare", workload: "plain consumer", unit: "records/s"},
 		}},
 	{Filters, "Filtered reads and idle followers",
-		"1,000,000 events of 256 bytes are distributed round-robin over 1,000 topics. One in 1,000 has the " +
-			"requested type, and another has the requested tag. Each round reads the whole shard and then each " +
-			"subset, with a warm page cache. Each follower is a server-sent events stream on its own connection.", []row{
+		"1,000,000 events of 256 bytes are distributed round-robin over 1,000 topics. One event in 1,000 has " +
+			"the requested type, and another one in 1,000 has the requested tag. Each round reads the whole shard " +
+			"and then each subset, with a warm page cache. A follower here is a client that waits for new events, " +
+			"using server-sent events on its own connection. Fan-out is the time from an append until every " +
+			"follower has the event.", []row{
 			{key: "all", workload: "full scan", unit: "ms"},
 			{key: "type", workload: "1 in 1,000 by type", unit: "ms"},
 			{key: "type faster", workload: "… speedup over a full scan", unit: "×", target: target{lower: 100}},
@@ -117,11 +124,12 @@ var layouts = []sectionLayout{
 			{key: "protobuf", workload: "Protobuf without a schema", unit: "events/s"},
 		}},
 	{Cluster, "Three nodes",
-		"Three nodes share one machine and disk, and alternate with a three-member etcd cluster and a single " +
-			"Gesta node. Acknowledged events are synced on a majority. Clients know all three addresses. Failover " +
-			"time is the longest gap in acknowledgments to 16 callers after the leader is killed, and acknowledged " +
-			"events are verified afterwards. Catch-up is measured from when a new node joins two others until it " +
-			"becomes a voter.", []row{
+		"Three nodes share one machine and disk. Their runs alternate with runs of a three-member etcd cluster " +
+			"and of a single Gesta node. The topics of 1 and 8 partitions are compared in a separate run, on a " +
+			"cluster with 8 shards. Acknowledged events are synced on a majority. Clients know all three addresses. " +
+			"Failover time is the longest gap in acknowledgments to 16 callers after the leader is killed, and " +
+			"acknowledged events are verified afterwards. Catch-up is the rate at which a new node copies the log, " +
+			"from when it joins two others until it becomes a voter.", []row{
 			{key: "gesta 64", workload: "single appends, 64 callers", unit: "events/s", baseline: "etcd 64", baselineName: "etcd with 3 nodes", target: target{lower: 3}},
 			{key: "etcd 64", workload: "etcd, 3 nodes, 64 callers", unit: "events/s"},
 			{key: "gesta 256", workload: "single appends, 256 callers", unit: "events/s", baseline: "single 256", baselineName: "one node", target: target{lower: 0.3}},
@@ -129,23 +137,25 @@ var layouts = []sectionLayout{
 			{key: "single 256", workload: "one node, 256 callers", unit: "events/s"},
 			{key: "etcd 256", workload: "etcd, 3 nodes, 256 callers", unit: "events/s"},
 			{key: "partitions 8", workload: "a topic of 8 partitions, 256 callers", unit: "events/s", baseline: "partitions 1", baselineName: "one partition", target: target{lower: 0.6}},
+			{key: "partitions 1", workload: "a topic of 1 partition, 256 callers", unit: "events/s"},
 			{key: "idle cpu 8", workload: "8 idle shards: CPU per node", unit: "% of a core"},
 			{key: "idle cpu 1", workload: "1 idle shard: CPU per node", unit: "% of a core"},
-			{key: "idle cpu 8", subtract: "idle cpu 1", workload: "difference between 8 idle shards and 1", unit: "% of a core", target: target{upper: 1}},
+			{key: "idle cpu 8", subtract: "idle cpu 1", workload: "CPU difference between 8 idle shards and 1", unit: "% of a core", target: target{upper: 1}},
 			{key: "idle writes", workload: "8 idle shards: writes to the logs", unit: "/s"},
 			{key: "failover", workload: "failover after kill -9 of the leader", unit: "s", target: target{median: 1, upper: 2}},
 			{key: "catch-up", workload: "catch-up during appends", unit: "MiB/s", baseline: "plain write", baselineName: "plain file writes", target: target{lower: 0.3}},
 			{key: "catch-up alone", workload: "catch-up without appends", unit: "MiB/s", baseline: "plain write", baselineName: "plain file writes", target: target{lower: 0.3}},
 			{key: "plain write", workload: "plain writes to a file, synced at the end", unit: "MiB/s"},
-			{key: "log caught up", workload: "catch-up size", unit: "MiB"},
+			{key: "log caught up", workload: "data copied during catch-up", unit: "MiB"},
 			{key: "appends meanwhile", workload: "appends during catch-up, 64 callers", unit: "events/s", baseline: "appends before", baselineName: "appends before catch-up", target: target{lower: 0.6}},
 			{key: "appends before", workload: "appends before catch-up", unit: "events/s"},
 		}},
 	{Entities, "Entities",
-		"Commands go through a handler attached by one stream. Each produces one 256-byte event, which is durable" +
-			" before the reply. Server, handler and callers share the machine. In the embedded case they share one " +
-			"process, and the baseline appends arrive over a connection.", []row{
-			{key: "attach", workload: "commands through Attach, 256 callers, 10,000 entities, hot", unit: "/s", baseline: "appends", baselineName: "plain appends", target: target{lower: 0.5}},
+		"Commands go to a handler that is connected by one gRPC stream (`Attach`). Each command produces one " +
+			"256-byte event, which is durable before the reply. Server, handler and callers share the machine. In " +
+			"the embedded case they share one process, but the plain appends of its baseline still use a gRPC " +
+			"connection. A cold load is the loading of an entity that is not in memory.", []row{
+			{key: "attach", workload: "commands through Attach, 256 callers, 10,000 cached entities", unit: "/s", baseline: "appends", baselineName: "plain appends", target: target{lower: 0.5}},
 			{key: "attach p99", workload: "… p99", unit: "ms"},
 			{key: "appends", workload: "plain appends", unit: "events/s"},
 			{key: "in process", workload: "commands, embedded handler", unit: "/s", baseline: "in process appends", baselineName: "plain appends", target: target{lower: 0.75}},
@@ -154,14 +164,15 @@ var layouts = []sectionLayout{
 			{key: "cold p50", workload: "cold load, 10,000 events, snapshot every 100: p50", unit: "ms"},
 			{key: "cold p99", workload: "cold load: p99", unit: "ms", target: target{upper: 5}},
 			{key: "touched", workload: "entities accessed once", unit: "entities"},
-			{key: "touched over", workload: "… RssAnon above the 256 MiB cache budget", unit: "MiB", target: target{upper: 256}},
+			{key: "touched over", workload: "… RssAnon afterwards, in excess of the 256 MiB entity cache", unit: "MiB", target: target{upper: 256}},
 		}},
 	{Keep, "Erasure and compaction",
 		"Erasing a stream that has events in every segment forces a rewrite of all segments. This is measured " +
 			"when idle and with 64 callers appending 256-byte events. The baseline copies and syncs the same files. " +
-			"Another erased stream is in only one segment. Finally, 10,000 keys in a compacted topic with no grace " +
-			"period are updated in commits of 100 events, and the log's files are measured after compaction. Server " +
-			"and callers share one process.", []row{
+			"A second erasure, of a stream that is in only one segment, shows how many segments are rewritten for " +
+			"it. Finally, 10,000 keys in a compacted topic with no compaction delay are updated in commits of 100 " +
+			"events, and the size of the log after compaction is compared with the size of the newest event of each " +
+			"key. Server and callers share one process.", []row{
 			{key: "rewrite", workload: "rewriting segments", unit: "MiB/s", baseline: "copy", baselineName: "copying", target: target{lower: 0.4}},
 			{key: "copy", workload: "copying segments", unit: "MiB/s"},
 			{key: "beside", workload: "appends while segments are rewritten, 64 callers", unit: "events/s", baseline: "alone", baselineName: "appends alone", target: target{lower: 0.8}},
@@ -175,10 +186,13 @@ var layouts = []sectionLayout{
 			{key: "open", workload: "startup after compaction", unit: "s", target: target{upper: 1}},
 		}},
 	{ChiefOfState, "Chief of State compatibility",
-		"Commands of 256 bytes go to 10,000 entities, each producing one durable event. The baseline is a proxy " +
-			"that makes the same two write handler calls and stores nothing. Node, proxy, echo handler and callers " +
-			"are separate processes on one machine. A read side then receives the stored events with their states, " +
-			"one call per event, sequentially within each of 16 tags (COS_NUM_SHARDS=16).", []row{
+		"Gesta runs as a replacement for the Chief of State server. Commands of 256 bytes go to 10,000 " +
+			"entities, each producing one durable event. The baseline is a proxy that makes the same two calls to " +
+			"the application's write handler (one for the command, one for its event) and stores nothing. Node, " +
+			"proxy, handler and callers are separate processes on one machine. A read side (Chief of State's term " +
+			"for an event consumer) then receives the stored events with their states, one call per event. The " +
+			"entities are divided into 16 partitions, called tags (COS_NUM_SHARDS=16), and the calls within a tag " +
+			"are sequential.", []row{
 			{key: "node 64", workload: "commands, 64 callers", unit: "/s", baseline: "proxy 64", baselineName: "the proxy", target: target{lower: 0.6}},
 			{key: "node 64 p99", workload: "… p99", unit: "ms"},
 			{key: "proxy 64", workload: "proxy, 64 callers", unit: "/s"},
