@@ -36,23 +36,23 @@ func (ix *Index) Build(segment uint64, file string) (Built, error) {
 	return ix.buildFrom(t, file, began)
 }
 
-func (ix *Index) buildFrom(t *table, file string, began time.Time) (Built, error) {
-	b := &builder{t: t, ix: ix}
-	size, err := ix.writeTable(file, b)
+func (st *store) buildFrom(t *table, file string, began time.Time) (Built, error) {
+	b := &builder{t: t}
+	size, err := st.writeTable(file, b)
 	if err != nil {
 		return Built{}, wrapNoSpace(fmt.Errorf("write index table %s: %w", file, err))
 	}
 	built := Built{SegmentSummary: b.layout.SegmentSummary, Bytes: size}
-	if l := ix.o.Listener; l != nil && l.Built != nil {
+	if l := st.o.Listener; l != nil && l.Built != nil {
 		l.Built(built, time.Since(began))
 	}
 	return built, nil
 }
 
 // writeTable writes a temporary file, syncs it and renames it, so a crash leaves either the old or the new state.
-func (ix *Index) writeTable(file string, b *builder) (int64, error) {
+func (st *store) writeTable(file string, b *builder) (int64, error) {
 	tmp := file + ".tmp"
-	f, err := ix.fs.Create(tmp, writeCategory)
+	f, err := st.fs.Create(tmp, writeCategory)
 	if err != nil {
 		return 0, err
 	}
@@ -62,16 +62,16 @@ func (ix *Index) writeTable(file string, b *builder) (int64, error) {
 		err = closed // Close syncs
 	}
 	if err != nil {
-		_ = ix.fs.Remove(tmp)
+		_ = st.fs.Remove(tmp)
 		return 0, err
 	}
-	if err := ix.fs.Rename(tmp, file); err != nil {
+	if err := st.fs.Rename(tmp, file); err != nil {
 		return 0, err
 	}
-	if err := syncDir(ix.fs, ix.fs.PathDir(file)); err != nil {
+	if err := syncDir(st.fs, st.fs.PathDir(file)); err != nil {
 		return 0, err
 	}
-	info, err := ix.fs.Stat(file)
+	info, err := st.fs.Stat(file)
 	if err != nil {
 		return 0, err
 	}
@@ -92,7 +92,6 @@ func syncDir(fs vfs.FS, dir string) error {
 
 // builder converts a frozen table into sorted keys and values.
 type builder struct {
-	ix         *Index
 	t          *table
 	w          *sstable.Writer
 	layout     layout

@@ -13,7 +13,7 @@ const idleCursors = 32
 // cursor reads ingested tables. It holds decoding buffers and a Pebble iterator, which is more expensive to create than
 // to move.
 type cursor struct {
-	ix         *Index
+	store      *store
 	it         *pebble.Iterator
 	version    uint64
 	key        []byte
@@ -25,21 +25,21 @@ type cursor struct {
 
 // cursor returns a pooled or new cursor that sees all currently ingested tables, but none that are ingested later.
 // Load the view first: a later view can list a segment that the cursor cannot read.
-func (ix *Index) cursor() (*cursor, error) {
-	version := ix.version.Load()
+func (st *store) cursor() (*cursor, error) {
+	version := st.version.Load()
 	for {
 		select {
-		case c := <-ix.cursors:
+		case c := <-st.cursors:
 			if c.version == version {
 				return c, nil
 			}
 			c.close()
 		default:
-			it, err := ix.db.NewIterWithContext(context.Background(), nil)
+			it, err := st.db.NewIterWithContext(context.Background(), nil)
 			if err != nil {
-				return nil, ix.failed(err)
+				return nil, st.failed(err)
 			}
-			return &cursor{ix: ix, it: it, version: version}, nil
+			return &cursor{store: st, it: it, version: version}, nil
 		}
 	}
 }
@@ -53,16 +53,16 @@ func (c *cursor) release() {
 		return
 	}
 	select {
-	case c.ix.cursors <- c:
+	case c.store.cursors <- c:
 	default:
 		c.close()
 	}
 }
 
-func (ix *Index) closeCursors() {
+func (st *store) closeCursors() {
 	for {
 		select {
-		case c := <-ix.cursors:
+		case c := <-st.cursors:
 			c.close()
 		default:
 			return
@@ -82,7 +82,7 @@ func (c *cursor) value(prefix []byte) ([]byte, bool, error) {
 	return v, err == nil, c.failed(err)
 }
 
-func (c *cursor) failed(err error) error { return c.ix.failed(err) }
+func (c *cursor) failed(err error) error { return c.store.failed(err) }
 
 // get reads one key.
 func (c *cursor) get(key []byte) ([]byte, bool, error) {

@@ -64,8 +64,8 @@ type Replacement struct {
 }
 
 // Verify reads and verifies a whole table file. It returns the same errors as Ingest.
-func (ix *Index) Verify(segment uint64, file string) (*Replacement, error) {
-	s, err := ix.verify(segment, file)
+func (st *store) Verify(segment uint64, file string) (*Replacement, error) {
+	s, err := st.verify(segment, file)
 	if err != nil {
 		return nil, err
 	}

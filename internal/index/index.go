@@ -5,7 +5,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -81,35 +80,21 @@ const defaultIDWindow = 10_000_000
 
 // Index is the index of one shard. Begin, Add, AddCommand and Reset must be called from one goroutine. Build and Ingest
 // may be called from another, one at a time. All other methods are safe for concurrent use.
+//
+// It has three parts: the store holds the files, the viewHolder publishes which tables are readable, and the
+// sealedCaches keep frequent lookups off the disk. Index itself coordinates the operations that span them.
 type Index struct {
-	o     Options
-	fs    vfs.FS
-	db    *pebble.DB
-	cache *pebble.Cache
-	lock  *pebble.Lock
-	heads *headCache
-	ids   *idWindow
+	store
+	viewHolder
+	sealedCaches
 
-	mu         sync.Mutex // serializes changes to view
-	view       atomic.Pointer[view]
-	generation atomic.Uint64
-	current    *table // used only by the goroutine that calls Add
+	generation atomic.Uint64 // see Generation
+	current    *table        // the table that Add writes to; used only by the goroutine that calls Add
 
-	cursors  chan *cursor
-	version  atomic.Uint64 // increases when the ingested tables change; older cursors are discarded
-	saved    uint64        // the version that the marks file reflects; see saveMarks
-	ingestMu sync.Mutex    // held while Pebble has a table that the view lacks
-	warm     warmer
-	filterMu sync.Mutex // serializes loading and unloading filters
-	corrupt  atomic.Bool
-	width    int // number of tables per merge
+	ingestMu sync.Mutex // held while Pebble has a table that the view lacks
+	saved    uint64     // the store version that the summary file reflects; see saveMarks
+	width    int        // number of tables per merge
 }
-
-// FS returns the index's file system.
-func (ix *Index) FS() vfs.FS { return ix.fs }
-
-// Front returns the first retained segment, or 0 if none was dropped.
-func (ix *Index) Front() uint64 { return ix.view.Load().first }
 
 // Generation returns a counter that changes just before an active table is dropped. Earlier results of SealedHead and
 // SealedIDs may then lack events that ActiveHead and ActiveIDs no longer return. To combine the two, read Generation
@@ -147,24 +132,6 @@ func (ix *Index) Add(events []Event) {
 // read.
 func (ix *Index) AddCommand(hash uint64, _ Loc, offset uint64) { ix.current.addCommand(hash, offset) }
 
-// ActiveHead returns a stream's head if the stream has events in an active table. It leaves Time zero.
-func (ix *Index) ActiveHead(topic, key []byte) (Head, bool) {
-	return ix.view.Load().head(streamHash(topic, key), topic, key)
-}
-
-// ActiveIDs appends the offsets of events or commands in active tables that have this ID hash and are not in dst yet.
-// They are only candidates, because different IDs can have the same hash.
-func (ix *Index) ActiveIDs(hash uint64, dst []uint64) []uint64 {
-	for _, t := range ix.view.Load().active {
-		if n := len(dst); n == 0 {
-			dst = t.ids(hash, dst)
-		} else {
-			dst = mergeNew(dst, t.ids(hash, nil))
-		}
-	}
-	return dst
-}
-
 func mergeNew(dst, more []uint64) []uint64 {
 next:
 	for _, m := range more {
@@ -178,32 +145,8 @@ next:
 	return dst
 }
 
-// Last returns the offset and recorded time of the newest event, or zeros if there is none.
-func (ix *Index) Last() (offset uint64, time int64) {
-	v := ix.view.Load()
-	for i := len(v.active) - 1; i >= 0; i-- {
-		if m := v.active[i].summary(); m.Events > 0 {
-			return m.LastOffset, m.LastTime
-		}
-	}
-	for i := len(v.sealed) - 1; i >= 0; i-- {
-		if m := &v.sealed[i].SegmentSummary; m.Events > 0 {
-			return m.LastOffset, m.LastTime
-		}
-	}
-	return 0, 0
-}
-
 // AddRemoval records that an entry of the current segment is a removal record.
 func (ix *Index) AddRemoval(entry uint64) { ix.SetPast(Past{Removal: entry}) }
-
-// ActiveRemoval returns the entry of the newest removal record in the active tables, or 0 if there is none.
-func (ix *Index) ActiveRemoval() (entry uint64) {
-	for _, t := range ix.view.Load().active {
-		entry = max(entry, t.summary().Removal)
-	}
-	return entry
-}
 
 // SetPast records the compaction and removal metadata of the current segment.
 func (ix *Index) SetPast(p Past) {

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"slices"
 	"syscall"
 	"time"
 
@@ -60,30 +59,9 @@ func wrapNoSpace(err error) error {
 	return err
 }
 
-// Ingested returns the ingested segments, oldest first. The slice is shared and must not be modified.
-func (ix *Index) Ingested() []SegmentSummary { return ix.view.Load().marks() }
-
-// Mark returns the mark of an ingested segment, or false if the segment is not ingested.
-func (ix *Index) Mark(segment uint64) (SegmentSummary, bool) {
-	s := ix.sealed(segment)
-	if s == nil {
-		return SegmentSummary{}, false
-	}
-	return s.SegmentSummary, true
-}
-
-// Newest returns the newest ingested segment, or 0 if there is none.
-func (ix *Index) Newest() uint64 {
-	all := ix.view.Load().sealed
-	if len(all) == 0 {
-		return 0
-	}
-	return all[len(all)-1].Segment
-}
-
 // verify checks every block of a table file and reads its mark.
-func (ix *Index) verify(number uint64, file string) (*segment, error) {
-	f, err := ix.fs.Open(file)
+func (st *store) verify(number uint64, file string) (*segment, error) {
+	f, err := st.fs.Open(file)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, errs.New(errs.NotFound, "index table %s is missing and must be rebuilt", file)
 	}
@@ -152,15 +130,6 @@ func (ix *Index) ingestFile(s *segment, file string) error {
 	})
 }
 
-func (ix *Index) sealed(number uint64) *segment {
-	all := ix.view.Load().sealed
-	i, ok := slices.BinarySearchFunc(all, number, func(s *segment, number uint64) int { return compare(s.Segment, number) })
-	if !ok {
-		return nil
-	}
-	return all[i]
-}
-
 // publish makes an ingested segment visible and then drops its active table. While both exist, the table shadows the
 // segment for readers and is used to update the caches.
 //
@@ -190,33 +159,4 @@ func (ix *Index) publish(s *segment) error {
 		ix.change(func(v *view) *view { return v.without(s.Segment) })
 	}
 	return nil
-}
-
-func (ix *Index) change(f func(*view) *view) {
-	ix.mu.Lock()
-	ix.view.Store(f(ix.view.Load()))
-	ix.mu.Unlock()
-}
-
-// updateCaches adds an ingested segment to the ID window and the filters.
-func (ix *Index) updateCaches(s *segment) error {
-	c, err := ix.cursor()
-	if err != nil {
-		return err
-	}
-	defer c.release()
-	hashes, err := c.hashes(s)
-	if err != nil {
-		return err
-	}
-	ix.ids.add(segmentHashes{s, hashes})
-	return ix.fitFilters()
-}
-
-// cacheHeads copies the heads of a table's streams to the head cache, since they are the most likely to be requested.
-func (ix *Index) cacheHeads(t *table, generation uint64) {
-	for i := range t.streams.len() {
-		s := t.streams.at(i)
-		ix.heads.put(s.hash, []byte(t.topics[s.topic].name), t.key(s), t.headOf(s), generation)
-	}
 }

@@ -25,8 +25,8 @@ type tableID struct{ number, size uint64 }
 func idOf(t *pebble.SSTableInfo) tableID { return tableID{uint64(t.FileNum), t.Size} }
 
 // ingestedTables calls f for every table in Pebble, in segment order.
-func (ix *Index) ingestedTables(f func(id tableID, segment uint64) error) error {
-	levels, err := ix.db.SSTables()
+func (st *store) ingestedTables(f func(id tableID, segment uint64) error) error {
+	levels, err := st.db.SSTables()
 	if err != nil {
 		return err
 	}
@@ -69,9 +69,9 @@ func (ix *Index) saveMarks(after uint64) {
 	}
 }
 
-func (ix *Index) writeMarks(b []byte) error {
-	path := ix.fs.PathJoin(ix.o.Dir, marksName)
-	f, err := ix.fs.Create(path+".tmp", writeCategory)
+func (st *store) writeMarks(b []byte) error {
+	path := st.fs.PathJoin(st.o.Dir, marksName)
+	f, err := st.fs.Create(path+".tmp", writeCategory)
 	if err != nil {
 		return err
 	}
@@ -79,13 +79,13 @@ func (ix *Index) writeMarks(b []byte) error {
 	if err = errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
-	return ix.fs.Rename(path+".tmp", path)
+	return st.fs.Rename(path+".tmp", path)
 }
 
 // savedMarks reads the marks file. It ignores errors, because the file is only a cache.
-func (ix *Index) savedMarks() map[tableID]*segment {
+func (st *store) savedMarks() map[tableID]*segment {
 	all := map[tableID]*segment{}
-	b, err := readAll(ix.fs, ix.fs.PathJoin(ix.o.Dir, marksName))
+	b, err := readAll(st.fs, st.fs.PathJoin(st.o.Dir, marksName))
 	end := len(b) - 4
 	if err != nil || end < len(marksMagic) || string(b[:len(marksMagic)]) != marksMagic || crc32.Checksum(b[:end], castagnoli) != binary.LittleEndian.Uint32(b[end:]) {
 		return all
@@ -102,12 +102,12 @@ func (ix *Index) savedMarks() map[tableID]*segment {
 
 // dropMarks removes the marks file from an index without tables. If the directory was partly emptied, Pebble restarts
 // its file numbers.
-func (ix *Index) dropMarks() error {
-	err := ix.fs.Remove(ix.fs.PathJoin(ix.o.Dir, marksName))
+func (st *store) dropMarks() error {
+	err := st.fs.Remove(st.fs.PathJoin(st.o.Dir, marksName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	return errors.Join(err, syncDir(ix.fs, ix.o.Dir))
+	return errors.Join(err, syncDir(st.fs, st.o.Dir))
 }
 
 func readAll(fs vfs.FS, path string) ([]byte, error) {

@@ -124,7 +124,7 @@ func (ix *Index) dropOutdated() bool {
 }
 
 // checkSpace returns an error if the merge could fill the disk.
-func (ix *Index) checkSpace(job mergeJob) error {
+func (st *store) checkSpace(job mergeJob) error {
 	need := uint64(minFreeBytes)
 	for _, m := range job.tables {
 		need += uint64(m.size)
@@ -134,18 +134,18 @@ func (ix *Index) checkSpace(job mergeJob) error {
 			need += s.streams * mergedStreamBytes
 		}
 	}
-	du, err := ix.fs.GetDiskUsage(ix.o.Dir)
+	du, err := st.fs.GetDiskUsage(st.o.Dir)
 	if err == nil && du.AvailBytes < need {
-		return errs.New(errs.NoSpace, "only %d bytes are free on the disk of %s, but merging index tables requires %d; free space so that the merge can be retried", du.AvailBytes, ix.o.Dir, need)
+		return errs.New(errs.NoSpace, "only %d bytes are free on the disk of %s, but merging index tables requires %d; free space so that the merge can be retried", du.AvailBytes, st.o.Dir, need)
 	}
 	return nil
 }
 
 // install replaces a merge's inputs with its result. It returns false if the inputs have changed in the meantime.
-func (ix *Index) install(m *mergedTable, job mergeJob) bool {
-	ix.mu.Lock()
-	defer ix.mu.Unlock()
-	v := ix.view.Load()
+func (vh *viewHolder) install(m *mergedTable, job mergeJob) bool {
+	vh.mu.Lock()
+	defer vh.mu.Unlock()
+	v := vh.view.Load()
 	end := job.at + len(job.tables)
 	if end > len(v.merged) || job.from+len(job.segments) > len(v.sealed) || !slices.Equal(v.merged[job.at:end], job.tables) ||
 		!slices.Equal(v.sealed[job.from:job.from+len(job.segments)], job.segments) {
@@ -154,28 +154,28 @@ func (ix *Index) install(m *mergedTable, job mergeJob) bool {
 	if len(job.tables) == 0 && v.covered != job.from {
 		return false
 	}
-	ix.view.Store(v.changed(v.sealed, v.active, slices.Concat(v.merged[:job.at], []*mergedTable{m}, v.merged[end:])))
+	vh.view.Store(v.changed(v.sealed, v.active, slices.Concat(v.merged[:job.at], []*mergedTable{m}, v.merged[end:])))
 	return true
 }
 
 // findMerged opens the widest merged tables that cover the ingested segments from the first on. It removes the others:
 // inputs of a merge that completed before a crash, incomplete files, and tables over segments that have changed.
-func (ix *Index) findMerged(sealed []*segment) ([]*mergedTable, error) {
-	names, err := ix.fs.List(ix.o.Dir)
+func (st *store) findMerged(sealed []*segment) ([]*mergedTable, error) {
+	names, err := st.fs.List(st.o.Dir)
 	if err != nil {
 		return nil, err
 	}
 	var all, found []*mergedTable
 	var useless []string
 	for _, name := range names {
-		path := ix.fs.PathJoin(ix.o.Dir, name)
+		path := st.fs.PathJoin(st.o.Dir, name)
 		if strings.HasSuffix(name, mergedTmp) {
 			useless = append(useless, path)
 		}
 		if !strings.HasSuffix(name, mergedExt) {
 			continue
 		}
-		if m, err := openMerged(ix.fs, path); err == nil {
+		if m, err := openMerged(st.fs, path); err == nil {
 			all = append(all, m)
 		} else if errors.Is(err, errNotMerged) {
 			useless = append(useless, path)
@@ -206,11 +206,11 @@ func (ix *Index) findMerged(sealed []*segment) ([]*mergedTable, error) {
 			useless = append(useless, m.path)
 		}
 	}
-	if ix.o.ReadOnly {
+	if st.o.ReadOnly {
 		return found, nil
 	}
 	for _, path := range useless {
-		if err := ix.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := st.fs.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}
 	}

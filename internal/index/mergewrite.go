@@ -34,36 +34,36 @@ func (w *mergeWriter) stopped() error {
 }
 
 // writeMerged writes a temporary file, syncs it and renames it, so a crash leaves either the old or the new state.
-func (ix *Index) writeMerged(stop <-chan struct{}, path string, job mergeJob) error {
+func (st *store) writeMerged(stop <-chan struct{}, path string, job mergeJob) error {
 	tmp := path + ".tmp"
-	f, err := ix.fs.Create(tmp, writeCategory)
+	f, err := st.fs.Create(tmp, writeCategory)
 	if err != nil {
 		return err
 	}
 	out := vfs.NewSyncingFile(f, vfs.SyncingFileOptions{BytesPerSync: syncIntervalBytes})
-	w := &mergeWriter{ix: ix, stop: stop, path: tmp, buf: bufio.NewWriterSize(out, mergeBuffer)}
+	w := &mergeWriter{store: st, stop: stop, path: tmp, buf: bufio.NewWriterSize(out, mergeBuffer)}
 	err = w.write(job)
 	if err == nil {
 		err = f.Sync()
 	}
 	if err = errors.Join(err, f.Close()); err != nil {
-		_ = ix.fs.Remove(tmp)
+		_ = st.fs.Remove(tmp)
 		return err
 	}
-	if err := ix.fs.Rename(tmp, path); err != nil {
+	if err := st.fs.Rename(tmp, path); err != nil {
 		return err
 	}
-	return syncDir(ix.fs, ix.o.Dir)
+	return syncDir(st.fs, st.o.Dir)
 }
 
 // mergeWriter writes a merged table: the streams in ID order, then the lines, whose number depends on the stream count,
 // then the mark. It does not hold the streams or lines in memory.
 type mergeWriter struct {
-	ix   *Index
-	stop <-chan struct{}
-	path string
-	buf  *bufio.Writer
-	mark mergedMark
+	store *store
+	stop  <-chan struct{}
+	path  string
+	buf   *bufio.Writer
+	mark  mergedMark
 }
 
 func (w *mergeWriter) write(job mergeJob) error {
@@ -91,7 +91,7 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 	w.mark.topics = map[string]uint64{}
 	var from []*mergeSource
 	base := uint32(0)
-	c, err := w.ix.cursor()
+	c, err := w.store.cursor()
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +145,7 @@ func (w *mergeWriter) addTopics(c *cursor, m *mergedTable, left []*segment, reco
 func (w *mergeWriter) streams(from []*mergeSource) error {
 	for _, s := range from {
 		if err := s.next(); err != nil {
-			return w.ix.failed(err)
+			return w.store.failed(err)
 		}
 	}
 	var h mergedStream
@@ -158,7 +158,7 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 		}
 		ok, err := join(from, &h)
 		if err != nil {
-			return w.ix.failed(err)
+			return w.store.failed(err)
 		}
 		if !ok {
 			return w.buf.Flush()
@@ -174,7 +174,7 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 
 // lines rereads the streams, which are in the page cache, and writes the line for each bucket.
 func (w *mergeWriter) lines() error {
-	f, err := w.ix.fs.Open(w.path)
+	f, err := w.store.fs.Open(w.path)
 	if err != nil {
 		return err
 	}

@@ -27,7 +27,7 @@ func (ix *Index) LocateNear(offset uint64, backwards bool) (Loc, error) {
 	return Loc{}, errNoEvent(offset)
 }
 
-func (ix *Index) near(u segmentRef, offset uint64, backwards bool) (location, bool, error) {
+func (st *store) near(u segmentRef, offset uint64, backwards bool) (location, bool, error) {
 	if u.table != nil {
 		p, ok := u.table.near(offset, backwards)
 		return p, ok, nil
@@ -35,7 +35,7 @@ func (ix *Index) near(u segmentRef, offset uint64, backwards bool) (location, bo
 	if m := u.mark(); m.Events == 0 || !backwards && m.LastOffset < offset || backwards && m.FirstOffset > offset {
 		return location{}, false, nil
 	}
-	c, err := ix.cursor()
+	c, err := st.cursor()
 	if err != nil {
 		return location{}, false, err
 	}

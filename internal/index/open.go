@@ -3,12 +3,10 @@ package index
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io/fs"
 	"syscall"
 
 	"github.com/cockroachdb/pebble/v2"
-	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -30,7 +28,8 @@ const (
 // listener, because the index can be rebuilt from the log. It fails only if the directory is unusable, for example with
 // errs.Unavailable if another process has it open.
 func Open(o Options) (*Index, error) {
-	ix := &Index{o: o, fs: o.FS, width: mergeWidth, cursors: make(chan *cursor, idleCursors)}
+	ix := &Index{store: store{o: o, fs: o.FS, cursors: make(chan *cursor, idleCursors)}, width: mergeWidth}
+	ix.sealedCaches = sealedCaches{store: &ix.store, views: &ix.viewHolder}
 	if ix.fs == nil {
 		ix.fs = vfs.Default
 	}
@@ -71,72 +70,16 @@ func (ix *Index) open() error {
 	return nil
 }
 
-// openDB acquires the lock first, so that a directory in use is never mistaken for a corrupt one.
-func (ix *Index) openDB() error {
-	if !ix.o.ReadOnly {
-		if err := ix.fs.MkdirAll(ix.o.Dir, 0o755); err != nil {
-			return err
-		}
-	}
-	lock, err := pebble.LockDirectory(ix.o.Dir, ix.fs)
-	if err != nil {
-		return fmt.Errorf("%w: %w", errInUse, err)
-	}
-	cache := pebble.NewCache(ix.o.BlockCacheBytes)
-	o := ix.pebbleOptions(cache)
-	o.Lock = lock
-	var db *pebble.DB
-	err = ix.guarded(func() (err error) {
-		db, err = pebble.Open(ix.o.Dir, o)
-		return err
-	})
-	if err != nil {
-		cache.Unref()
-		return errors.Join(err, lock.Close())
-	}
-	ix.db, ix.cache, ix.lock = db, cache, lock
-	return nil
-}
-
-func (ix *Index) pebbleOptions(cache *pebble.Cache) *pebble.Options {
-	o := &pebble.Options{
-		FS: ix.fs, Cache: cache, FormatMajorVersion: format, DisableWAL: true, ReadOnly: ix.o.ReadOnly,
-		MemTableSize: memoryTable, MaxOpenFiles: openTables,
-		DisableAutomaticCompactions: true,
-		DisableTableStats:           true, // only compactions need them, and they open every table at startup
-		Logger:                      pebbleLog{ix},
-		EventListener:               &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) { ix.markCorrupt(i.Details) }},
-	}
-	o.Experimental.CompactionScheduler = noCompactions{}
-	return o
-}
-
-// tableOptions returns the options for all tables. Fixed options keep the output deterministic.
-func tableOptions() sstable.WriterOptions {
-	o := &pebble.Options{FormatMajorVersion: format}
-	for i := range o.Levels {
-		o.Levels[i].BlockSize = tableBlock
-	}
-	o.EnsureDefaults()
-	return o.MakeWriterOptions(6, format.MaxTableFormat())
-}
-
-func readerOptions() sstable.ReaderOptions {
-	o := &pebble.Options{FormatMajorVersion: format}
-	o.EnsureDefaults()
-	return o.MakeReaderOptions()
-}
-
 // findSegments loads the mark of every ingested segment.
-func (ix *Index) findSegments() ([]*segment, error) {
-	it, err := ix.db.NewIterWithContext(context.Background(), nil)
+func (st *store) findSegments() ([]*segment, error) {
+	it, err := st.db.NewIterWithContext(context.Background(), nil)
 	if err != nil {
 		return nil, err
 	}
 	defer it.Close()
 	var sealed []*segment
-	saved := ix.savedMarks()
-	err = ix.ingestedTables(func(id tableID, number uint64) error {
+	saved := st.savedMarks()
+	err = st.ingestedTables(func(id tableID, number uint64) error {
 		s := saved[id]
 		if s == nil || s.Segment != number {
 			s = &segment{}
@@ -150,13 +93,13 @@ func (ix *Index) findSegments() ([]*segment, error) {
 			if err := s.decode(number, v); err != nil {
 				return err
 			}
-			ix.version.Add(1) // make saveMarks rewrite the file
+			st.version.Add(1) // make saveMarks rewrite the file
 		}
 		sealed = append(sealed, s)
 		return nil
 	})
-	if len(sealed) == 0 && err == nil && !ix.o.ReadOnly {
-		err = ix.dropMarks()
+	if len(sealed) == 0 && err == nil && !st.o.ReadOnly {
+		err = st.dropMarks()
 	}
 	return sealed, err
 }
@@ -206,38 +149,6 @@ func openFailed(dir string, err error) error {
 	return errs.New(errs.Internal, "cannot open index directory %s: %w", dir, err)
 }
 
-// failed classifies a read error. Corruption also makes the next Open discard the index.
-func (ix *Index) failed(err error) error {
-	if err == nil {
-		return nil
-	}
-	if !errors.Is(err, errMalformed) && !pebble.IsCorruptionError(err) {
-		return fmt.Errorf("read index: %w", err)
-	}
-	ix.markCorrupt(err)
-	return errs.New(errs.Corrupt, "index in %s is corrupt; restart the server to rebuild it from the log: %w", ix.o.Dir, err).With("file", ix.o.Dir)
-}
-
-// markCorrupt records, in memory and on disk, that the index can no longer be trusted.
-func (ix *Index) markCorrupt(reason error) {
-	if ix.corrupt.Swap(true) {
-		return
-	}
-	if !ix.o.ReadOnly {
-		ix.writeDiscardFile()
-	}
-	if l := ix.o.Listener; l != nil && l.Damaged != nil {
-		l.Damaged(ix.o.Dir, reason)
-	}
-}
-
-func (ix *Index) writeDiscardFile() {
-	if f, err := ix.fs.Create(ix.fs.PathJoin(ix.o.Dir, discardFile), writeCategory); err == nil {
-		// if the marker is lost, the corruption is detected again
-		_ = errors.Join(f.Sync(), f.Close(), syncDir(ix.fs, ix.o.Dir))
-	}
-}
-
 // Reset deletes all data, in memory and on disk, and starts an empty index.
 func (ix *Index) Reset() error {
 	if err := ix.Close(); err != nil {
@@ -260,11 +171,4 @@ func (ix *Index) Close() error {
 		err = errors.Join(err, m.file.Close())
 	}
 	return errors.Join(err, ix.closeDB())
-}
-
-func (ix *Index) closeDB() error {
-	ix.closeCursors()
-	err := ix.guarded(ix.db.Close)
-	ix.cache.Unref()
-	return errors.Join(err, ix.lock.Close())
 }

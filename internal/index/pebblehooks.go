@@ -18,7 +18,7 @@ func (noCompactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 }
 
 // pebbleLog discards Pebble's log output. Relevant problems are also returned as errors.
-type pebbleLog struct{ ix *Index }
+type pebbleLog struct{ store *store }
 
 func (pebbleLog) Infof(string, ...interface{})  {}
 func (pebbleLog) Errorf(string, ...interface{}) {}
@@ -26,18 +26,18 @@ func (pebbleLog) Errorf(string, ...interface{}) {}
 // Fatalf is called when Pebble no longer knows the state of its manifest and would exit the process. The index is
 // derived data, so it keeps serving reads, rejects further ingestion, and is rebuilt at the next start.
 func (l pebbleLog) Fatalf(format string, args ...interface{}) {
-	l.ix.markCorrupt(fmt.Errorf(format, args...))
+	l.store.markCorrupt(fmt.Errorf(format, args...))
 }
 
 // guarded runs an operation that writes the manifest. Pebble panics if it cannot sync a directory. guarded converts
 // that to an error and marks the index as corrupt, so nothing more is ingested.
-func (ix *Index) guarded(f func() error) (err error) {
+func (st *store) guarded(f func() error) (err error) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil:
 		case error:
 			err = r
-			ix.markCorrupt(err)
+			st.markCorrupt(err)
 		default:
 			panic(r)
 		}

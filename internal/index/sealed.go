@@ -1,96 +1,10 @@
 package index
 
 import (
-	"slices"
 	"sort"
 
 	"github.com/gesta-db/gesta/internal/errs"
 )
-
-// SealedHead returns a stream's head in the ingested segments, from the cache or the disk, or false if it has no events
-// there. It leaves Time zero. A read failure is errs.Corrupt or a file system error.
-func (ix *Index) SealedHead(topic, key []byte) (Head, bool, error) {
-	hash, v := streamHash(topic, key), ix.view.Load()
-	h, ok := ix.heads.get(hash, topic, key)
-	if !ok {
-		ix.wantHeads()
-		generation := ix.heads.generation.Load()
-		var err error
-		if h, err = ix.coldHead(v, hash, topic, key); err != nil {
-			return Head{}, false, err
-		}
-		ix.heads.put(hash, topic, key, h, generation)
-	}
-	if h.Offset < v.front { // the whole stream was dropped
-		return Head{}, false, nil
-	}
-	return h, h.Revision > 0, nil
-}
-
-// coldHead searches the unmerged segments and then the merged tables, newest first.
-func (ix *Index) coldHead(v *view, hash uint64, topic, key []byte) (Head, error) {
-	var c *cursor
-	for _, s := range slices.Backward(v.sealed[v.covered:]) {
-		if !s.has(hash) {
-			continue
-		}
-		if c == nil {
-			var err error
-			if c, err = ix.cursor(); err != nil {
-				return Head{}, err
-			}
-			defer c.release()
-		}
-		e, ok, err := c.stream(s, topic, key)
-		if err != nil {
-			return Head{}, err
-		}
-		if ok {
-			return Head{Revision: e.lastRevision, Offset: s.FirstOffset + e.lastOffset}, nil
-		}
-	}
-	if len(v.merged) == 0 {
-		return Head{}, nil
-	}
-	id := identify(topic, key)
-	var h mergedStream
-	for _, m := range slices.Backward(v.merged) {
-		if ok, err := m.find(id, &h); err != nil || ok && h.head.Revision > 0 {
-			return h.head, ix.failed(err)
-		}
-	}
-	return Head{}, nil
-}
-
-// SealedIDs appends the offsets of events or commands with this ID hash in the ingested segments of the ID window. They
-// are only candidates: the IDs may differ, and a few may already have left the window.
-func (ix *Index) SealedIDs(hash uint64, dst []uint64) ([]uint64, error) {
-	<-ix.warm.ids
-	if ix.warm.err != nil {
-		return dst, ix.warm.err
-	}
-	var scratch [8]*segment
-	in := ix.ids.candidates(hash, scratch[:0])
-	if len(in) == 0 {
-		return dst, nil
-	}
-	return ix.idsIn(in, hash, dst)
-}
-
-func (ix *Index) idsIn(in []*segment, hash uint64, dst []uint64) ([]uint64, error) {
-	c, err := ix.cursor()
-	if err != nil {
-		return dst, err
-	}
-	defer c.release()
-	for _, s := range in {
-		if dst, err = c.ids(s, hash, dst); err != nil {
-			return dst, err
-		}
-	}
-	front := ix.view.Load().front
-	return slices.DeleteFunc(dst, func(offset uint64) bool { return offset < front }), nil
-}
 
 // FindIDs appends the offsets of a stream's events or commands with this ID hash, including those outside the ID
 // window. It takes a few microseconds for each segment that contains the stream.
@@ -209,8 +123,8 @@ func (ix *Index) AtTime(t int64) (uint64, error) {
 }
 
 // timeIn binary-searches a segment whose last event was recorded at or after t.
-func (ix *Index) timeIn(s *segment, t int64) (uint64, error) {
-	c, err := ix.cursor()
+func (st *store) timeIn(s *segment, t int64) (uint64, error) {
+	c, err := st.cursor()
 	if err != nil {
 		return 0, err
 	}

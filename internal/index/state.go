@@ -35,11 +35,11 @@ func (ix *Index) State(topic, key []byte, atMost uint64) (revision uint64, loc L
 	}
 }
 
-func (ix *Index) stateIn(s *segment, topic, key []byte, atMost uint64) (uint64, Loc, bool, error) {
+func (st *store) stateIn(s *segment, topic, key []byte, atMost uint64) (uint64, Loc, bool, error) {
 	if s.states == 0 {
 		return 0, Loc{}, false, nil
 	}
-	c, err := ix.cursor()
+	c, err := st.cursor()
 	if err != nil {
 		return 0, Loc{}, false, err
 	}
