@@ -32,16 +32,16 @@ func Assemble(o Options, a Assembly) error {
 		return err
 	}
 	l := &Log{o: o, kept: 1}
-	if err := l.prepareDir(); err != nil {
+	if err := prepareDir(&l.o); err != nil {
 		return err
 	}
-	if err := l.moveIn(a); err != nil {
+	if err := moveIn(&l.o, a); err != nil {
 		return err
 	}
-	if err := l.removeExcept(a.Segments); err != nil {
+	if err := removeExcept(&l.o, a.Segments); err != nil {
 		return err
 	}
-	h, err := l.emptyTailHeader(a)
+	h, err := emptyTailHeader(&l.o, a)
 	if err != nil {
 		return err
 	}
@@ -59,23 +59,23 @@ func Assemble(o Options, a Assembly) error {
 }
 
 // moveIn moves the segment files from a.From into the log's directory.
-func (l *Log) moveIn(a Assembly) error {
+func moveIn(o *Options, a Assembly) error {
 	if len(a.Segments) == 0 {
 		return nil
 	}
 	for _, first := range a.Segments {
 		name := segmentName(first)
-		err := l.o.FS.Rename(filepath.Join(a.From, name), filepath.Join(l.o.Dir, name))
+		err := o.FS.Rename(filepath.Join(a.From, name), filepath.Join(o.Dir, name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return errs.New(errs.Unavailable, "seglog: move %s into %s: %w", name, l.o.Dir, err)
+			return errs.New(errs.Unavailable, "seglog: move %s into %s: %w", name, o.Dir, err)
 		}
 	}
-	return l.syncDirs(l.o.Dir, a.From)
+	return syncDirs(o, o.Dir, a.From)
 }
 
-func (l *Log) syncDirs(dirs ...string) error {
+func syncDirs(o *Options, dirs ...string) error {
 	for _, dir := range dirs {
-		if err := l.o.FS.SyncDir(dir); err != nil {
+		if err := o.FS.SyncDir(dir); err != nil {
 			return errs.New(errs.Unavailable, "seglog: sync directory %s: %w", dir, err)
 		}
 	}
@@ -83,8 +83,8 @@ func (l *Log) syncDirs(dirs ...string) error {
 }
 
 // removeExcept removes all segments except the given ones.
-func (l *Log) removeExcept(firsts []uint64) error {
-	names, err := listSegments(&l.o)
+func removeExcept(o *Options, firsts []uint64) error {
+	names, err := listSegments(o)
 	if err != nil {
 		return err
 	}
@@ -92,24 +92,24 @@ func (l *Log) removeExcept(firsts []uint64) error {
 		if first, _ := parseName(name); slices.Contains(firsts, first) {
 			continue
 		}
-		if err := l.o.FS.Remove(filepath.Join(l.o.Dir, name)); err != nil {
-			return errs.New(errs.Unavailable, "seglog: remove %s from %s: %w", name, l.o.Dir, err)
+		if err := o.FS.Remove(filepath.Join(o.Dir, name)); err != nil {
+			return errs.New(errs.Unavailable, "seglog: remove %s from %s: %w", name, o.Dir, err)
 		}
 	}
-	return l.syncDirs(l.o.Dir)
+	return syncDirs(o, o.Dir)
 }
 
 // emptyTailHeader checks that the assembled segments are contiguous and returns the header of the empty segment after
 // them.
-func (l *Log) emptyTailHeader(a Assembly) (header, error) {
+func emptyTailHeader(o *Options, a Assembly) (header, error) {
 	h := header{
-		version: Version, shard: l.o.Shard, first: a.Index + 1, segmentBytes: l.o.SegmentBytes, prevTerm: a.Term, kept: a.Index + 1,
+		version: Version, shard: o.Shard, first: a.Index + 1, segmentBytes: o.SegmentBytes, prevTerm: a.Term, kept: a.Index + 1,
 	}
 	if a.Doubt > a.Index {
 		h.doubt = a.Doubt
 	}
 	for i, first := range a.Segments {
-		f, s, err := openSealed(&l.o, segmentName(first))
+		f, s, err := openSealed(o, segmentName(first))
 		if err != nil {
 			return h, err
 		}

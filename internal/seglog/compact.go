@@ -53,19 +53,6 @@ func (l *Log) compacted(old *segment, sp *spare, generation uint64) *tail {
 	return t
 }
 
-// Compacted returns the last index of the newest compacted segment, or 0 if there is none. Entries up to it must not be
-// replicated, because they differ from the originals with the same index and term.
-func (l *Log) Compacted() uint64 { return l.compactedTo.Load() }
-
-// noteCompacted updates Compacted for segments that were loaded or replaced.
-func (l *Log) noteCompacted(all ...*segment) {
-	for _, s := range all {
-		if s.compacted() && s.last > l.compactedTo.Load() {
-			l.compactedTo.Store(s.last)
-		}
-	}
-}
-
 func (s *segment) compacted() bool { return s.head.generation > 0 }
 
 // removedEntry returns the empty entry that is read in place of one that compaction removed.
@@ -79,13 +66,13 @@ func errRemoved(index uint64) error {
 
 // NextLeft returns the first index at or after i whose entry compaction has not removed, or Last()+1 if there is none.
 // It skips removed ranges without reading each entry.
-func (l *Log) NextLeft(i uint64) (uint64, error) {
-	for i <= l.Last() {
-		s, _, err := l.hold(i)
+func (ss *segmentSet) NextLeft(i uint64) (uint64, error) {
+	for i <= ss.Last() {
+		s, _, err := ss.hold(i)
 		if err != nil {
 			return 0, err
 		}
-		next, err := s.nextLeft(&l.cache, i)
+		next, err := s.nextLeft(&ss.cache, i)
 		s.file.done()
 		if err != nil || next <= s.last {
 			return next, err
@@ -120,9 +107,9 @@ func (t *tail) skipRemoved(before uint64) {
 }
 
 // compactedEntries implements segmentEntries for a compacted segment.
-func (l *Log) compactedEntries(s *segment, lo, hi, maxBytes uint64, atLeastOne bool) (out []Entry, bytes uint64, err error) {
+func (ss *segmentSet) compactedEntries(s *segment, lo, hi, maxBytes uint64, atLeastOne bool) (out []Entry, bytes uint64, err error) {
 	for ; lo < hi; lo++ {
-		e, err := l.entryOf(s, new(window), lo, 0)
+		e, err := ss.entryOf(s, new(window), lo, 0)
 		if err != nil {
 			return nil, 0, err
 		}

@@ -3,7 +3,6 @@ package seglog
 import (
 	"crypto/rand"
 	"fmt"
-	"sort"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -86,25 +85,21 @@ type Listener struct {
 // Log is an open segment log. Append, Mark, Truncate, Trim and Close are for a single writer. Prepare, Seal and any
 // number of reads may run concurrently with it.
 type Log struct {
+	segmentSet // serves all reads; the other fields belong to the write side
+
 	o       Options
-	state   atomic.Pointer[state]
-	cache   positionCache
-	files   fileCache
-	failure atomic.Pointer[errs.Error]
-	// compactedTo is the last index of the newest compacted segment.
-	compactedTo atomic.Uint64
+	failure atomic.Pointer[errs.Error] // set once the log is poisoned or closed
 
-	publishing sync.Mutex // held briefly to replace state
-	writing    sync.Mutex // serializes the writer's calls
-	sealing    sync.Mutex // serializes Seal and segment removal; acquire after writing
-	preparing  sync.Mutex // guards next; acquire after writing
+	writing   sync.Mutex // serializes the writer's calls
+	sealing   sync.Mutex // serializes Seal and segment removal; acquire after writing
+	preparing sync.Mutex // guards next; acquire after writing
 
-	tail    *tail
-	next    *spare // a zero-filled file for the next segment, or nil
-	kept    uint64
-	doubt   uint64
-	buf     []byte
-	digests []uint32
+	tail    *tail    // the active segment
+	next    *spare   // a zero-filled file for the next segment, or nil
+	kept    uint64   // the first index of the log, as recorded on disk
+	doubt   uint64   // see Recovery.Doubt
+	buf     []byte   // the encoded batch, reused between writes
+	digests []uint32 // of the entries being appended; see validate
 	closed  bool
 }
 
@@ -145,26 +140,6 @@ func (l *Log) publish() {
 // Shard returns the shard number that seeds the checksums.
 func (l *Log) Shard() uint64 { return l.o.Shard }
 
-// First returns the first retained index, or Last()+1 if the log is empty.
-func (l *Log) First() uint64 { return l.state.Load().first() }
-
-// Last returns the index of the last durable entry, or 0 if there has never been one.
-func (l *Log) Last() uint64 { return l.state.Load().active.last }
-
-// Term returns the term of an entry from First()-1 to Last(). It returns errs.Trimmed below that range and
-// errs.NotFound above it.
-func (l *Log) Term(i uint64) (uint64, error) {
-	s := l.state.Load()
-	if i+1 == s.first() {
-		return s.find(s.first()).head.prevTerm, nil
-	}
-	seg, err := s.holding(i)
-	if err != nil {
-		return 0, err
-	}
-	return termOf(seg.runs, i), nil
-}
-
 // holding returns the segment that contains entry i.
 func (s *state) holding(i uint64) (*segment, error) {
 	if i < s.first() {
@@ -174,16 +149,6 @@ func (s *state) holding(i uint64) (*segment, error) {
 		return nil, errs.New(errs.NotFound, "seglog: entry %d does not exist yet; the last entry is %d", i, s.active.last)
 	}
 	return s.find(i), nil
-}
-
-// SegmentOf returns the first index of the segment that contains entry i or would receive it next, or 0 if i was
-// trimmed.
-func (l *Log) SegmentOf(i uint64) uint64 {
-	s := l.state.Load()
-	if i < s.first() {
-		return 0
-	}
-	return s.find(i).head.first
 }
 
 // Segment describes one segment file.
@@ -196,39 +161,6 @@ type Segment struct {
 	Sealed      bool
 	Generation  uint64
 	Digest      [32]byte // set when sealed; the same on all replicas for one generation
-}
-
-// Segments returns all segments, oldest first. Their number is unbounded, so frequent callers should use Count, From or
-// Segment.
-func (l *Log) Segments() []Segment { return l.From(0) }
-
-// From returns the segments that start at or after index first, oldest first.
-func (l *Log) From(first uint64) []Segment {
-	s := l.state.Load()
-	i := sort.Search(len(s.full), func(i int) bool { return s.full[i].head.first >= first })
-	list := make([]Segment, 0, len(s.full)-i+1)
-	for _, seg := range s.full[i:] {
-		list = append(list, seg.describe())
-	}
-	if s.active.head.first >= first {
-		list = append(list, s.active.describe())
-	}
-	return list
-}
-
-// Segment returns the sealed segment that starts at index first, or false if there is none.
-func (l *Log) Segment(first uint64) (Segment, bool) {
-	s := l.state.Load().at(first)
-	if s == nil || s.foot == nil {
-		return Segment{}, false
-	}
-	return s.describe(), true
-}
-
-// Count returns the number of segments and the number of unsealed ones.
-func (l *Log) Count() (all, unsealed int) {
-	s := l.state.Load()
-	return len(s.full) + 1, len(s.full) + 1 - s.sealed
 }
 
 func (s *segment) describe() Segment {
@@ -246,12 +178,6 @@ func (s *segment) describe() Segment {
 		d.Digest = s.foot.digest
 	}
 	return d
-}
-
-// Bytes returns the total size of the segments, excluding preallocated space.
-func (l *Log) Bytes() int64 {
-	s := l.state.Load()
-	return s.bytes + s.active.end
 }
 
 // Close writes a mark (see [Log.Mark]), unless the log is poisoned, and closes the files. Reads in progress complete

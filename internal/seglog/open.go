@@ -36,8 +36,9 @@ func Open(o Options) (*Log, Recovery, error) {
 	if err := o.normalize(); err != nil {
 		return nil, Recovery{}, err
 	}
-	l := &Log{o: o, kept: 1, files: fileCache{fs: o.FS, limit: cmp.Or(o.OpenFiles, defaultOpen)}}
-	if err := l.prepareDir(); err != nil {
+	l := &Log{o: o, kept: 1}
+	l.segmentSet = segmentSet{dir: o.Dir, files: fileCache{fs: o.FS, limit: cmp.Or(o.OpenFiles, defaultOpen)}}
+	if err := prepareDir(&l.o); err != nil {
 		return nil, Recovery{}, err
 	}
 	dir, err := readSegmentDir(&o, &l.files)
@@ -56,12 +57,12 @@ func Open(o Options) (*Log, Recovery, error) {
 }
 
 // prepareDir creates the directory and removes temporary files left by a crash.
-func (l *Log) prepareDir() error {
-	if err := l.o.FS.MkdirAll(l.o.Dir); err != nil {
-		return errs.New(errs.Unavailable, "seglog: create directory %s: %w", l.o.Dir, err)
+func prepareDir(o *Options) error {
+	if err := o.FS.MkdirAll(o.Dir); err != nil {
+		return errs.New(errs.Unavailable, "seglog: create directory %s: %w", o.Dir, err)
 	}
 	for _, name := range []string{spareName, rewriteName} {
-		if err := l.o.FS.Remove(filepath.Join(l.o.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		if err := o.FS.Remove(filepath.Join(o.Dir, name)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return errs.New(errs.Unavailable, "seglog: remove temporary file: %w", err)
 		}
 	}
@@ -70,7 +71,7 @@ func (l *Log) prepareDir() error {
 
 // create creates and preallocates the first segment.
 func (l *Log) create() (*Log, Recovery, error) {
-	if err := l.syncParents(); err != nil {
+	if err := syncParents(&l.o); err != nil {
 		return nil, Recovery{}, err
 	}
 	h := header{version: Version, shard: l.o.Shard, first: 1, segmentBytes: l.o.SegmentBytes, kept: 1}
@@ -84,13 +85,13 @@ func (l *Log) create() (*Log, Recovery, error) {
 }
 
 // syncParents syncs the ancestors of the log's directory, which may also have just been created.
-func (l *Log) syncParents() error {
-	for at := filepath.Clean(l.o.Dir); ; {
+func syncParents(o *Options) error {
+	for at := filepath.Clean(o.Dir); ; {
 		above := filepath.Dir(at)
 		if above == at {
 			return nil
 		}
-		err := l.o.FS.SyncDir(above)
+		err := o.FS.SyncDir(above)
 		if errors.Is(err, fs.ErrPermission) {
 			return nil // we cannot have created anything in a directory that we may not read
 		}

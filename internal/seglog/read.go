@@ -8,9 +8,9 @@ import (
 
 // hold returns the segment that contains entry i and the entry's file offset. The file stays open until the caller
 // calls done on it.
-func (l *Log) hold(i uint64) (*segment, int64, error) {
+func (ss *segmentSet) hold(i uint64) (*segment, int64, error) {
 	for {
-		s := l.state.Load()
+		s := ss.state.Load()
 		seg, err := s.holding(i)
 		if err != nil {
 			return nil, 0, err
@@ -20,15 +20,15 @@ func (l *Log) hold(i uint64) (*segment, int64, error) {
 			return nil, 0, err
 		}
 		if held {
-			pos, err := seg.position(&l.cache, i)
+			pos, err := seg.position(&ss.cache, i)
 			if err != nil {
 				seg.file.done()
 				return nil, 0, err
 			}
 			return seg, pos, nil
 		}
-		if l.state.Load() == s {
-			return nil, 0, errs.New(errs.Unavailable, "seglog: the log in %s is closed", l.o.Dir)
+		if ss.state.Load() == s {
+			return nil, 0, errs.New(errs.Unavailable, "seglog: the log in %s is closed", ss.dir)
 		}
 		// The segment was replaced concurrently; retry.
 	}
@@ -37,14 +37,14 @@ func (l *Log) hold(i uint64) (*segment, int64, error) {
 // Entries returns the entries in [lo, hi), where hi is at most Last()+1. It returns as many as fit in maxBytes,
 // including headers, but at least one. The entries are verified, and those of one call share newly allocated memory.
 // Possible errors are errs.Trimmed, errs.NotFound and errs.Corrupt.
-func (l *Log) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
-	if hi <= lo || hi-1 > l.Last() {
-		return nil, errs.New(errs.NotFound, "seglog: entries %d to %d are out of range; the last entry is %d", lo, hi, l.Last())
+func (ss *segmentSet) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
+	if hi <= lo || hi-1 > ss.Last() {
+		return nil, errs.New(errs.NotFound, "seglog: entries %d to %d are out of range; the last entry is %d", lo, hi, ss.Last())
 	}
 	var out []Entry
 	var bytes uint64
 	for lo < hi && (len(out) == 0 || bytes < maxBytes) {
-		part, n, err := l.segmentEntries(lo, hi, maxBytes-bytes, len(out) == 0)
+		part, n, err := ss.segmentEntries(lo, hi, maxBytes-bytes, len(out) == 0)
 		if err != nil {
 			return nil, err
 		}
@@ -60,16 +60,16 @@ func (l *Log) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 
 // segmentEntries reads entries from a single segment. If the first does not fit, it returns none unless atLeastOne is
 // set.
-func (l *Log) segmentEntries(lo, hi, maxBytes uint64, atLeastOne bool) (out []Entry, bytes uint64, err error) {
-	s, pos, err := l.hold(lo)
+func (ss *segmentSet) segmentEntries(lo, hi, maxBytes uint64, atLeastOne bool) (out []Entry, bytes uint64, err error) {
+	s, pos, err := ss.hold(lo)
 	if err != nil {
 		return nil, 0, err
 	}
 	defer s.file.done()
 	if s.compacted() {
-		return l.compactedEntries(s, lo, min(hi, s.last+1), maxBytes, atLeastOne)
+		return ss.compactedEntries(s, lo, min(hi, s.last+1), maxBytes, atLeastOne)
 	}
-	next, end, err := l.span(s, lo, min(hi, s.last+1), pos, maxBytes)
+	next, end, err := ss.span(s, lo, min(hi, s.last+1), pos, maxBytes)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -78,7 +78,7 @@ func (l *Log) segmentEntries(lo, hi, maxBytes uint64, atLeastOne bool) (out []En
 		return nil, 0, err
 	}
 	for ; lo < next; lo++ {
-		e, err := l.entryOf(s, &w, lo, 0)
+		e, err := ss.entryOf(s, &w, lo, 0)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -94,9 +94,9 @@ func (l *Log) segmentEntries(lo, hi, maxBytes uint64, atLeastOne bool) (out []En
 
 // span returns a range of about maxBytes that starts with entry lo at offset pos. It returns the index after the range
 // and the range's end offset.
-func (l *Log) span(s *segment, lo, hi uint64, pos int64, maxBytes uint64) (next uint64, end int64, err error) {
+func (ss *segmentSet) span(s *segment, lo, hi uint64, pos int64, maxBytes uint64) (next uint64, end int64, err error) {
 	n := sort.Search(int(hi-lo), func(i int) bool {
-		p, perr := s.position(&l.cache, lo+uint64(i))
+		p, perr := s.position(&ss.cache, lo+uint64(i))
 		if perr != nil {
 			err = perr
 		}
@@ -106,13 +106,13 @@ func (l *Log) span(s *segment, lo, hi uint64, pos int64, maxBytes uint64) (next 
 	if err != nil || next > s.last {
 		return next, s.end, err
 	}
-	end, err = s.position(&l.cache, next)
+	end, err = s.position(&ss.cache, next)
 	return next, end, err
 }
 
 // entryOf reads one entry through w. The entry's data aliases the window.
-func (l *Log) entryOf(s *segment, w *window, index uint64, ahead int64) (Entry, error) {
-	pos, err := s.position(&l.cache, index)
+func (ss *segmentSet) entryOf(s *segment, w *window, index uint64, ahead int64) (Entry, error) {
+	pos, err := s.position(&ss.cache, index)
 	if err != nil {
 		return Entry{}, err
 	}
@@ -129,8 +129,8 @@ func (l *Log) entryOf(s *segment, w *window, index uint64, ahead int64) (Entry, 
 // ReadRecord reads the record at offset off in the data of entry index. If size is the exact payload size, it needs
 // only one read. The payload uses buf if that is large enough. Possible errors are errs.Trimmed, errs.NotFound and
 // errs.Corrupt.
-func (l *Log) ReadRecord(index uint64, off, size uint32, buf []byte) (kind byte, payload []byte, err error) {
-	s, pos, err := l.hold(index)
+func (ss *segmentSet) ReadRecord(index uint64, off, size uint32, buf []byte) (kind byte, payload []byte, err error) {
+	s, pos, err := ss.hold(index)
 	if err != nil {
 		return 0, nil, err
 	}

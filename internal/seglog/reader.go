@@ -9,22 +9,22 @@ const (
 // Reader reads records and entries through a read-ahead buffer, so that neighboring ones need no further file read. A
 // Reader is not safe for concurrent use, but many can run concurrently with each other and the writer.
 type Reader struct {
-	l      *Log
-	w      window
-	limit  int   // maximum window size, except for larger entries
-	ahead  int   // size of the next read-ahead
-	lo, hi int64 // range of the previous access in the file
-	onFile *file
+	segments *segmentSet
+	w        window
+	limit    int   // maximum window size, except for larger entries
+	ahead    int   // size of the next read-ahead
+	lo, hi   int64 // range of the previous access in the file
+	onFile   *file
 }
 
 // NewReader returns a reader whose buffer grows up to window bytes during sequential access.
-func (l *Log) NewReader(window int) *Reader {
-	return &Reader{l: l, limit: max(window, nearBytes)}
+func (ss *segmentSet) NewReader(window int) *Reader {
+	return &Reader{segments: ss, limit: max(window, nearBytes)}
 }
 
 // Record is like Log.ReadRecord. The payload is valid until the next call.
 func (r *Reader) Record(index uint64, off, size uint32) (kind byte, payload []byte, err error) {
-	s, pos, err := r.l.hold(index)
+	s, pos, err := r.segments.hold(index)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -87,7 +87,7 @@ func (r *Reader) readRange(s *segment, lo, hi int64) (from, to int64) {
 // Entry reads a whole entry, whose data is valid until the next call. Sequential calls read the file in window-sized
 // chunks.
 func (r *Reader) Entry(index uint64) (Entry, error) {
-	s, pos, err := r.l.hold(index)
+	s, pos, err := r.segments.hold(index)
 	if err != nil {
 		return Entry{}, err
 	}
@@ -98,7 +98,7 @@ func (r *Reader) Entry(index uint64) (Entry, error) {
 	if _, ok := r.w.holds(s.file, pos, EntryHeader); !ok {
 		r.adjustEntryReadAhead(s, pos)
 	}
-	e, err := r.l.entryOf(s, &r.w, index, int64(r.ahead))
+	e, err := r.segments.entryOf(s, &r.w, index, int64(r.ahead))
 	r.lo, r.hi = pos, pos+EntryHeader+int64(len(e.Data))
 	return e, err
 }

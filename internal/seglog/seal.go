@@ -66,18 +66,3 @@ func (l *Log) seal(seg *segment) (*segment, error) {
 	sealed.foot, sealed.runs, sealed.pos = loaded, loaded.runs, nil
 	return &sealed, nil
 }
-
-// replace publishes a new view of a full segment to readers.
-func (l *Log) replace(seg *segment) {
-	l.publishing.Lock()
-	defer l.publishing.Unlock()
-	s := l.state.Load()
-	l.noteCompacted(seg)
-	full := slices.Clone(s.full)
-	for i := range full {
-		if full[i].head.first == seg.head.first {
-			full[i] = seg
-		}
-	}
-	l.state.Store(newState(full, s.active))
-}

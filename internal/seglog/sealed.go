@@ -6,20 +6,6 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Behind returns the first index of the segment n positions before the active one, or of an older segment if earlier
-// ones are unsealed. All entries before it are committed and sealed. The call is cheap.
-func (l *Log) Behind(n int) uint64 {
-	s := l.state.Load()
-	i := max(len(s.full)-n, 0)
-	for i > 0 && s.full[i-1].foot == nil {
-		i--
-	}
-	if i == len(s.full) {
-		return s.active.head.first
-	}
-	return s.full[i].head.first
-}
-
 // Name returns the file name of the segment that starts at index first.
 func Name(first uint64) string { return segmentName(first) }
 
@@ -83,7 +69,7 @@ func ReadSealed(o Options, first, index uint64) (Entry, error) {
 	if index < first || index > s.last {
 		return Entry{}, errs.New(errs.NotFound, "seglog: entry %d is not in %s", index, s.name)
 	}
-	return (&Log{o: o}).entryOf(s, new(window), index, 0)
+	return new(segmentSet).entryOf(s, new(window), index, 0)
 }
 
 // SoundPrefix returns the end of the last intact batch in a sealed segment file that is incomplete or was corrupted in
@@ -165,13 +151,6 @@ func (l *Log) Replace(first uint64, from string) error {
 	}
 	_ = old.file.release()
 	return nil
-}
-
-func (l *Log) sealedAt(first uint64) (*segment, error) {
-	if s := l.state.Load().at(first); s != nil && s.foot != nil {
-		return s, nil
-	}
-	return nil, errs.New(errs.Invalid, "seglog: no sealed segment starts at entry %d", first)
 }
 
 // checkReplacement checks that the file in directory from has the same entries as the segment that it replaces.

@@ -42,7 +42,7 @@ func (l *Log) DropPassed() error {
 			return errs.New(errs.Unavailable, "seglog: remove expired segment %s: %w", name, err)
 		}
 	}
-	if err := l.syncDirs(l.o.Dir); err != nil {
+	if err := syncDirs(&l.o, l.o.Dir); err != nil {
 		return err
 	}
 	l.kept = max(l.kept, first)

@@ -1,8 +1,6 @@
 package seglog
 
 import (
-	"slices"
-
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
@@ -32,13 +30,6 @@ func (l *Log) Trim(before uint64) error {
 	}
 	l.dropFirst(n)
 	return l.removeAll(s.full[:n])
-}
-
-func (l *Log) dropFirst(n int) {
-	l.publishing.Lock()
-	defer l.publishing.Unlock()
-	s := l.state.Load()
-	l.state.Store(newState(slices.Clone(s.full[n:]), s.active))
 }
 
 // removeAll removes files that are no longer visible to readers. After a crash, Open removes the rest.
