@@ -21,8 +21,8 @@
 //     address of all traffic. A recreated directory is a different peer.
 //   - A group is a Raft group: 0 for the cluster metadata, or else the number of a shard.
 //   - A class is a kind of traffic with its own connection; see [Class].
-//   - A link is the outbound state for one peer. It has a lane for each class of Raft messages, and a forwarder each for
-//     commits and commands.
+//   - A link is the outbound state for one peer. It has a lane for each class of Raft messages, and a forwarder each
+//     for commits and commands.
 //   - A lane is a bounded queue of Raft messages with the gRPC stream that sends them.
 //   - A commit is an atomic append of events. A command is a request that an entity's handler turns into a commit.
 //   - A frame is one gRPC message, which batches several Raft messages, calls or replies.

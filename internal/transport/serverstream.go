@@ -23,8 +23,8 @@ type serverStream struct {
 	once   sync.Once
 }
 
-// openServerStream starts a server-streaming call and waits until the peer accepts it or ctx ends. The stream outlives ctx, and
-// ends when it or its link is closed.
+// openServerStream starts a server-streaming call and waits until the peer accepts it or ctx ends. The stream outlives
+// ctx, and ends when it or its link is closed.
 func (t *Transport) openServerStream(ctx context.Context, to uint64, class Class, method string, q any) (*serverStream, error) {
 	l, err := t.requireLink(to)
 	if err != nil {
