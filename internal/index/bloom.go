@@ -16,6 +16,7 @@ const (
 // bloom is a blocked Bloom filter over stream hashes.
 type bloom []uint64
 
+// blockWords is the number of 64-bit words in a filter block.
 const blockWords = filterBlock / 8
 
 // filterBlocks returns the number of blocks in a filter for n streams.
@@ -23,8 +24,10 @@ func filterBlocks(n int) uint32 {
 	return uint32((n*filterBits + filterBlock*8 - 1) / (filterBlock * 8))
 }
 
+// newBloom returns an empty filter with the given number of blocks.
 func newBloom(blocks uint32) bloom { return make(bloom, int(blocks)*blockWords) }
 
+// block returns the block that holds all the bits of a hash.
 func (b bloom) block(hash uint64) []uint64 {
 	blocks := uint64(len(b) / blockWords)
 	at := (hash >> 32) * blocks >> 32 * blockWords
@@ -34,6 +37,7 @@ func (b bloom) block(hash uint64) []uint64 {
 // spread derives the probe bits from a hash. They are independent of the bits that select the block.
 func spread(hash uint64) uint64 { return hash * 0x9e3779b97f4a7c15 }
 
+// add inserts a stream hash.
 func (b bloom) add(hash uint64) {
 	block := b.block(hash)
 	for i, h := 0, spread(hash); i < filterProbes; i, h = i+1, h>>9 {
@@ -55,6 +59,7 @@ func (b bloom) has(hash uint64) bool {
 	return true
 }
 
+// appendBytes appends the stored form of the filter.
 func (b bloom) appendBytes(dst []byte) []byte {
 	for _, w := range b {
 		dst = binary.LittleEndian.AppendUint64(dst, w)

@@ -20,6 +20,7 @@ type Built struct {
 	Bytes int64
 }
 
+// writeCategory labels the index's writes in Pebble's file system statistics.
 const writeCategory = vfs.DiskWriteCategory("gesta-index")
 
 // Build sorts a segment's frozen table and atomically writes it to a synced file. The same events always produce the
@@ -36,6 +37,7 @@ func (ix *Index) Build(segment uint64, file string) (Built, error) {
 	return ix.buildFrom(t, file, began)
 }
 
+// buildFrom writes the frozen table t to file and notifies the listener. began is the start of the reported duration.
 func (st *store) buildFrom(t *table, file string, began time.Time) (Built, error) {
 	b := &builder{t: t}
 	size, err := st.writeTable(file, b)
@@ -78,6 +80,7 @@ func (st *store) writeTable(file string, b *builder) (int64, error) {
 	return info.Size(), nil
 }
 
+// syncDir makes the creation, renaming and removal of files in dir durable.
 func syncDir(fs vfs.FS, dir string) error {
 	d, err := fs.OpenDir(dir)
 	if err != nil {
@@ -104,12 +107,13 @@ type builder struct {
 	long       []uint32 // streams whose postings have separate keys, by number
 }
 
+// write writes all keys of the table to w. The steps run in the order of their key kinds, as an SSTable requires.
 func (b *builder) write(w *sstable.Writer) error {
 	b.w = w
 	ids := b.ids()
 	b.describe(ids)
 	for _, step := range []func() error{
-		b.mark, b.topicNames, b.terms, b.streams, b.states, b.postings, b.runs, b.locations,
+		b.summary, b.topicNames, b.terms, b.streams, b.states, b.postings, b.runs, b.locations,
 		func() error { return b.buckets(ids) },
 		b.filter,
 	} {
@@ -120,6 +124,7 @@ func (b *builder) write(w *sstable.Writer) error {
 	return nil
 }
 
+// describe computes the table's layout and numbers its topics. ids holds the table's sorted IDs.
 func (b *builder) describe(ids []keyed) {
 	b.layout = layout{
 		SegmentSummary: b.t.summary(), ids: uint64(len(ids)), streams: uint64(b.t.streams.len()),
@@ -145,6 +150,7 @@ func (b *builder) describe(ids []keyed) {
 	}
 }
 
+// compareNames orders topic names by length and then lexically, which is their order in stream keys.
 func compareNames(x, y string) int {
 	if len(x) != len(y) {
 		return compare(uint64(len(x)), uint64(len(y)))
@@ -158,10 +164,12 @@ func compareNames(x, y string) int {
 	return 0
 }
 
+// put writes one key, which must sort after the previous one.
 func (b *builder) put(key, value []byte) error { return b.w.Set(key, value) }
 
-func (b *builder) mark() error {
-	b.key = appendKey(b.key[:0], b.t.segment, kindMark)
+// summary writes the table's first key, which holds the segment summary and the layout.
+func (b *builder) summary() error {
+	b.key = appendKey(b.key[:0], b.t.segment, kindSummary)
 	return b.put(b.key, b.layout.append(b.value[:0]))
 }
 
@@ -210,6 +218,8 @@ func (b *builder) streams() error {
 	return nil
 }
 
+// entry returns the block entry for s, which is stream i of the table. It encodes a short stream's postings into
+// *inline, and queues a long stream for builder.postings.
 func (b *builder) entry(i uint32, s *streamRow, inline *[]byte) streamEntry {
 	h := b.t.headOf(s)
 	e := streamEntry{count: uint64(s.count), gaps: s.gaps, lastRevision: h.Revision, lastOffset: h.Offset - b.t.base}
@@ -235,6 +245,7 @@ func (b *builder) collect(s *streamRow) {
 	}
 }
 
+// postings writes the postings of the streams that are too long to store them inline.
 func (b *builder) postings() error {
 	for number, i := range b.long {
 		s := b.t.streams.at(i)
@@ -252,6 +263,7 @@ func (b *builder) postings() error {
 	return nil
 }
 
+// runs writes the offsets of each topic and frequent term, as runs of consecutive offsets.
 func (b *builder) runs() error {
 	var runs []run
 	for number, rows := range b.lists {
@@ -274,6 +286,7 @@ func (b *builder) runs() error {
 	return nil
 }
 
+// locations writes the record location and recorded time of every event, in offset order.
 func (b *builder) locations() error {
 	var scratch [locationsPerChunk * chunksPerKey]location
 	var chunks []byte
@@ -293,6 +306,7 @@ func (b *builder) locations() error {
 	return nil
 }
 
+// buckets writes the IDs, which must be sorted by hash, with one key for each hash bucket.
 func (b *builder) buckets(ids []keyed) error {
 	bits := b.layout.idBits
 	for at := 0; at < len(ids); {
@@ -309,6 +323,7 @@ func (b *builder) buckets(ids []keyed) error {
 	return nil
 }
 
+// filter writes the Bloom filter over all streams that have events or snapshots in the segment.
 func (b *builder) filter() error {
 	f := newBloom(b.layout.filterBlocks)
 	for i := range b.t.streams.len() {

@@ -13,10 +13,13 @@ type chunks[T any] struct {
 	n    uint32
 }
 
+// len returns the number of elements.
 func (c *chunks[T]) len() uint32 { return c.n }
 
+// at returns a pointer to element i, which stays valid as the list grows.
 func (c *chunks[T]) at(i uint32) *T { return &c.list[i>>chunkBits][i&(chunkLen-1)] }
 
+// push appends an element and returns its position.
 func (c *chunks[T]) push(v T) uint32 {
 	if c.n&(chunkLen-1) == 0 {
 		c.list = append(c.list, make([]T, chunkLen))
@@ -34,11 +37,14 @@ type slots struct {
 	n     int
 }
 
+// newSlots returns a hash table that holds the expected number of positions without growing.
 func newSlots(expected int) slots {
 	size := 1 << bits.Len(uint(max(expected, 48)*8/7))
 	return slots{words: make([]uint64, size)}
 }
 
+// word packs the high 32 bits of a hash and a list position into a hash table word. It is never 0, which marks a free
+// slot.
 func word(hash uint64, i uint32) uint64 { return hash&^0xffffffff | uint64(i+1) }
 
 // put inserts position i under hash. hashOf returns the hashes of existing positions when the table grows.
@@ -50,6 +56,7 @@ func (s *slots) put(hash uint64, i uint32, hashOf func(uint32) uint64) {
 	s.n++
 }
 
+// place stores the word w in the first free slot for hash, using linear probing.
 func (s *slots) place(w, hash uint64) {
 	mask := uint64(len(s.words) - 1)
 	at := hash & mask
@@ -59,6 +66,7 @@ func (s *slots) place(w, hash uint64) {
 	s.words[at] = w
 }
 
+// grow doubles the table. hashOf returns the full hash of the element at a position.
 func (s *slots) grow(hashOf func(uint32) uint64) {
 	old := s.words
 	s.words = make([]uint64, 2*len(old))

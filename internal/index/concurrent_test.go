@@ -182,7 +182,7 @@ func readList(t *testing.T, ix *Index, known []Event, n int) {
 
 // reloadFilters must not report corruption for a segment that is being ingested at the same time.
 func reloadFilters(t *testing.T, ix *Index, _ []Event, _ int) {
-	if err := ix.fitFilters(); err != nil {
+	if err := ix.rebalanceFilters(); err != nil {
 		t.Error(err)
 	}
 }

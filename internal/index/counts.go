@@ -59,12 +59,14 @@ func (k *counter) between(m *mergedTable) bool {
 	return len(k.topic) > 0 && m.covers[0].LastTime >= k.times[0] && m.lastTime() < k.times[k.next]
 }
 
+// rest completes the count for the times that are later than every visited segment.
 func (k *counter) rest() {
 	for i := k.next; i < len(k.times); i++ {
 		k.before[i] = k.sum
 	}
 }
 
+// table adds the events of an active table to the count.
 func (k *counter) table(t *table) {
 	m := t.summary()
 	for i := k.next; i < len(k.times); i++ {
@@ -91,6 +93,7 @@ func (t *table) before(topic []byte, at int64) uint64 {
 	return uint64(sort.Search(len(rows), func(i int) bool { return t.rows.at(rows[i]).time >= at }))
 }
 
+// segment adds the events of an ingested segment to the count.
 func (k *counter) segment(s *segment) error {
 	k.growing = false
 	if s.LastTime < k.times[0] {
@@ -160,7 +163,8 @@ func (c *cursor) search(s *segment, lo, hi uint64, t int64) (uint64, error) {
 	return p.offset, err
 }
 
-// rank counts the events before an offset, in one list or in the whole segment.
+// rank counts a segment's events before an offset: those of the counter's topic, which has the given number in this
+// segment, or all of them.
 func (k *counter) rank(c *cursor, s *segment, number uint32, offset uint64) (uint64, error) {
 	if len(k.topic) > 0 {
 		return c.rankRuns(s, number, offset)
@@ -171,6 +175,7 @@ func (k *counter) rank(c *cursor, s *segment, number uint32, offset uint64) (uin
 	return c.rankAll(s, offset)
 }
 
+// rankRuns counts the events before an offset in the list of runs with the given number.
 func (c *cursor) rankRuns(s *segment, number uint32, offset uint64) (uint64, error) {
 	c.key = appendNumbered(c.key[:0], s.Segment, kindRun, number, offset)
 	v, ok, err := c.atOrBefore(c.key, keyHead+4)

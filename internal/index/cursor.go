@@ -44,6 +44,7 @@ func (st *store) cursor() (*cursor, error) {
 	}
 }
 
+// close closes the iterator.
 func (c *cursor) close() { _ = c.it.Close() } // the operation that hit an error has already returned it
 
 // release returns the cursor to the pool, or closes it if it has failed.
@@ -59,6 +60,7 @@ func (c *cursor) release() {
 	}
 }
 
+// closeCursors closes all idle cursors.
 func (st *store) closeCursors() {
 	for {
 		select {
@@ -82,6 +84,7 @@ func (c *cursor) value(prefix []byte) ([]byte, bool, error) {
 	return v, err == nil, c.failed(err)
 }
 
+// failed classifies a read error; see store.failed.
 func (c *cursor) failed(err error) error { return c.store.failed(err) }
 
 // get reads one key.
@@ -147,7 +150,7 @@ func (c *cursor) ids(s *segment, hash uint64, dst []uint64) ([]uint64, error) {
 	if !ok {
 		return dst, err
 	}
-	dst, err = findIDs(dst, v, s.FirstOffset, s.idWidth, printOf(hash, s.idBits))
+	dst, err = findIDs(dst, v, s.FirstOffset, s.idWidth, fingerprintOf(hash, s.idBits))
 	return dst, c.failed(err)
 }
 

@@ -7,6 +7,27 @@
 // of many segments (merge.go). Start with index.go and view.go. DESIGN.md describes the format, crash safety and
 // performance.
 //
+// # Terms
+//
+//   - A segment is one file of the log, identified by the index of its first entry. An entry holds the records of one
+//     or more events.
+//   - An offset is an event's position in the shard, and a revision its position in its stream. A stream is the events
+//     with one topic and key. Its head is the revision and offset of its last event.
+//   - A posting is a reference to one event: its offset, its revision and the location of its record. A run is a range
+//     of consecutive offsets.
+//   - A term is an event type or a tag, as in a search index. It is unrelated to Raft terms.
+//   - A state is a snapshot of an entity, stored in the log with its events.
+//   - An active table is the in-memory index of one segment. It is frozen once it receives no more events. Names with
+//     "sealed" refer to ingested segments, whose tables are in Pebble.
+//   - A segment's summary holds its offset range, time range and event count; see [SegmentSummary].
+//   - A merged table is a file that maps each stream of several adjacent segments to its head and its segments. Its
+//     streams are grouped in buckets, and each bucket has a line: 64 bytes with its location and a Bloom filter.
+//   - A view is an immutable list of the tables that readers can see.
+//   - The ID window is an in-memory filter over the IDs of the most recent events, used to detect duplicates.
+//   - Retention drops whole segments from the start of the log; the front is the first offset that remains. Compaction
+//     rewrites a segment without some of its events, and increases its generation. A removal record is the log entry
+//     that orders either.
+//
 // # Guarantees
 //
 //   - Every added event is found by every kind of lookup, in log order, whether its segment is active, ingested or

@@ -16,6 +16,7 @@ type input struct {
 	bad bool
 }
 
+// uvarint decodes an unsigned varint.
 func (in *input) uvarint() uint64 {
 	if len(in.b) > 0 && in.b[0] < 0x80 {
 		v := in.b[0]
@@ -31,6 +32,7 @@ func (in *input) uvarint() uint64 {
 	return v
 }
 
+// bytes returns the next n bytes, which alias the value.
 func (in *input) bytes(n uint64) []byte {
 	if n > uint64(len(in.b)) {
 		in.fail()
@@ -41,6 +43,7 @@ func (in *input) bytes(n uint64) []byte {
 	return b
 }
 
+// byte decodes one byte.
 func (in *input) byte() byte {
 	if b := in.bytes(1); b != nil {
 		return b[0]
@@ -48,6 +51,7 @@ func (in *input) byte() byte {
 	return 0
 }
 
+// uint64 decodes a big-endian 64-bit number.
 func (in *input) uint64() uint64 {
 	if b := in.bytes(8); b != nil {
 		return binary.BigEndian.Uint64(b)
@@ -55,8 +59,10 @@ func (in *input) uint64() uint64 {
 	return 0
 }
 
+// fail marks the value as malformed and discards the rest of it.
 func (in *input) fail() { in.bad, in.b = true, nil }
 
+// err returns errMalformed if any read has failed.
 func (in *input) err() error {
 	if in.bad {
 		return errMalformed

@@ -21,9 +21,9 @@ type Finder struct {
 	q           Query
 	types, tags []uint64
 	or          []uint64 // the hash of OrType
-	in          locator
+	in          locator  // finds the segments of the query's stream, if it has one
 	backwards   bool
-	at, whole   uint64
+	at, whole   uint64 // the next offset to examine, and the end of the range left to the caller
 	plan        plan
 	of          *segment // the segment that plan is for
 }
@@ -86,13 +86,14 @@ func (f *Finder) nextSegment(v *view) segmentRef {
 	if u.none() {
 		u = v.from(0)
 	}
-	for !u.none() && u.mark().LastOffset < f.at {
+	for !u.none() && u.summary().LastOffset < f.at {
 		u = v.from(u.number() + 1)
 	}
 	return u
 }
 
-func (u segmentRef) mark() SegmentSummary {
+// summary returns the summary of the segment's current contents.
+func (u segmentRef) summary() SegmentSummary {
 	if u.sealed != nil {
 		return u.sealed.SegmentSummary
 	}
@@ -113,6 +114,7 @@ func (f *Finder) skipEvent(offset uint64) {
 	}
 }
 
+// inTable implements Next for an active table, and returns the number of postings that it wrote to dst.
 func (f *Finder) inTable(t *table, dst []Posting) (int, error) {
 	m := t.summary() // read first, so that the plan covers everything up to it
 	list := f.tablePlan(t, m).source()
@@ -162,6 +164,8 @@ func (r *run) take(backwards bool) (offset uint64) {
 	return r.first - 1
 }
 
+// inSegment implements Next for an ingested segment, and returns the number of postings that it wrote to dst. After an
+// error, the Finder's position is unchanged.
 func (f *Finder) inSegment(s *segment, dst []Posting) (int, error) {
 	c, err := f.ix.cursor()
 	if err != nil {

@@ -22,6 +22,7 @@ func IDHash(topic, key, id []byte) uint64 { return hash(hashEvent, topic, key, i
 // CommandHash returns the hash of a command ID, scoped to its stream.
 func CommandHash(topic, key, id []byte) uint64 { return hash(hashCommand, topic, key, id) }
 
+// streamHash returns the hash that identifies a stream in active tables, Bloom filters and the head cache.
 func streamHash(topic, key []byte) uint64 { return hash(hashStream, topic, key, nil) }
 
 // termHash hashes a type or tag. It must be fast, because it runs for every event.

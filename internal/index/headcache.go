@@ -32,19 +32,23 @@ type headCache struct {
 	parts      [headParts]headPart
 }
 
+// headPart is one of the partitions of a headCache, with its own lock and memory budget. It is a hash table that points
+// into a ring of pages. An entry in a page is laid out as: topic length u8, key length u16, use bit u8, revision u64,
+// offset u64, topic, key.
 type headPart struct {
 	mu      sync.Mutex
 	budget  int
 	words   []uint64 // 32 hash bits, then the entry's page and offset plus one
-	n       int
+	n       int      // number of words in use
 	pages   [][]byte
-	oldest  int // the next page to evict; the one before it is being filled
-	filled  bool
+	oldest  int  // the next page to evict; the one before it is being filled
+	filled  bool // the budget is exhausted, so pages are reused
 	evicted bool // an entry was evicted or did not fit
 
 	hits, misses uint64
 }
 
+// newHeadCache returns an empty cache that uses at most budget bytes.
 func newHeadCache(budget int64) *headCache {
 	h := &headCache{}
 	for i := range h.parts {
@@ -54,6 +58,7 @@ func newHeadCache(budget int64) *headCache {
 	return h
 }
 
+// part returns the partition for a stream hash.
 func (h *headCache) part(hash uint64) *headPart { return &h.parts[hash%headParts] }
 
 // get returns a stream's cached head, or false if the cache cannot answer.
@@ -171,12 +176,14 @@ func (h *headCache) measure(m *Metrics) {
 	}
 }
 
+// bytes returns the partition's memory use.
 func (p *headPart) bytes() int { return len(p.words)*8 + len(p.pages)*headPage }
 
 // fingerprint32 returns the hash bits that a word stores. They also select the slot, so words can be moved without
 // reading their entries.
 func fingerprint32(hash uint64) uint64 { return hash >> 32 }
 
+// find returns the bytes that start with a stream's entry, or nil if it is not cached.
 func (p *headPart) find(hash uint64, topic, key []byte) []byte {
 	if at, ok := p.slot(hash, topic, key); ok {
 		return p.entry(uint32(p.words[at]) - 1)
@@ -184,6 +191,7 @@ func (p *headPart) find(hash uint64, topic, key []byte) []byte {
 	return nil
 }
 
+// slot returns the position of a stream's word in the hash table, or false if it is not cached.
 func (p *headPart) slot(hash uint64, topic, key []byte) (uint64, bool) {
 	mask := uint64(len(p.words) - 1)
 	for at := fingerprint32(hash) & mask; p.words[at] != 0; at = (at + 1) & mask {
@@ -195,21 +203,25 @@ func (p *headPart) slot(hash uint64, topic, key []byte) (uint64, bool) {
 	return 0, false
 }
 
+// isHead reports whether the cache entry e belongs to the given stream.
 func isHead(e, topic, key []byte) bool {
 	t, k := headNames(e)
 	return bytes.Equal(k, key) && bytes.Equal(t, topic)
 }
 
+// headNames returns the topic and key of a cache entry. They alias it.
 func headNames(e []byte) (topic, key []byte) {
 	t := headFixed + int(e[0])
 	k := t + int(binary.LittleEndian.Uint16(e[1:]))
 	return e[headFixed:t], e[t:k]
 }
 
+// headLen returns the size of the cache entry at the start of e.
 func headLen(e []byte) int {
 	return headFixed + int(e[0]) + int(binary.LittleEndian.Uint16(e[1:]))
 }
 
+// entry returns the bytes that start at a position, which is the page number times headPage plus the offset.
 func (p *headPart) entry(at uint32) []byte { return p.pages[at/headPage][at%headPage:] }
 
 // insert creates an entry for a stream that has none. It returns nil if the entry cannot fit in the budget at all.
@@ -230,6 +242,8 @@ func (p *headPart) insert(hash uint64, topic, key []byte) []byte {
 	return e
 }
 
+// link adds the entry at a position to the hash table. If the table is full, it grows within the budget, or else pages
+// are evicted.
 func (p *headPart) link(hash uint64, at uint32) {
 	for p.n >= len(p.words)/8*7 {
 		if p.bytes()+len(p.words)*8 <= p.budget {
@@ -243,6 +257,7 @@ func (p *headPart) link(hash uint64, at uint32) {
 	p.n++
 }
 
+// placeWord stores w in the first free slot for its hash bits, using linear probing.
 func placeWord(words []uint64, w uint64) {
 	mask := uint64(len(words) - 1)
 	at := (w >> 32) & mask
@@ -252,6 +267,7 @@ func placeWord(words []uint64, w uint64) {
 	words[at] = w
 }
 
+// grow doubles the hash table.
 func (p *headPart) grow() {
 	words := make([]uint64, 2*len(p.words))
 	for _, w := range p.words {
@@ -284,11 +300,13 @@ func (p *headPart) filling() int {
 	return (p.oldest + len(p.pages) - 1) % len(p.pages)
 }
 
+// fits reports whether an entry of this size fits in the page being filled.
 func (p *headPart) fits(size int) bool {
 	f := p.filling()
 	return f >= 0 && len(p.pages[f])+size <= headPage
 }
 
+// append reserves size zeroed bytes in the page being filled, and returns their position.
 func (p *headPart) append(size int) uint32 {
 	f := p.filling()
 	at := len(p.pages[f])
@@ -331,6 +349,7 @@ func (p *headPart) reclaim() {
 	p.restore(kept)
 }
 
+// restore reinserts the entries that survived an eviction, and clears their use bits.
 func (p *headPart) restore(kept []byte) {
 	for len(kept) > 0 {
 		e := kept[:headLen(kept)]

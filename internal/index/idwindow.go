@@ -35,6 +35,7 @@ type idWindow struct {
 	order []uint8 // slots in use, oldest span first
 }
 
+// idPart is one partition of an idWindow: a sorted list of words (see wordOf) with its own lock.
 type idPart struct {
 	mu    sync.RWMutex
 	words []uint32
@@ -47,8 +48,10 @@ type span struct {
 	last     uint64 // last offset
 }
 
+// newIDWindow returns an empty window that covers the given number of recent events.
 func newIDWindow(events uint64) *idWindow { return &idWindow{window: events} }
 
+// wordOf packs the 24 hash bits after the partition bits, and the slot of a span, into one word.
 func wordOf(hash uint64, slot uint8) uint32 { return uint32(hash<<windowBits>>40)<<8 | uint32(slot) }
 
 // candidates appends the segments that may contain an ID, oldest first. A miss touches two cache lines.
@@ -127,6 +130,8 @@ func (h *segmentHashes) takePart(dst []uint32, part int, slot uint8) []uint32 {
 	return dst
 }
 
+// replace makes the window refer to s instead of an earlier version of the same segment. It returns false if the window
+// does not contain that segment.
 func (w *idWindow) replace(s *segment) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -167,6 +172,7 @@ func (w *idWindow) maxSegments() int {
 	return max(maxSpanSegments, all/spanSegmentDivisor)
 }
 
+// free returns the slot for a new span. Slots are used in a cycle.
 func (w *idWindow) free() uint8 {
 	if len(w.order) == 0 {
 		return 0
@@ -203,9 +209,9 @@ func (p *idPart) merge(more []uint32, dead *[windowSlots]bool) {
 	p.words = mergeWords(p.words, more)
 }
 
-// mergeWords merges the sorted slice more into the sorted slice words and returns the result. It works from the back,
-// and shifts the existing elements between two insertion points with a single copy, because more is usually much
-// shorter.
+// mergeWords merges the sorted slice more into the sorted slice words and returns the result. Both hold ID window
+// entries; see wordOf. It works from the back, and shifts the existing elements between two insertion points with a
+// single copy, because more is usually much shorter.
 func mergeWords(words, more []uint32) []uint32 {
 	end := len(words)
 	words = append(words, more...)

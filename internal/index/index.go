@@ -76,6 +76,7 @@ type Listener struct {
 	Ingested func(SegmentSummary, time.Duration)
 }
 
+// defaultIDWindow is the default for Options.IDWindow.
 const defaultIDWindow = 10_000_000
 
 // Index is the index of one shard. Begin, Add, AddCommand and Reset must be called from one goroutine. Build and Ingest
@@ -92,7 +93,7 @@ type Index struct {
 	current    *table        // the table that Add writes to; used only by the goroutine that calls Add
 
 	ingestMu sync.Mutex // held while Pebble has a table that the view lacks
-	saved    uint64     // the store version that the summary file reflects; see saveMarks
+	saved    uint64     // the store version that the summary file reflects; see saveSummaries
 	width    int        // number of tables per merge
 }
 
@@ -127,11 +128,12 @@ func (ix *Index) Add(events []Event) {
 	}
 }
 
-// AddCommand indexes a command ID under the offset of its commit's first event, from which Locate finds the entry. Call
-// it after Add for that commit. The location of the command's own record is not stored, because the whole entry is
-// read.
+// AddCommand indexes the hash of a command ID (see CommandHash), so that a retried command can be recognized. offset is
+// that of its commit's first event, from which Locate finds the log entry. Call it after Add for that commit. The Loc
+// argument is unused, because the whole entry is read.
 func (ix *Index) AddCommand(hash uint64, _ Loc, offset uint64) { ix.current.addCommand(hash, offset) }
 
+// mergeNew appends the elements of more that are not in dst yet.
 func mergeNew(dst, more []uint64) []uint64 {
 next:
 	for _, m := range more {

@@ -59,7 +59,7 @@ func wrapNoSpace(err error) error {
 	return err
 }
 
-// verify checks every block of a table file and reads its mark.
+// verify checks every block of a table file and reads its summary.
 func (st *store) verify(number uint64, file string) (*segment, error) {
 	f, err := st.fs.Open(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -68,14 +68,16 @@ func (st *store) verify(number uint64, file string) (*segment, error) {
 	if err != nil {
 		return nil, err
 	}
-	s, err := readMark(number, f)
+	s, err := readSummary(number, f)
 	if err != nil {
 		return nil, errs.New(errs.Corrupt, "index table %s is corrupt or has an unsupported version, and must be rebuilt: %w", file, err).With("file", file)
 	}
 	return s, nil
 }
 
-func readMark(number uint64, f vfs.File) (*segment, error) {
+// readSummary verifies the block checksums of the table file f, checks that it belongs to the segment with this number,
+// and returns its metadata. It closes f.
+func readSummary(number uint64, f vfs.File) (*segment, error) {
 	readable, err := sstable.NewSimpleReadable(f)
 	if err != nil {
 		return nil, errors.Join(err, f.Close())
@@ -94,7 +96,7 @@ func readMark(number uint64, f vfs.File) (*segment, error) {
 	}
 	defer it.Close()
 	kv := it.First()
-	if kv == nil || string(kv.K.UserKey) != string(appendKey(nil, number, kindMark)) {
+	if kv == nil || string(kv.K.UserKey) != string(appendKey(nil, number, kindSummary)) {
 		return nil, fmt.Errorf("table does not belong to segment %d", number)
 	}
 	v, _, err := kv.Value(nil)

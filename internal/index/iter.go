@@ -66,6 +66,7 @@ func (it *Iter) nextSegment(v *view, number uint64) (segmentRef, error) {
 	return v.withTopic(it.q.topic, number, it.q.backwards), nil
 }
 
+// nextForward fills dst from the first segment, at or after the current one, that has postings left.
 func (it *Iter) nextForward(v *view, dst []Posting) (int, error) {
 	for number := it.segment; ; number = it.segment + 1 {
 		u, err := it.nextSegment(v, number)
@@ -84,6 +85,7 @@ func (it *Iter) nextForward(v *view, dst []Posting) (int, error) {
 	}
 }
 
+// nextBackward fills dst from the last segment, at or before the current one, that has postings left.
 func (it *Iter) nextBackward(v *view, dst []Posting) (int, error) {
 	for number := it.segment; ; number = it.segment - 1 {
 		u, err := it.nextSegment(v, number)
@@ -111,6 +113,8 @@ func (it *Iter) nextBackward(v *view, dst []Posting) (int, error) {
 	return 0, nil
 }
 
+// positionOf returns the position of a posting in the unit of it.from: its revision for a stream, or its offset for a
+// topic.
 func (it *Iter) positionOf(p *Posting) uint64 {
 	if it.stream {
 		return p.Revision
@@ -152,6 +156,7 @@ func (it *Iter) seek(v *view) error {
 	return nil
 }
 
+// seekOffset finds the starting segment of a topic iteration.
 func (it *Iter) seekOffset(v *view) {
 	u := v.holding(it.from)
 	switch {
@@ -194,6 +199,7 @@ func (c *cursor) streamPostings(s *segment, q *streamQuery, from uint64, dst []P
 	return c.locate(s, between(c.postingBuf, from, q.backwards), q.backwards, dst)
 }
 
+// reverse reverses the postings in place.
 func reverse(s []relPosting) {
 	for i, j := 0, len(s)-1; i < j; i, j = i+1, j-1 {
 		s[i], s[j] = s[j], s[i]

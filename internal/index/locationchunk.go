@@ -41,13 +41,14 @@ func appendLocations(dst []byte, segment uint64, p []location) []byte {
 	}
 	dst = appendColumn(dst, all)
 	for i := range all {
-		all[i] = leap(p, i)
+		all[i] = recordGap(p, i)
 	}
 	return appendColumn(dst, all)
 }
 
-// leap returns the gap between an event's record and the previous one in the same entry, or the start of the entry.
-func leap(p []location, i int) uint64 {
+// recordGap returns the gap between an event's record and the previous one in the same entry, or the start of the
+// entry.
+func recordGap(p []location, i int) uint64 {
 	if i == 0 || p[i].loc.Entry != p[i-1].loc.Entry {
 		return uint64(p[i].loc.Off)
 	}
@@ -59,6 +60,8 @@ type locationChunk struct {
 	p []location
 }
 
+// decode decodes the output of appendLocations. segment is the segment's first entry, and first is the chunk's first
+// offset.
 func (c *locationChunk) decode(segment, first uint64, value []byte) error {
 	in := input{b: value}
 	n := in.uvarint()
@@ -91,6 +94,8 @@ func (c *locationChunk) decode(segment, first uint64, value []byte) error {
 	return in.err()
 }
 
+// records decodes the sizes and byte offsets of the chunk's records. all is a scratch buffer with one element per
+// event.
 func (c *locationChunk) records(in *input, all []uint64) {
 	in.column(all)
 	for i, size := range all {
@@ -119,6 +124,7 @@ func (c *locationChunk) from(offset uint64) (location, bool) {
 	return c.p[sort.Search(len(c.p), func(i int) bool { return c.p[i].offset >= offset })], true
 }
 
+// find returns the event at exactly this offset.
 func (c *locationChunk) find(offset uint64) (location, bool) {
 	p, ok := c.from(offset)
 	return p, ok && p.offset == offset
@@ -131,6 +137,7 @@ type column struct {
 	b      []byte
 }
 
+// columnOf skips over a column of n numbers and returns it undecoded.
 func (in *input) columnOf(n uint64) (c column) {
 	c.width, c.lowest = uint64(in.byte()), in.uvarint()
 	if c.b = in.bytes(c.width * n); c.width > 8 {
@@ -139,6 +146,7 @@ func (in *input) columnOf(n uint64) (c column) {
 	return c
 }
 
+// at returns value i.
 func (c *column) at(i uint64) uint64 {
 	b := c.b[i*c.width:]
 	if len(b) >= 8 {

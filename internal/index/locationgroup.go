@@ -73,6 +73,7 @@ func (g *locationGroup) holds(s *segment, offset uint64) bool {
 	return g.of == s && g.from <= offset && offset <= g.to
 }
 
+// decode decodes the loaded chunk, unless that is already done.
 func (g *locationGroup) decode() error {
 	if g.decoded {
 		return nil

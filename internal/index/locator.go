@@ -81,6 +81,8 @@ func (h *locator) nextInMerged(v *view, i int, backwards bool) (next int, ok boo
 	return first + len(m.covers), false, nil
 }
 
+// load looks up the stream in the merged table m, unless the result for m is cached. Afterwards h.in lists the segments
+// that contain it.
 func (h *locator) load(m *mergedTable) error {
 	if h.of == m {
 		return nil

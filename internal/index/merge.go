@@ -27,8 +27,8 @@ type mergeJob struct {
 	segments []*segment
 	at       int // position of the first table in view.merged
 	tables   []*mergedTable
-	dropped  int // dropped segments under the first table
-	front    uint64
+	dropped  int    // dropped segments under the first table
+	front    uint64 // offset of the first retained event
 }
 
 // toMerge returns the next merge job, or false if there is none. Unmerged segments have priority, because lookups must
@@ -73,9 +73,9 @@ func similar(tables []*mergedTable) []*mergedTable {
 //
 // It returns errs.NoSpace if the disk is too full and errs.Corrupt if an input is corrupt.
 func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
-	ix.saveMarks(marksSaveChanges)
+	ix.saveSummaries(summarySaveChanges)
 	if ix.dropOutdated() {
-		if err := ix.fitFilters(); err != nil {
+		if err := ix.rebalanceFilters(); err != nil {
 			return false, err
 		}
 	}
@@ -102,7 +102,7 @@ func (ix *Index) Merge(stop <-chan struct{}) (bool, error) {
 	for _, old := range job.tables {
 		_ = ix.fs.Remove(old.path) // readers have it open; if this fails, the next Open removes it
 	}
-	return true, ix.fitFilters()
+	return true, ix.rebalanceFilters()
 }
 
 // dropOutdated discards the first merged table in which half of the segments have since been compacted, and all later

@@ -52,7 +52,7 @@ func grow(t *testing.T, segments int, merge bool) *grown {
 	}
 	t.Cleanup(func() { ok(t, g.ix.Close()) })
 	<-g.ix.warm.done
-	g.ix.wantHeads()
+	g.ix.startLoadingHeads()
 	<-g.ix.warm.heads
 	return g
 }

@@ -19,7 +19,7 @@ type mergedTable struct {
 	path string
 	file vfs.File
 	size int64
-	mergedMark
+	mergedFooter
 	data    []byte // the memory-mapped file; nil if it cannot be mapped
 	buffers sync.Pool
 }
@@ -28,12 +28,14 @@ type mergedTable struct {
 // an attacker cannot construct a collision.
 type streamID struct{ hi, lo uint64 }
 
+// identify returns the streamID of a stream.
 func identify(topic, key []byte) streamID {
 	var buf [512]byte
 	sum := sha256.Sum256(append(append(append(buf[:0], byte(len(topic))), topic...), key...))
 	return streamID{binary.BigEndian.Uint64(sum[:]), binary.BigEndian.Uint64(sum[8:])}
 }
 
+// less reports whether id sorts before o.
 func (id streamID) less(o streamID) bool { return id.hi < o.hi || id.hi == o.hi && id.lo < o.lo }
 
 // mergedStream is a merged table's entry for a stream.
@@ -44,6 +46,7 @@ type mergedStream struct {
 	in     []uint32 // segments with its events or snapshots, ascending, relative to the table's first
 }
 
+// append appends the encoded entry: the ID, the length of the rest, the head, and the delta-encoded segments.
 func (h *mergedStream) append(dst []byte) []byte {
 	dst = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(dst, h.id.hi), h.id.lo)
 	var buf [64]byte
@@ -61,8 +64,10 @@ func (h *mergedStream) append(dst []byte) []byte {
 	return append(binary.AppendUvarint(dst, uint64(len(body))), body...)
 }
 
+// idBytes is the encoded size of a streamID.
 const idBytes = 16
 
+// readID decodes the streamID at the start of b.
 func readID(b []byte) streamID {
 	return streamID{binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:])}
 }
@@ -92,8 +97,10 @@ const (
 	bucketAt = 40
 )
 
+// castagnoli is the CRC-32C table for merged tables and the summary file.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+// lineOf returns the number of a stream's line in a merged table with the given number of lines.
 func lineOf(id streamID, lines uint32) uint32 { return uint32((id.hi >> 32) * uint64(lines) >> 32) }
 
 // probes calls f with each of the stream's filter bits, and reports whether f returned true for all.
@@ -106,10 +113,12 @@ func (id streamID) probes(f func(at uint64) bool) bool {
 	return true
 }
 
+// lineHas reports whether the line's Bloom filter may contain the stream.
 func lineHas(line []byte, id streamID) bool {
 	return id.probes(func(at uint64) bool { return line[at/8]>>(at%8)&1 != 0 })
 }
 
+// lineIntact reports whether the line's checksum is valid.
 func lineIntact(line []byte) bool {
 	return crc32.Checksum(line[:lineSum], castagnoli) == binary.LittleEndian.Uint32(line[lineSum:])
 }
@@ -197,4 +206,5 @@ func bucketIn(line []byte) (at int64, n int) {
 	return int64(w & (1<<bucketAt - 1)), int(w >> bucketAt)
 }
 
+// lineBytes returns the total size of the table's lines.
 func (m *mergedTable) lineBytes() int64 { return int64(m.lines) * lineBytes }

@@ -14,20 +14,22 @@ type mergeSource struct {
 	base    uint32 // position of its first segment in the output table
 	dropped uint32 // number of its segments that were dropped; they end before offset front
 	front   uint64
-	in      input
+	in      input                  // the undecoded rest of the current chunk
 	more    func() ([]byte, error) // returns the next chunk; nil if there is only one
-	at      mergedStream
+	at      mergedStream           // the current stream
 	ended   bool
 }
 
+// next advances to the next stream that occurs in a retained segment, or sets ended.
 func (s *mergeSource) next() error {
 	for {
-		if err := s.read(); err != nil || s.ended || s.dropped == 0 || s.at.forget(s.dropped, s.front) {
+		if err := s.read(); err != nil || s.ended || s.dropped == 0 || s.at.dropSegments(s.dropped, s.front) {
 			return err
 		}
 	}
 }
 
+// read decodes the next stream into s.at, or sets ended.
 func (s *mergeSource) read() error {
 	for len(s.in.b) == 0 {
 		if s.more == nil {
@@ -53,8 +55,8 @@ func (s *mergeSource) read() error {
 	return s.at.decode(body)
 }
 
-// forget removes the first dropped segments from a stream's entry. It returns false if no segment remains.
-func (h *mergedStream) forget(dropped uint32, front uint64) bool {
+// dropSegments removes the first dropped segments from a stream's entry. It returns false if no segment remains.
+func (h *mergedStream) dropSegments(dropped uint32, front uint64) bool {
 	n := 0
 	for _, i := range h.in {
 		if i >= dropped {
@@ -203,7 +205,7 @@ func (c *cursor) eachState(s *segment, f func(topic, key []byte)) error {
 		if _, inRange, err := c.value(prefix); err != nil || !inRange {
 			return err
 		}
-		f(cutState(c.it.Key()))
+		f(splitStateKey(c.it.Key()))
 	}
 	return c.failed(c.it.Error())
 }

@@ -22,8 +22,10 @@ const (
 	mergedStreamBytes = 32
 )
 
+// errStopped is returned when the stop channel of a merge is closed.
 var errStopped = errors.New("merge canceled")
 
+// stopped returns errStopped if the merge has been canceled.
 func (w *mergeWriter) stopped() error {
 	select {
 	case <-w.stop:
@@ -57,18 +59,19 @@ func (st *store) writeMerged(stop <-chan struct{}, path string, job mergeJob) er
 }
 
 // mergeWriter writes a merged table: the streams in ID order, then the lines, whose number depends on the stream count,
-// then the mark. It does not hold the streams or lines in memory.
+// then the footer. It does not hold the streams or lines in memory.
 type mergeWriter struct {
-	store *store
-	stop  <-chan struct{}
-	path  string
-	buf   *bufio.Writer
-	mark  mergedMark
+	store  *store
+	stop   <-chan struct{}
+	path   string
+	buf    *bufio.Writer
+	footer mergedFooter
 }
 
+// write writes and flushes the whole merged table for a job.
 func (w *mergeWriter) write(job mergeJob) error {
 	for _, s := range job.segments {
-		w.mark.covers = append(w.mark.covers, s.SegmentSummary)
+		w.footer.covers = append(w.footer.covers, s.SegmentSummary)
 	}
 	from, err := w.sources(job)
 	if err != nil {
@@ -80,7 +83,7 @@ func (w *mergeWriter) write(job mergeJob) error {
 	if err := w.lines(); err != nil {
 		return err
 	}
-	if _, err := w.buf.Write(w.mark.append(nil)); err != nil {
+	if _, err := w.buf.Write(w.footer.append(nil)); err != nil {
 		return err
 	}
 	return w.buf.Flush()
@@ -88,7 +91,7 @@ func (w *mergeWriter) write(job mergeJob) error {
 
 // sources returns the merge inputs, oldest first, and sums their topic counts.
 func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
-	w.mark.topics = map[string]uint64{}
+	w.footer.topics = map[string]uint64{}
 	var from []*mergeSource
 	base := uint32(0)
 	c, err := w.store.cursor()
@@ -115,7 +118,7 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 		if err := w.stopped(); err != nil {
 			return nil, err
 		}
-		b, err := c.sortedByID(s, w.mark.topics)
+		b, err := c.sortedByID(s, w.footer.topics)
 		if err != nil {
 			return nil, err
 		}
@@ -130,18 +133,19 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 func (w *mergeWriter) addTopics(c *cursor, m *mergedTable, left []*segment, recount bool) error {
 	if !recount {
 		for name, n := range m.topics {
-			w.mark.topics[name] += n
+			w.footer.topics[name] += n
 		}
 		return nil
 	}
 	for _, s := range left {
-		if err := c.eachTopic(s, func(name []byte, events uint64) { w.mark.topics[string(name)] += events }); err != nil {
+		if err := c.eachTopic(s, func(name []byte, events uint64) { w.footer.topics[string(name)] += events }); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// streams merges the inputs and writes one entry for each stream, in ID order.
 func (w *mergeWriter) streams(from []*mergeSource) error {
 	for _, s := range from {
 		if err := s.next(); err != nil {
@@ -151,7 +155,7 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 	var h mergedStream
 	var raw []byte
 	for {
-		if w.mark.streams%stopCheckInterval == 0 {
+		if w.footer.streams%stopCheckInterval == 0 {
 			if err := w.stopped(); err != nil {
 				return err
 			}
@@ -167,8 +171,8 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 		if _, err := w.buf.Write(raw); err != nil {
 			return err
 		}
-		w.mark.streams++
-		w.mark.linesAt += int64(len(raw))
+		w.footer.streams++
+		w.footer.linesAt += int64(len(raw))
 	}
 }
 
@@ -179,18 +183,18 @@ func (w *mergeWriter) lines() error {
 		return err
 	}
 	defer f.Close()
-	w.mark.lines = uint32((w.mark.streams + lineStreams - 1) / lineStreams)
-	in := bufio.NewReaderSize(io.NewSectionReader(f, 0, w.mark.linesAt), mergeBuffer)
+	w.footer.lines = uint32((w.footer.streams + lineStreams - 1) / lineStreams)
+	in := bufio.NewReaderSize(io.NewSectionReader(f, 0, w.footer.linesAt), mergeBuffer)
 	var bucket []byte
 	at := int64(0)
-	for i := range w.mark.lines {
+	for i := range w.footer.lines {
 		if i%stopCheckInterval == 0 {
 			if err := w.stopped(); err != nil {
 				return err
 			}
 		}
 		var line [lineBytes]byte
-		if bucket, err = readBucket(in, bucket[:0], i, w.mark.lines, &line); err != nil {
+		if bucket, err = readBucket(in, bucket[:0], i, w.footer.lines, &line); err != nil {
 			return err
 		}
 		if len(bucket) >= 1<<(64-bucketAt) || at >= 1<<bucketAt {

@@ -46,6 +46,7 @@ func Open(o Options) (*Index, error) {
 	return ix, nil
 }
 
+// open opens the directory, loads the summaries of its tables, and starts loading the caches in the background.
 func (ix *Index) open() error {
 	if _, err := ix.fs.Stat(ix.fs.PathJoin(ix.o.Dir, discardFile)); err == nil {
 		return errDiscard
@@ -70,7 +71,7 @@ func (ix *Index) open() error {
 	return nil
 }
 
-// findSegments loads the mark of every ingested segment.
+// findSegments loads the summary of every ingested segment.
 func (st *store) findSegments() ([]*segment, error) {
 	it, err := st.db.NewIterWithContext(context.Background(), nil)
 	if err != nil {
@@ -78,12 +79,12 @@ func (st *store) findSegments() ([]*segment, error) {
 	}
 	defer it.Close()
 	var sealed []*segment
-	saved := st.savedMarks()
+	saved := st.savedSummaries()
 	err = st.ingestedTables(func(id tableID, number uint64) error {
 		s := saved[id]
 		if s == nil || s.Segment != number {
 			s = &segment{}
-			if !it.SeekGE(appendKey(nil, number, kindMark)) {
+			if !it.SeekGE(appendKey(nil, number, kindSummary)) {
 				return errors.Join(it.Error(), errMalformed)
 			}
 			v, err := it.ValueAndErr()
@@ -93,13 +94,13 @@ func (st *store) findSegments() ([]*segment, error) {
 			if err := s.decode(number, v); err != nil {
 				return err
 			}
-			st.version.Add(1) // make saveMarks rewrite the file
+			st.version.Add(1) // make saveSummaries rewrite the file
 		}
 		sealed = append(sealed, s)
 		return nil
 	})
 	if len(sealed) == 0 && err == nil && !st.o.ReadOnly {
-		err = st.dropMarks()
+		err = st.dropSummaries()
 	}
 	return sealed, err
 }
@@ -139,6 +140,7 @@ func Remove(fs vfs.FS, dir string) error {
 	return fs.RemoveAll(dir)
 }
 
+// openFailed adds an error code and a remedy to a failure of Open.
 func openFailed(dir string, err error) error {
 	switch {
 	case errors.Is(err, errInUse):
@@ -165,7 +167,7 @@ func (ix *Index) Reset() error {
 // Close closes the index. No other call may be in progress.
 func (ix *Index) Close() error {
 	ix.warm.close()
-	ix.saveMarks(1)
+	ix.saveSummaries(1)
 	var err error
 	for _, m := range ix.view.Load().merged {
 		err = errors.Join(err, m.file.Close())

@@ -10,9 +10,12 @@ import (
 // default scheduler's goroutine, which polls ten times per second.
 type noCompactions struct{}
 
+// Register implements pebble.CompactionScheduler.
 func (noCompactions) Register(int, pebble.DBForCompaction) {}
 func (noCompactions) Unregister()                          {}
 func (noCompactions) UpdateGetAllowedWithoutPermission()   {}
+
+// TrySchedule denies every compaction.
 func (noCompactions) TrySchedule() (bool, pebble.CompactionGrantHandle) {
 	return false, nil
 }

@@ -185,7 +185,7 @@ func TestCompactedUnderMerged(t *testing.T) {
 // TestMarkVersion checks that a table has the newer version only if its segment has removals, so that a downgrade
 // rebuilds as little as possible.
 func TestMarkVersion(t *testing.T) {
-	for want, past := range map[byte]Past{markVersion: {}, compactedMark: {Removal: 7}} {
+	for want, past := range map[byte]Past{tableVersion: {}, compactedTableVersion: {Removal: 7}} {
 		if got := (&layout{SegmentSummary: SegmentSummary{Past: past}}).append(nil)[0]; got != want {
 			t.Errorf("%+v has version %d, want %d", past, got, want)
 		}

@@ -5,9 +5,9 @@ import (
 	"sync"
 )
 
-// sealedCaches answers the two lookups that every append makes in the ingested segments: a stream's head, and whether an
-// ID is a duplicate. It owns the head cache, the ID window and the loading of Bloom filters, each of which has its own
-// lock, and the goroutines that fill them after Open. On a miss it reads the store.
+// sealedCaches answers the two lookups that every append makes in the ingested segments: a stream's head, and whether
+// an ID is a duplicate. It owns the head cache, the ID window and the loading of Bloom filters, each of which has its
+// own lock, and the goroutines that fill them after Open. On a miss it reads the store.
 type sealedCaches struct {
 	store *store
 	views *viewHolder
@@ -24,7 +24,7 @@ func (sc *sealedCaches) SealedHead(topic, key []byte) (Head, bool, error) {
 	hash, v := streamHash(topic, key), sc.views.view.Load()
 	h, ok := sc.heads.get(hash, topic, key)
 	if !ok {
-		sc.wantHeads()
+		sc.startLoadingHeads()
 		generation := sc.heads.generation.Load()
 		var err error
 		if h, err = sc.coldHead(v, hash, topic, key); err != nil {
@@ -88,6 +88,7 @@ func (sc *sealedCaches) SealedIDs(hash uint64, dst []uint64) ([]uint64, error) {
 	return sc.idsIn(in, hash, dst)
 }
 
+// idsIn appends the retained offsets that the given segments store under an ID hash.
 func (sc *sealedCaches) idsIn(in []*segment, hash uint64, dst []uint64) ([]uint64, error) {
 	c, err := sc.store.cursor()
 	if err != nil {
@@ -115,7 +116,7 @@ func (sc *sealedCaches) updateCaches(s *segment) error {
 		return err
 	}
 	sc.ids.add(segmentHashes{s, hashes})
-	return sc.fitFilters()
+	return sc.rebalanceFilters()
 }
 
 // cacheHeads copies the heads of a table's streams to the head cache, since they are the most likely to be requested.
@@ -126,8 +127,9 @@ func (sc *sealedCaches) cacheHeads(t *table, generation uint64) {
 	}
 }
 
-// fitFilters keeps the filters of unmerged segments in memory, newest first, within the budget, and unloads the others.
-func (sc *sealedCaches) fitFilters() error {
+// rebalanceFilters keeps the filters of unmerged segments in memory, newest first, within the budget, and unloads the
+// others.
+func (sc *sealedCaches) rebalanceFilters() error {
 	sc.filterMu.Lock()
 	defer sc.filterMu.Unlock()
 	v, left := sc.views.view.Load(), sc.store.o.HeadsCacheBytes/2
@@ -149,6 +151,7 @@ func (sc *sealedCaches) fitFilters() error {
 	return nil
 }
 
+// filterBytes returns the memory use of the loaded Bloom filters.
 func (sc *sealedCaches) filterBytes() (n int64) {
 	v := sc.views.view.Load()
 	for _, s := range v.sealed[v.covered:] {
@@ -159,6 +162,7 @@ func (sc *sealedCaches) filterBytes() (n int64) {
 	return n
 }
 
+// loadFilter reads a segment's Bloom filter into memory, unless it is already loaded.
 func (c *cursor) loadFilter(s *segment) error {
 	if s.filter.Load() != nil {
 		return nil

@@ -30,6 +30,7 @@ func (b *builder) sortedStreams() []uint32 {
 	return sorted
 }
 
+// sortKeys sorts streams of one topic by key. The value of each item is a stream's position in t.streams.
 func (t *table) sortKeys(keys []keyed) []keyed {
 	if len(keys) < 2 {
 		return keys
@@ -100,6 +101,7 @@ func radixSort(keys []keyed) []keyed {
 	return keys
 }
 
+// prefix64 returns the first 8 bytes of b, padded with zeros, as a number that sorts like them.
 func prefix64(b []byte) uint64 {
 	var p [8]byte
 	copy(p[:], b)

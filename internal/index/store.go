@@ -57,6 +57,7 @@ func (st *store) openDB() error {
 	return nil
 }
 
+// closeDB closes the idle cursors and the database, and releases the block cache and the directory lock.
 func (st *store) closeDB() error {
 	st.closeCursors()
 	err := st.guarded(st.db.Close)
@@ -64,6 +65,7 @@ func (st *store) closeDB() error {
 	return errors.Join(err, st.lock.Close())
 }
 
+// pebbleOptions configures Pebble for ingestion only: no write-ahead log and no compactions.
 func (st *store) pebbleOptions(cache *pebble.Cache) *pebble.Options {
 	o := &pebble.Options{
 		FS: st.fs, Cache: cache, FormatMajorVersion: format, DisableWAL: true, ReadOnly: st.o.ReadOnly,
@@ -87,6 +89,7 @@ func tableOptions() sstable.WriterOptions {
 	return o.MakeWriterOptions(6, format.MaxTableFormat())
 }
 
+// readerOptions returns the options for reading a table file outside the database.
 func readerOptions() sstable.ReaderOptions {
 	o := &pebble.Options{FormatMajorVersion: format}
 	o.EnsureDefaults()
@@ -118,6 +121,7 @@ func (st *store) markCorrupt(reason error) {
 	}
 }
 
+// writeDiscardFile creates the marker file that makes the next Open discard the index.
 func (st *store) writeDiscardFile() {
 	if f, err := st.fs.Create(st.fs.PathJoin(st.o.Dir, discardFile), writeCategory); err == nil {
 		// if the marker is lost, the corruption is detected again

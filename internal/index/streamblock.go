@@ -38,8 +38,10 @@ type blockWriter struct {
 	last []byte
 }
 
+// reset starts a new block.
 func (w *blockWriter) reset() { w.buf, w.last = w.buf[:0], w.last[:0] }
 
+// add appends a stream. It stores only the part of the key that differs from the previous key.
 func (w *blockWriter) add(key []byte, e *streamEntry) {
 	shared := commonPrefix(w.last, key)
 	w.buf = binary.AppendUvarint(w.buf, uint64(shared))
@@ -65,6 +67,7 @@ func (w *blockWriter) add(key []byte, e *streamEntry) {
 	}
 }
 
+// commonPrefix returns the length of the longest common prefix of a and b.
 func commonPrefix(a, b []byte) int {
 	n := min(len(a), len(b))
 	for i := range n {
@@ -82,8 +85,10 @@ type blockReader struct {
 	entry streamEntry
 }
 
+// reset positions the reader before the first stream of a block.
 func (r *blockReader) reset(block []byte) { r.in, r.key = input{b: block}, r.key[:0] }
 
+// next decodes the next stream. It returns false at the end, or if the block is malformed; see r.in.err.
 func (r *blockReader) next() bool {
 	if len(r.in.b) == 0 {
 		return false
@@ -165,6 +170,8 @@ func appendPostings(dst []byte, postings []relPosting, gaps bool) []byte {
 	return dst
 }
 
+// readPostings appends the postings that appendPostings encoded. first is the revision from the key, and gaps is the
+// stream's flag of that name.
 func readPostings(dst []relPosting, value []byte, first uint64, gaps bool) ([]relPosting, error) {
 	in := input{b: value}
 	n := in.uvarint()

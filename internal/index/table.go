@@ -48,6 +48,7 @@ type row struct {
 	stream     uint32
 }
 
+// streamRow is one stream in an active table. Its events form a linked list of rows.
 type streamRow struct {
 	hash               uint64
 	firstRevision      uint64
@@ -59,8 +60,10 @@ type streamRow struct {
 	gaps               bool // the revisions in this table are not contiguous
 }
 
+// commandRow is the hash of a command ID, with the offset of the first event of its commit.
 type commandRow struct{ hash, offset uint64 }
 
+// topicRow is one topic in an active table, with its rows in offset order and the number of its streams.
 type topicRow struct {
 	name    string
 	rows    []uint32
@@ -85,18 +88,21 @@ func (t *table) rlock() bool {
 	return true
 }
 
+// runlock releases the read lock if rlock acquired it.
 func (t *table) runlock(locked bool) {
 	if locked {
 		t.mu.RUnlock()
 	}
 }
 
+// freeze ends all writes to the table, so that readers no longer need the lock.
 func (t *table) freeze() {
 	t.mu.Lock()
 	t.frozen.Store(true)
 	t.mu.Unlock()
 }
 
+// add indexes events, which become visible to readers together.
 func (t *table) add(events []Event) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -105,6 +111,7 @@ func (t *table) add(events []Event) {
 	}
 }
 
+// addOne indexes one event by stream, topic, ID, type and tags. The caller must hold t.mu.
 func (t *table) addOne(e *Event) {
 	if t.rows.len() == 0 {
 		t.base = e.Offset
@@ -139,6 +146,7 @@ func (t *table) chain(s *streamRow, i uint32, e *Event) {
 	s.count++
 }
 
+// newStream adds the stream of e, which has the given hash, and returns its position in t.streams.
 func (t *table) newStream(hash uint64, e *Event) uint32 {
 	topic := t.topicOf(e.Topic)
 	t.topics[topic].streams++
@@ -150,6 +158,7 @@ func (t *table) newStream(hash uint64, e *Event) uint32 {
 	return si
 }
 
+// topicOf returns the position of a topic in t.topics, and adds the topic if necessary.
 func (t *table) topicOf(name []byte) uint32 {
 	if n := len(t.topics); n > 0 && t.topics[n-1].name == string(name) {
 		return uint32(n - 1)
@@ -163,6 +172,7 @@ func (t *table) topicOf(name []byte) uint32 {
 	return i
 }
 
+// addCommand indexes the hash of a command ID under the offset of its commit's first event.
 func (t *table) addCommand(hash, offset uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -170,6 +180,7 @@ func (t *table) addCommand(hash, offset uint64) {
 	t.byID.put(hash, i|commandBit, t.idHash)
 }
 
+// idHash returns the ID hash of the event or command at a position from t.byID.
 func (t *table) idHash(i uint32) uint64 {
 	if i&commandBit != 0 {
 		return t.commands.at(i &^ commandBit).hash
@@ -177,6 +188,7 @@ func (t *table) idHash(i uint32) uint64 {
 	return t.rows.at(i).hash
 }
 
+// findStream returns the position of a stream in t.streams, or false if the table has no events of it.
 func (t *table) findStream(hash uint64, topic, key []byte) (uint32, bool) {
 	mask := uint64(len(t.byStream.words) - 1)
 	for at := hash & mask; t.byStream.words[at] != 0; at = (at + 1) & mask {
@@ -188,11 +200,13 @@ func (t *table) findStream(hash uint64, topic, key []byte) (uint32, bool) {
 	return 0, false
 }
 
+// isStream reports whether stream i has this topic and key.
 func (t *table) isStream(i uint32, topic, key []byte) bool {
 	s := t.streams.at(i)
 	return bytes.Equal(t.key(s), key) && t.topics[s.topic].name == string(topic)
 }
 
+// key returns a stream's key, which must not be modified.
 func (t *table) key(s *streamRow) []byte { return t.keys.at(s.key, int(s.keyLen)) }
 
 // arena stores short byte strings in pieces that never move.
@@ -201,6 +215,7 @@ type arena struct{ pieces [][]byte }
 // pieceBits limits a piece, and therefore a string, to 64 KiB, far more than the longest key.
 const pieceBits = 16
 
+// add copies b into the arena and returns its position.
 func (a *arena) add(b []byte) uint32 {
 	n := len(a.pieces)
 	if n == 0 || len(a.pieces[n-1])+len(b) > cap(a.pieces[n-1]) {
@@ -212,6 +227,7 @@ func (a *arena) add(b []byte) uint32 {
 	return uint32(n-1)<<pieceBits | uint32(at)
 }
 
+// at returns the n bytes at a position that add returned.
 func (a *arena) at(pos uint32, n int) []byte {
 	at := int(pos & (1<<pieceBits - 1))
 	return a.pieces[pos>>pieceBits][at : at+n : at+n]

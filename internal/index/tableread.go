@@ -2,6 +2,7 @@ package index
 
 import "sort"
 
+// head returns a stream's last event in this table, without its time, or false if it has none.
 func (t *table) head(hash uint64, topic, key []byte) (Head, bool) {
 	defer t.runlock(t.rlock())
 	si, ok := t.findStream(hash, topic, key)
@@ -29,6 +30,7 @@ func (t *table) ids(hash uint64, dst []uint64) []uint64 {
 	return dst
 }
 
+// idOffset returns the offset of the event or command at a position from t.byID.
 func (t *table) idOffset(i uint32) uint64 {
 	if i&commandBit != 0 {
 		return t.commands.at(i &^ commandBit).offset
@@ -36,10 +38,12 @@ func (t *table) idOffset(i uint32) uint64 {
 	return t.base + uint64(t.rows.at(i).offset)
 }
 
+// loc returns the location of a row's record in the log.
 func (t *table) loc(r *row) Loc {
 	return Loc{Entry: t.segment + uint64(r.entry), Off: r.off, Size: r.size}
 }
 
+// posting converts a row to a Posting with its absolute offset and revision.
 func (t *table) posting(r *row) Posting {
 	s := t.streams.at(r.stream)
 	return Posting{Offset: t.base + uint64(r.offset), Revision: s.firstRevision + uint64(r.revision), Loc: t.loc(r)}
@@ -58,6 +62,7 @@ func (t *table) atOffset(offset uint64) uint32 {
 	return uint32(sort.Search(int(n), func(i int) bool { return t.base+uint64(t.rows.at(uint32(i)).offset) >= offset }))
 }
 
+// location returns the record location and recorded time of the event at exactly this offset.
 func (t *table) location(offset uint64) (location, bool) {
 	defer t.runlock(t.rlock())
 	i := t.atOffset(offset)
@@ -121,6 +126,8 @@ func (t *table) startRow(s *streamRow, from uint64, backwards bool) uint32 {
 	return t.walkDown(s.last, want, backwards)
 }
 
+// walkUp follows a stream forward from row i to the relative revision want. If that revision is missing, it returns the
+// next row in the direction of the read.
 func (t *table) walkUp(i, want uint32, backwards bool) uint32 {
 	for t.rows.at(i).revision < want {
 		i = t.rows.at(i).next
@@ -131,6 +138,7 @@ func (t *table) walkUp(i, want uint32, backwards bool) uint32 {
 	return i
 }
 
+// walkDown is like walkUp, but follows the stream backward from row i.
 func (t *table) walkDown(i, want uint32, backwards bool) uint32 {
 	for t.rows.at(i).revision > want {
 		i = t.rows.at(i).prev
@@ -166,6 +174,7 @@ func (t *table) topicRows(topic []byte, from uint64, backwards bool, dst []Posti
 	return n
 }
 
+// topicEvents returns the number of a topic's events in this table.
 func (t *table) topicEvents(topic []byte) uint64 {
 	defer t.runlock(t.rlock())
 	if ti, ok := t.byTopic[string(topic)]; ok {
@@ -174,7 +183,7 @@ func (t *table) topicEvents(topic []byte) uint64 {
 	return 0
 }
 
-// summary returns the segment mark for the table's current contents.
+// summary returns the segment summary for the table's current contents.
 func (t *table) summary() SegmentSummary {
 	defer t.runlock(t.rlock())
 	m := SegmentSummary{Segment: t.segment, Events: uint64(t.rows.len()), Past: t.past}

@@ -10,6 +10,7 @@ type termEntry struct {
 	offsets  []byte // if not external: offsets relative to the segment's first
 }
 
+// termExternal is the flag, in the low bit of a term's encoded count, for offsets that are stored under separate keys.
 const termExternal = 1
 
 // append encodes the entry. step is the difference between its hash and the previous hash in the block.
@@ -63,6 +64,7 @@ func (e *termEntry) runs(base uint64) ([]run, error) {
 	return runs, in.err()
 }
 
+// appendTermKey appends the key of the term block whose last term has this hash.
 func appendTermKey(dst []byte, segment, hash uint64) []byte {
 	return binary.BigEndian.AppendUint64(appendKey(dst, segment, kindTerm), hash)
 }

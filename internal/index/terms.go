@@ -34,6 +34,7 @@ type termRow struct {
 	more []uint32
 }
 
+// rows returns the rows of the events with this term, in order.
 func (r *termRow) rows() []uint32 {
 	if r.more != nil {
 		return r.more
@@ -58,6 +59,7 @@ func (t *table) addTerms(e *Event, i uint32) {
 	}
 }
 
+// add records that row i has the term with this hash.
 func (s *terms) add(hash uint64, i uint32) {
 	r := s.find(hash)
 	if r == nil {
@@ -76,6 +78,7 @@ func (s *terms) add(hash uint64, i uint32) {
 	s.used += postingCost
 }
 
+// find returns the term with this hash, or nil.
 func (s *terms) find(hash uint64) *termRow {
 	if len(s.by.words) == 0 {
 		return nil
@@ -119,6 +122,8 @@ func (b *builder) terms() error {
 	return nil
 }
 
+// appendTerm appends a term's entry to a block, and queues a frequent term for builder.runs. step is the difference
+// between its hash and the previous one.
 func (b *builder) appendTerm(dst []byte, step uint64, r *termRow) []byte {
 	rows := r.rows()
 	e := termEntry{count: uint64(len(rows))}

@@ -35,6 +35,7 @@ func VerifyTable(fs vfs.FS, file string) error {
 	return nil
 }
 
+// verifyMerged verifies the checksums of a merged table's footer, lines and buckets.
 func verifyMerged(fs vfs.FS, file string) error {
 	m, err := openMerged(fs, file)
 	if err != nil {

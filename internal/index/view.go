@@ -21,24 +21,26 @@ func (s *segment) has(hash uint64) bool {
 
 // view is an immutable snapshot of the readable tables. All its lists are ordered oldest first.
 type view struct {
-	sealed   []*segment              // every ingested segment
-	marks    func() []SegmentSummary // the marks of sealed, computed on demand
-	readable []*segment              // sealed segments with events and no active table; a segment briefly has both
-	active   []*table
-	merged   []*mergedTable // cover a prefix of sealed, in consecutive ranges
-	outdated []int          // per merged table, segments compacted since; if any, its topic counts are wrong
-	covered  int            // number of segments under merged tables; none has an active table
+	sealed    []*segment              // every ingested segment
+	summaries func() []SegmentSummary // the summaries of sealed, computed on demand
+	readable  []*segment              // sealed segments with events and no active table; a segment briefly has both
+	active    []*table
+	merged    []*mergedTable // cover a prefix of sealed, in consecutive ranges
+	outdated  []int          // per merged table, segments compacted since; if any, its topic counts are wrong
+	covered   int            // number of segments under merged tables; none has an active table
 	// dropped is the number of dropped segments under the first merged table. After a Drop, first is the first retained
 	// segment and front the offset of its first event. Nothing earlier is returned to readers.
 	dropped      int
 	first, front uint64
 }
 
+// newView returns a view of the given tables and computes its derived fields. It omits merged tables whose segments
+// have all been dropped.
 func newView(sealed []*segment, active []*table, merged []*mergedTable) *view {
 	for len(merged) > 0 && (len(sealed) == 0 || merged[0].last().Segment < sealed[0].Segment) {
 		merged = merged[1:]
 	}
-	v := &view{sealed: sealed, active: active, merged: merged, marks: sync.OnceValue(func() []SegmentSummary { return marksOf(sealed) })}
+	v := &view{sealed: sealed, active: active, merged: merged, summaries: sync.OnceValue(func() []SegmentSummary { return summariesOf(sealed) })}
 	if len(merged) > 0 {
 		v.dropped = merged[0].before(sealed[0].Segment)
 	}
@@ -56,12 +58,13 @@ func newView(sealed []*segment, active []*table, merged []*mergedTable) *view {
 	return v
 }
 
-func marksOf(all []*segment) []SegmentSummary {
-	marks := make([]SegmentSummary, len(all))
+// summariesOf returns the summaries of the segments.
+func summariesOf(all []*segment) []SegmentSummary {
+	summaries := make([]SegmentSummary, len(all))
 	for i, s := range all {
-		marks[i] = s.SegmentSummary
+		summaries[i] = s.SegmentSummary
 	}
-	return marks
+	return summaries
 }
 
 // changed returns a view with the given tables and the same drop boundary.
@@ -98,6 +101,7 @@ func (v *view) mergedBefore(segment uint64) []*mergedTable {
 	return v.merged[:i:i]
 }
 
+// table returns the active table of a segment, or nil.
 func (v *view) table(segment uint64) *table {
 	for _, t := range v.active {
 		if t.segment == segment {
@@ -140,10 +144,12 @@ func (v *view) exchanged(s *segment) *view {
 	return v.changed(sealed, v.active, v.merged)
 }
 
+// without returns a view without the active table of a segment.
 func (v *view) without(segment uint64) *view {
 	return v.changed(v.sealed, slices.DeleteFunc(slices.Clone(v.active), func(t *table) bool { return t.segment == segment }), v.merged)
 }
 
+// compare returns -1, 0 or 1 if a is less than, equal to or greater than b.
 func compare(a, b uint64) int {
 	switch {
 	case a < b:
@@ -154,6 +160,7 @@ func compare(a, b uint64) int {
 	return 0
 }
 
+// head returns a stream's head from the newest active table that contains the stream.
 func (v *view) head(hash uint64, topic, key []byte) (Head, bool) {
 	for i := len(v.active) - 1; i >= 0; i-- {
 		if h, ok := v.active[i].head(hash, topic, key); ok {
@@ -169,8 +176,10 @@ type segmentRef struct {
 	table  *table
 }
 
+// none reports whether u refers to no segment.
 func (u segmentRef) none() bool { return u.sealed == nil && u.table == nil }
 
+// number returns the segment's number, which is the index of its first log entry.
 func (u segmentRef) number() uint64 {
 	if u.sealed != nil {
 		return u.sealed.Segment
@@ -178,6 +187,7 @@ func (u segmentRef) number() uint64 {
 	return u.table.segment
 }
 
+// pick returns whichever of s and t comes first in the direction of the read. Either may be nil.
 func pick(s *segment, t *table, backwards bool) segmentRef {
 	switch {
 	case s == nil:
@@ -195,7 +205,7 @@ func (v *view) from(segment uint64) segmentRef {
 	return pick(at(v.readable, i), at(v.active, j), false)
 }
 
-// upTo returns the last readable segment at or before segment.
+// upTo returns the last segment at or before segment that is either active, or ingested and not empty.
 func (v *view) upTo(segment uint64) segmentRef {
 	i := sort.Search(len(v.readable), func(i int) bool { return v.readable[i].Segment > segment })
 	j := sort.Search(len(v.active), func(j int) bool { return v.active[j].segment > segment })
@@ -231,6 +241,7 @@ func (v *view) mergedOver(segment uint64) *mergedTable {
 	return at(v.merged, i)
 }
 
+// at returns list[i], or nil if i is out of range.
 func at[T any](list []*T, i int) *T {
 	if i < 0 || i >= len(list) {
 		return nil

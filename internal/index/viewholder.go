@@ -13,12 +13,14 @@ type viewHolder struct {
 	view atomic.Pointer[view]
 }
 
+// change replaces the current view with the result of f.
 func (vh *viewHolder) change(f func(*view) *view) {
 	vh.mu.Lock()
 	vh.view.Store(f(vh.view.Load()))
 	vh.mu.Unlock()
 }
 
+// sealed returns the ingested segment with this number, or nil.
 func (vh *viewHolder) sealed(number uint64) *segment {
 	all := vh.view.Load().sealed
 	i, ok := slices.BinarySearchFunc(all, number, func(s *segment, number uint64) int { return compare(s.Segment, number) })
@@ -32,9 +34,9 @@ func (vh *viewHolder) sealed(number uint64) *segment {
 func (vh *viewHolder) Front() uint64 { return vh.view.Load().first }
 
 // Ingested returns the ingested segments, oldest first. The slice is shared and must not be modified.
-func (vh *viewHolder) Ingested() []SegmentSummary { return vh.view.Load().marks() }
+func (vh *viewHolder) Ingested() []SegmentSummary { return vh.view.Load().summaries() }
 
-// Mark returns the mark of an ingested segment, or false if the segment is not ingested.
+// Mark returns the summary of an ingested segment, or false if the segment is not ingested.
 func (vh *viewHolder) Mark(segment uint64) (SegmentSummary, bool) {
 	s := vh.sealed(segment)
 	if s == nil {

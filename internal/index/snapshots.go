@@ -35,6 +35,7 @@ func (ix *Index) State(topic, key []byte, atMost uint64) (revision uint64, loc L
 	}
 }
 
+// stateIn implements State for one ingested segment.
 func (st *store) stateIn(s *segment, topic, key []byte, atMost uint64) (uint64, Loc, bool, error) {
 	if s.states == 0 {
 		return 0, Loc{}, false, nil
@@ -67,8 +68,8 @@ func appendStateKey(dst []byte, segment uint64, topic, key []byte, revision uint
 	return binary.BigEndian.AppendUint64(dst, revision)
 }
 
-// cutState returns the stream of a snapshot key.
-func cutState(stateKey []byte) (topic, key []byte) {
+// splitStateKey returns the stream of a snapshot key.
+func splitStateKey(stateKey []byte) (topic, key []byte) {
 	rest := stateKey[keyHead:]
 	topic, rest = rest[1:1+rest[0]], rest[1+rest[0]:]
 	return topic, rest[2 : 2+binary.BigEndian.Uint16(rest)]
@@ -82,20 +83,23 @@ type states struct {
 	by      slots
 }
 
+// stateRow is one snapshot in an active table.
 type stateRow struct {
 	revision         uint64
 	entry, off, size uint32 // as in row
 	before           uint32 // the stream's previous snapshot
 }
 
+// stateStream is a stream that has snapshots in an active table.
 type stateStream struct {
 	hash     uint64
 	names    uint32 // position of topic and key in the arena
 	keyLen   uint16
 	topicLen uint8
-	last     uint32
+	last     uint32 // row of its newest snapshot
 }
 
+// addState implements Index.AddState.
 func (t *table) addState(topic, key []byte, revision uint64, loc Loc) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -111,6 +115,7 @@ func (t *table) addState(topic, key []byte, revision uint64, loc Loc) {
 	s.last = t.states.rows.push(r)
 }
 
+// stateStream returns a stream's entry in t.states, and creates it if necessary. The caller must hold t.mu.
 func (t *table) stateStream(hash uint64, topic, key []byte) *stateStream {
 	if s := t.findState(hash, topic, key); s != nil {
 		return s
@@ -124,6 +129,7 @@ func (t *table) stateStream(hash uint64, topic, key []byte) *stateStream {
 	return t.states.streams.at(i)
 }
 
+// findState returns a stream's entry in t.states, or nil if it has no snapshots in this table.
 func (t *table) findState(hash uint64, topic, key []byte) *stateStream {
 	words := t.states.by.words
 	if len(words) == 0 {
@@ -141,6 +147,7 @@ func (t *table) findState(hash uint64, topic, key []byte) *stateStream {
 	return nil
 }
 
+// stateNames returns the topic and key of a stream with snapshots.
 func (t *table) stateNames(s *stateStream) (topic, key []byte) {
 	n := int(s.topicLen)
 	both := t.keys.at(s.names, n+int(s.keyLen))
@@ -180,12 +187,14 @@ func (b *builder) states() error {
 	return nil
 }
 
+// compareStates orders streams as their snapshot keys sort.
 func (b *builder) compareStates(x, y *stateStream) int {
 	xTopic, xKey := b.t.stateNames(x)
 	yTopic, yKey := b.t.stateNames(y)
 	return bytes.Compare(appendStateKey(nil, 0, xTopic, xKey, 0), appendStateKey(nil, 0, yTopic, yKey, 0))
 }
 
+// statesOf writes the snapshots of one stream, oldest first.
 func (b *builder) statesOf(s *stateStream) error {
 	topic, key := b.t.stateNames(s)
 	var rows []uint32

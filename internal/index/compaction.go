@@ -26,7 +26,7 @@ func (ix *Index) Draft(segment uint64) *Draft {
 // Add is like Index.Add.
 func (d *Draft) Add(events []Event) { d.t.add(events) }
 
-// AddCommand indexes a command ID.
+// AddCommand indexes the hash of a command ID (see CommandHash) under the offset of its commit's first event.
 func (d *Draft) AddCommand(hash, offset uint64) { d.t.addCommand(hash, offset) }
 
 // AddState indexes a snapshot.
@@ -34,14 +34,15 @@ func (d *Draft) AddState(topic, key []byte, revision uint64, loc Loc) {
 	d.t.addState(topic, key, revision, loc)
 }
 
-// Write atomically writes the table to a synced file. past is stored in the table's SegmentSummary.
+// Write atomically writes the table to a synced file. past describes the compaction that produced the segment and its
+// newest removal record, and is stored in the table's SegmentSummary.
 func (d *Draft) Write(file string, past Past) (Built, error) {
 	d.t.past = past
 	d.t.freeze()
 	return d.ix.buildFrom(d.t, file, d.began)
 }
 
-// ReadMark verifies all block checksums of a table file and returns its segment mark.
+// ReadMark verifies all block checksums of a table file and returns its segment summary.
 func ReadMark(fsys vfs.FS, segment uint64, file string) (SegmentSummary, error) {
 	if fsys == nil {
 		fsys = vfs.Default
@@ -50,7 +51,7 @@ func ReadMark(fsys vfs.FS, segment uint64, file string) (SegmentSummary, error) 
 	if err != nil {
 		return SegmentSummary{}, err
 	}
-	s, err := readMark(segment, f)
+	s, err := readSummary(segment, f)
 	if err != nil {
 		return SegmentSummary{}, err
 	}

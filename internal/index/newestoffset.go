@@ -10,7 +10,7 @@ func (ix *Index) NewestBut(topics []string, last uint64) (uint64, error) {
 		if u.none() {
 			return last, nil
 		}
-		first := max(u.mark().FirstOffset, 1)
+		first := max(u.summary().FirstOffset, 1)
 		left, err := ix.newestBut(u, topics, last)
 		if left >= first || err != nil {
 			return left, err

@@ -21,6 +21,7 @@ type warmer struct {
 	heads chan struct{} // closed when the head cache is loaded
 }
 
+// close stops the background loading and waits for its goroutines.
 func (w *warmer) close() {
 	w.stop.Store(true)
 	<-w.done
@@ -32,10 +33,11 @@ func (w *warmer) close() {
 // replace the tables being read.
 func (sc *sealedCaches) Settle() {
 	<-sc.warm.done
-	sc.wantHeads() // start it now, so that it cannot start later
+	sc.startLoadingHeads() // start it now, so that it cannot start later
 	<-sc.warm.heads
 }
 
+// warmUp starts loading the ID window and then the Bloom filters of the given segments in the background.
 func (sc *sealedCaches) warmUp(sealed []*segment) {
 	w := &sc.warm
 	w.ids, w.done, w.err = make(chan struct{}), make(chan struct{}), nil
@@ -51,7 +53,7 @@ func (sc *sealedCaches) warmUp(sealed []*segment) {
 		w.err = sc.warmIDs(sealed)
 		close(w.ids)
 		if w.err == nil {
-			_ = sc.fitFilters() // a missing filter only slows lookups, which report the same error
+			_ = sc.rebalanceFilters() // a missing filter only slows lookups, which report the same error
 		}
 	}()
 }
@@ -87,9 +89,9 @@ func (sc *sealedCaches) warmIDs(sealed []*segment) error {
 	return nil
 }
 
-// wantHeads starts loading the head cache from the ingested segments, newest first. It is called on the first cache
-// miss, because an idle server does not need the cache.
-func (sc *sealedCaches) wantHeads() {
+// startLoadingHeads starts loading the head cache from the ingested segments, newest first. It is called on the first
+// cache miss, because an idle server does not need the cache.
+func (sc *sealedCaches) startLoadingHeads() {
 	w := &sc.warm
 	w.once.Do(func() {
 		go func() {

@@ -9,6 +9,7 @@ type offsetSource interface {
 	seek(c *cursor, from uint64, backwards bool) (run, error)
 }
 
+// last returns the last offset of a run that is not empty.
 func (r run) last() uint64 { return r.first + r.n - 1 }
 
 // clip returns the part of r at or after from or, backward, at or before it.
@@ -31,6 +32,7 @@ func (r run) seek(_ *cursor, from uint64, backwards bool) (run, error) {
 // runList is an in-memory offsetSource.
 type runList []run
 
+// seek implements offsetSource.
 func (l runList) seek(_ *cursor, from uint64, backwards bool) (run, error) {
 	i := sort.Search(len(l), func(i int) bool { return l[i].last() >= from })
 	if backwards && (i == len(l) || l[i].first > from) {
@@ -49,6 +51,7 @@ type storedRuns struct {
 	loaded runList
 }
 
+// seek implements offsetSource.
 func (l *storedRuns) seek(c *cursor, from uint64, backwards bool) (run, error) {
 	if n := len(l.loaded); n == 0 || from < l.loaded[0].first || from > l.loaded[n-1].last() {
 		if err := c.readRuns(l.s, l.number, from, backwards); err != nil {
@@ -65,6 +68,7 @@ type rowList struct {
 	rows []uint32
 }
 
+// seek implements offsetSource. Every run that it returns has one offset.
 func (l rowList) seek(_ *cursor, from uint64, backwards bool) (run, error) {
 	defer l.t.runlock(l.t.rlock())
 	offset := func(i int) uint64 { return l.t.base + uint64(l.t.rows.at(l.rows[i]).offset) }
@@ -81,6 +85,7 @@ func (l rowList) seek(_ *cursor, from uint64, backwards bool) (run, error) {
 // union is the offsetSource of offsets that are in any of its elements.
 type union []offsetSource
 
+// seek implements offsetSource.
 func (u union) seek(c *cursor, from uint64, backwards bool) (run, error) {
 	var best run
 	for _, s := range u {
@@ -99,6 +104,7 @@ func (u union) seek(c *cursor, from uint64, backwards bool) (run, error) {
 // search.
 type intersection []offsetSource
 
+// seek implements offsetSource.
 func (x intersection) seek(c *cursor, from uint64, backwards bool) (run, error) {
 next:
 	for {

@@ -10,18 +10,20 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// The marks file caches the marks of the ingested tables, so that Open does not have to read each table. It is written
-// on Close and periodically. Open reads the marks of tables that are missing from the file or have been replaced.
+// The summary file (named "marks") caches the summaries of the ingested tables, so that Open does not have to read each
+// table. It is written on Close and periodically. Open reads the summaries of tables that are missing from the file or
+// have been replaced.
 const (
-	marksName  = "marks"
-	marksMagic = "gstamks1"
-	// marksSaveChanges is the number of changes after which the file is rewritten.
-	marksSaveChanges = 256
+	summaryFileName  = "marks"
+	summaryFileMagic = "gstamks1"
+	// summarySaveChanges is the number of changes after which the file is rewritten.
+	summarySaveChanges = 256
 )
 
 // tableID identifies an ingested table. Pebble never reuses a file number.
 type tableID struct{ number, size uint64 }
 
+// idOf returns the identity of a table that Pebble lists.
 func idOf(t *pebble.SSTableInfo) tableID { return tableID{uint64(t.FileNum), t.Size} }
 
 // ingestedTables calls f for every table in Pebble, in segment order.
@@ -33,7 +35,7 @@ func (st *store) ingestedTables(f func(id tableID, segment uint64) error) error 
 	for _, level := range levels {
 		for i := range level {
 			key := level[i].Smallest.UserKey
-			if len(key) != keyHead || key[8] != kindMark {
+			if len(key) != keyHead || key[8] != kindSummary {
 				return errMalformed
 			}
 			if err := f(idOf(&level[i]), head64(key)); err != nil {
@@ -44,33 +46,34 @@ func (st *store) ingestedTables(f func(id tableID, segment uint64) error) error 
 	return nil
 }
 
-// saveMarks writes the marks file if there have been at least after changes since the last write. A failure only slows
-// the next start.
-func (ix *Index) saveMarks(after uint64) {
+// saveSummaries writes the summary file if there have been at least after changes since the last write. A failure only
+// slows the next start.
+func (ix *Index) saveSummaries(after uint64) {
 	version := ix.version.Load()
 	if ix.o.ReadOnly || ix.corrupt.Load() || version-ix.saved < after {
 		return
 	}
 	ix.ingestMu.Lock()
 	defer ix.ingestMu.Unlock()
-	b := []byte(marksMagic)
+	b := []byte(summaryFileMagic)
 	err := ix.ingestedTables(func(id tableID, segment uint64) error {
 		if s := ix.sealed(segment); s != nil {
-			mark := s.append(nil)
-			for _, v := range []uint64{id.number, id.size, segment, uint64(len(mark))} {
+			summary := s.append(nil)
+			for _, v := range []uint64{id.number, id.size, segment, uint64(len(summary))} {
 				b = binary.AppendUvarint(b, v)
 			}
-			b = append(b, mark...)
+			b = append(b, summary...)
 		}
 		return nil
 	})
-	if err == nil && ix.writeMarks(binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))) == nil {
+	if err == nil && ix.writeSummaries(binary.LittleEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))) == nil {
 		ix.saved = version
 	}
 }
 
-func (st *store) writeMarks(b []byte) error {
-	path := st.fs.PathJoin(st.o.Dir, marksName)
+// writeSummaries atomically replaces the summary file with b.
+func (st *store) writeSummaries(b []byte) error {
+	path := st.fs.PathJoin(st.o.Dir, summaryFileName)
 	f, err := st.fs.Create(path+".tmp", writeCategory)
 	if err != nil {
 		return err
@@ -82,15 +85,15 @@ func (st *store) writeMarks(b []byte) error {
 	return st.fs.Rename(path+".tmp", path)
 }
 
-// savedMarks reads the marks file. It ignores errors, because the file is only a cache.
-func (st *store) savedMarks() map[tableID]*segment {
+// savedSummaries reads the summary file. It ignores errors, because the file is only a cache.
+func (st *store) savedSummaries() map[tableID]*segment {
 	all := map[tableID]*segment{}
-	b, err := readAll(st.fs, st.fs.PathJoin(st.o.Dir, marksName))
+	b, err := readAll(st.fs, st.fs.PathJoin(st.o.Dir, summaryFileName))
 	end := len(b) - 4
-	if err != nil || end < len(marksMagic) || string(b[:len(marksMagic)]) != marksMagic || crc32.Checksum(b[:end], castagnoli) != binary.LittleEndian.Uint32(b[end:]) {
+	if err != nil || end < len(summaryFileMagic) || string(b[:len(summaryFileMagic)]) != summaryFileMagic || crc32.Checksum(b[:end], castagnoli) != binary.LittleEndian.Uint32(b[end:]) {
 		return all
 	}
-	for in := (input{b: b[len(marksMagic):end]}); len(in.b) > 0; {
+	for in := (input{b: b[len(summaryFileMagic):end]}); len(in.b) > 0; {
 		id, s := tableID{in.uvarint(), in.uvarint()}, &segment{}
 		if s.decode(in.uvarint(), in.bytes(in.uvarint())) != nil || in.bad {
 			break
@@ -100,16 +103,17 @@ func (st *store) savedMarks() map[tableID]*segment {
 	return all
 }
 
-// dropMarks removes the marks file from an index without tables. If the directory was partly emptied, Pebble restarts
-// its file numbers.
-func (st *store) dropMarks() error {
-	err := st.fs.Remove(st.fs.PathJoin(st.o.Dir, marksName))
+// dropSummaries removes the summary file from an index without tables. If the directory was partly emptied, Pebble
+// restarts its file numbers.
+func (st *store) dropSummaries() error {
+	err := st.fs.Remove(st.fs.PathJoin(st.o.Dir, summaryFileName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
 	return errors.Join(err, syncDir(st.fs, st.o.Dir))
 }
 
+// readAll returns the contents of a file.
 func readAll(fs vfs.FS, path string) ([]byte, error) {
 	f, err := fs.Open(path)
 	if err != nil {

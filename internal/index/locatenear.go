@@ -27,12 +27,13 @@ func (ix *Index) LocateNear(offset uint64, backwards bool) (Loc, error) {
 	return Loc{}, errNoEvent(offset)
 }
 
+// near implements LocateNear for one segment. It returns false if the segment has no event in that direction.
 func (st *store) near(u segmentRef, offset uint64, backwards bool) (location, bool, error) {
 	if u.table != nil {
 		p, ok := u.table.near(offset, backwards)
 		return p, ok, nil
 	}
-	if m := u.mark(); m.Events == 0 || !backwards && m.LastOffset < offset || backwards && m.FirstOffset > offset {
+	if m := u.summary(); m.Events == 0 || !backwards && m.LastOffset < offset || backwards && m.FirstOffset > offset {
 		return location{}, false, nil
 	}
 	c, err := st.cursor()
@@ -58,6 +59,7 @@ func (st *store) near(u segmentRef, offset uint64, backwards bool) (location, bo
 	return locations[i-1], true, nil
 }
 
+// near implements LocateNear for an active table. It returns false if the table has no event in that direction.
 func (t *table) near(offset uint64, backwards bool) (location, bool) {
 	defer t.runlock(t.rlock())
 	n, i := t.rows.len(), t.atOffset(offset)

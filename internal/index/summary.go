@@ -3,11 +3,11 @@ package index
 import "encoding/binary"
 
 const (
-	// markVersion is the version of the table format. A table of another version is rebuilt.
-	markVersion = 4
-	// compactedMark is the version for segments that were compacted or contain removal records. Its mark has more
-	// fields. Older releases rebuild such a table.
-	compactedMark = 5
+	// tableVersion is the version of the table format. A table of another version is rebuilt.
+	tableVersion = 4
+	// compactedTableVersion is the version for segments that were compacted or contain removal records. Its summary has
+	// more fields. Older releases rebuild such a table.
+	compactedTableVersion = 5
 )
 
 // SegmentSummary summarizes an ingested segment. The offsets and times are zero if it has no events.
@@ -55,10 +55,11 @@ type layout struct {
 	unindexed       uint64 // number of trailing offsets whose terms are not indexed
 }
 
+// append appends the encoded summary and layout, which are the value of a table's first key.
 func (l *layout) append(dst []byte) []byte {
-	version := byte(markVersion)
+	version := byte(tableVersion)
 	if l.Past != (Past{}) {
-		version = compactedMark
+		version = compactedTableVersion
 	}
 	dst = append(dst, version)
 	for _, v := range []uint64{
@@ -67,7 +68,7 @@ func (l *layout) append(dst []byte) []byte {
 	} {
 		dst = binary.AppendUvarint(dst, v)
 	}
-	if version == compactedMark {
+	if version == compactedTableVersion {
 		for _, v := range []uint64{l.Generation, l.EndOffset, uint64(l.EndTime), l.Removal} {
 			dst = binary.AppendUvarint(dst, v)
 		}
@@ -75,10 +76,11 @@ func (l *layout) append(dst []byte) []byte {
 	return dst
 }
 
+// decode decodes the output of append for the given segment.
 func (l *layout) decode(segment uint64, value []byte) error {
 	in := input{b: value}
 	version := in.byte()
-	if version != markVersion && version != compactedMark {
+	if version != tableVersion && version != compactedTableVersion {
 		return errMalformed
 	}
 	*l = layout{SegmentSummary: SegmentSummary{Segment: segment}}
@@ -88,7 +90,7 @@ func (l *layout) decode(segment uint64, value []byte) error {
 	l.filterBlocks = uint32(in.uvarint())
 	l.idBits, l.idWidth = uint8(in.uvarint()), uint8(in.uvarint())
 	l.states, l.terms, l.unindexed = in.uvarint(), in.uvarint(), in.uvarint()
-	if version == compactedMark {
+	if version == compactedTableVersion {
 		l.Past = Past{Generation: in.uvarint(), EndOffset: in.uvarint(), EndTime: int64(in.uvarint()), Removal: in.uvarint()}
 	}
 	if l.idBits > 16 || l.idWidth > 8 {

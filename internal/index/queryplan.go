@@ -17,12 +17,13 @@ const (
 // plan holds the offset lists that apply to a query in one segment, shortest first. Without lists, every event in the
 // segment is a candidate.
 type plan struct {
-	all   run
+	all   run // all offsets of the segment
 	lists []counted
-	none  bool
-	found offsetSource
+	none  bool         // the segment has no matches
+	found offsetSource // the cached result of source
 }
 
+// counted is an offset list with its length, or an upper bound for it.
 type counted struct {
 	n    uint64
 	list offsetSource
@@ -69,6 +70,7 @@ func (p *plan) source() offsetSource {
 	return p.found
 }
 
+// segmentPlan returns the plan for the query in an ingested segment.
 func (f *Finder) segmentPlan(c *cursor, s *segment) (plan, error) {
 	p := plan{all: run{s.FirstOffset, s.LastOffset + 1 - s.FirstOffset}}
 	unindexed := run{s.LastOffset + 1 - s.unindexed, s.unindexed}
@@ -112,7 +114,7 @@ func (p *plan) either(plans ...*plan) {
 			any = append(any, one.source())
 		}
 	}
-	p.require(n, any.alone())
+	p.require(n, any.simplified())
 }
 
 // planTerms requires any of the given types or tags.
@@ -144,11 +146,12 @@ func (c *cursor) planTerms(p *plan, s *segment, hashes []uint64, unindexed run) 
 		n += e.count
 		any = append(any, list)
 	}
-	p.require(n, any.alone())
+	p.require(n, any.simplified())
 	return nil
 }
 
-func (u union) alone() offsetSource {
+// simplified returns the union's only element if it has just one, and otherwise the union.
+func (u union) simplified() offsetSource {
 	if len(u) == 1 {
 		return u[0]
 	}
@@ -177,6 +180,7 @@ func (f *Finder) planNames(c *cursor, p *plan, s *segment) error {
 	return err
 }
 
+// planStream requires the query's stream in an ingested segment, unless its list is too long to be useful.
 func (f *Finder) planStream(c *cursor, p *plan, s *segment) error {
 	if held, err := f.in.sealed(f.ix.view.Load(), s.Segment, false); err != nil || held != s {
 		p.none = true
@@ -223,6 +227,7 @@ func (c *cursor) offsetsOf(s *segment, e streamEntry, dst runList) (runList, err
 	return dst, c.failed(c.it.Error())
 }
 
+// appendOffsets appends the offsets in c.postingBuf to dst, each as a run of one.
 func (c *cursor) appendOffsets(s *segment, dst runList) runList {
 	for _, sp := range c.postingBuf {
 		dst = append(dst, run{s.FirstOffset + sp.offset, 1})
@@ -259,6 +264,7 @@ func (c *cursor) prefixed(s *segment, topic, prefix []byte, limit uint64) (list 
 	return list, true, nil
 }
 
+// tablePlan returns the plan for the query in an active table, for the events up to its summary m.
 func (f *Finder) tablePlan(t *table, m SegmentSummary) *plan {
 	defer t.runlock(t.rlock())
 	p := &plan{all: run{m.FirstOffset, m.LastOffset + 1 - m.FirstOffset}}
@@ -285,6 +291,8 @@ func (f *Finder) tablePlan(t *table, m SegmentSummary) *plan {
 	return p
 }
 
+// planTerms requires any of the given types or tags. unindexed is the range whose terms are not indexed, all of which
+// are candidates.
 func (t *table) planTerms(p *plan, hashes []uint64, unindexed run) {
 	if len(hashes) == 0 {
 		return
@@ -301,7 +309,7 @@ func (t *table) planTerms(p *plan, hashes []uint64, unindexed run) {
 			any = append(any, rowList{t, rows})
 		}
 	}
-	p.require(n, any.alone())
+	p.require(n, any.simplified())
 }
 
 // planStream adds a stream's rows if there are few enough to be useful.

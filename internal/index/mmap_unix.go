@@ -22,4 +22,5 @@ func mapFile(f vfs.File, size int64) []byte {
 	return data
 }
 
+// unmapFile releases the result of mapFile.
 func unmapFile(data []byte) { _ = syscall.Munmap(data) }

@@ -8,6 +8,7 @@ const runsPerKey = 256
 // run is a range of n consecutive offsets.
 type run struct{ first, n uint64 }
 
+// events returns the total number of offsets in the runs.
 func events(runs []run) (n uint64) {
 	for _, r := range runs {
 		n += r.n
@@ -28,6 +29,7 @@ func appendRuns(dst []byte, before uint64, runs []run) []byte {
 	return dst
 }
 
+// readRuns decodes the output of appendRuns into dst, which must be empty. first is the offset from the key.
 func readRuns(dst []run, first uint64, value []byte) ([]run, error) {
 	in := input{b: value}
 	in.uvarint()

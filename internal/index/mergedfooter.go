@@ -10,9 +10,9 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// mergedMark is the footer of a merged table. It lists the covered segments and locates the table's parts.
-type mergedMark struct {
-	covers  []SegmentSummary
+// mergedFooter is the footer of a merged table. It lists the covered segments and locates the table's parts.
+type mergedFooter struct {
+	covers  []SegmentSummary // the summarized segments, oldest first
 	streams uint64
 	lines   uint32
 	linesAt int64             // offset of the lines, which follow the buckets
@@ -22,12 +22,13 @@ type mergedMark struct {
 // mergedMagic ends the file, and its last digit is the version. A table of another version is rebuilt.
 const (
 	mergedMagic = "gstamrg1"
-	markTail    = 4 + 4 + len(mergedMagic) // length and checksum of the mark
-	// compactedMagic ends a table that covers compacted segments. Its mark includes each segment's generation.
+	footerTail  = 4 + 4 + len(mergedMagic) // length and checksum of the footer
+	// compactedMagic ends a table that covers compacted segments. Its footer includes each segment's generation.
 	compactedMagic = "gstamrg2"
 )
 
-func (m *mergedMark) append(dst []byte) []byte {
+// append appends the encoded footer, followed by its checksum, its length and the magic string.
+func (m *mergedFooter) append(dst []byte) []byte {
 	start, magic := len(dst), mergedMagic
 	if slices.ContainsFunc(m.covers, func(s SegmentSummary) bool { return s.Generation > 0 }) {
 		magic = compactedMagic
@@ -53,7 +54,8 @@ func (m *mergedMark) append(dst []byte) []byte {
 	return append(binary.LittleEndian.AppendUint32(dst, uint32(n)), magic...)
 }
 
-func (m *mergedMark) decode(b []byte, magic string) error {
+// decode decodes a footer. magic is the string at the end of the file, which selects the format version.
+func (m *mergedFooter) decode(b []byte, magic string) error {
 	in := input{b: b}
 	m.streams, m.lines, m.linesAt = in.uvarint(), uint32(in.uvarint()), int64(in.uvarint())
 	for n := in.uvarint(); n > 0 && !in.bad; n-- {
@@ -73,6 +75,7 @@ func (m *mergedMark) decode(b []byte, magic string) error {
 	return in.err()
 }
 
+// errNotMerged means that a file is not a usable merged table. Open removes such a file, and a later merge rebuilds it.
 var errNotMerged = errors.New("merged table is incomplete or has an unsupported version")
 
 // openMerged opens a merged table and reads its metadata. The rest of the file is verified on access.
@@ -82,7 +85,7 @@ func openMerged(fs vfs.FS, path string) (*mergedTable, error) {
 		return nil, err
 	}
 	m := &mergedTable{path: path, file: f}
-	if err := m.readMark(); err != nil {
+	if err := m.readFooter(); err != nil {
 		return nil, errors.Join(err, f.Close())
 	}
 	if m.data = mapFile(f, m.size); m.data != nil {
@@ -92,13 +95,14 @@ func openMerged(fs vfs.FS, path string) (*mergedTable, error) {
 	return m, nil
 }
 
-func (m *mergedTable) readMark() error {
+// readFooter reads and verifies the footer. It returns errNotMerged if that is invalid.
+func (m *mergedTable) readFooter() error {
 	info, err := m.file.Stat()
 	if err != nil {
 		return err
 	}
 	m.size = info.Size()
-	var tail [markTail]byte
+	var tail [footerTail]byte
 	if m.size < int64(len(tail)) {
 		return errNotMerged
 	}
@@ -110,12 +114,12 @@ func (m *mergedTable) readMark() error {
 	if magic != mergedMagic && magic != compactedMagic || n > m.size-int64(len(tail)) {
 		return errNotMerged
 	}
-	mark := make([]byte, n)
+	footer := make([]byte, n)
 	at := m.size - int64(len(tail)) - n
-	if _, err := m.file.ReadAt(mark, at); err != nil {
+	if _, err := m.file.ReadAt(footer, at); err != nil {
 		return err
 	}
-	if crc32.Checksum(mark, castagnoli) != sum || m.mergedMark.decode(mark, magic) != nil {
+	if crc32.Checksum(footer, castagnoli) != sum || m.mergedFooter.decode(footer, magic) != nil {
 		return errNotMerged
 	}
 	if m.linesAt+m.lineBytes() != at || len(m.covers) == 0 {
@@ -124,10 +128,11 @@ func (m *mergedTable) readMark() error {
 	return nil
 }
 
-func (m *mergedMark) last() *SegmentSummary { return &m.covers[len(m.covers)-1] }
+// last returns the newest segment that the table covers.
+func (m *mergedFooter) last() *SegmentSummary { return &m.covers[len(m.covers)-1] }
 
 // lastTime returns the recorded time of the newest event. Segments without events have no times.
-func (m *mergedMark) lastTime() (t int64) {
+func (m *mergedFooter) lastTime() (t int64) {
 	for i := range m.covers {
 		t = max(t, m.covers[i].LastTime)
 	}
@@ -135,7 +140,7 @@ func (m *mergedMark) lastTime() (t int64) {
 }
 
 // before returns the number of covered segments that precede segment.
-func (m *mergedMark) before(segment uint64) int {
+func (m *mergedFooter) before(segment uint64) int {
 	n := slices.IndexFunc(m.covers, func(s SegmentSummary) bool { return s.Segment >= segment })
 	if n < 0 {
 		return len(m.covers)

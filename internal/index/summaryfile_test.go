@@ -7,8 +7,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// TestMarksOfEmptiedDirectory leaves only the marks file in a partly emptied directory. Tables of another log, which
-// reuse the old file numbers, must get their own marks.
+// TestMarksOfEmptiedDirectory leaves only the summary file in a partly emptied directory. Tables of another log, which
+// reuse the old file numbers, must get their own summaries.
 func TestMarksOfEmptiedDirectory(t *testing.T) {
 	mem, s := vfs.NewCrashableMem(), newSmall(3, 50)
 	ix, err := s.open(mem)
@@ -18,7 +18,7 @@ func TestMarksOfEmptiedDirectory(t *testing.T) {
 	names, err := mem.List("index")
 	ok(t, err)
 	for _, name := range names {
-		if name != marksName {
+		if name != summaryFileName {
 			ok(t, mem.RemoveAll(mem.PathJoin("index", name)))
 		}
 	}

@@ -12,6 +12,7 @@ type topicEntry struct {
 	events, streams uint64
 }
 
+// topic returns a segment's entry for a topic, or false if the segment has no events of it.
 func (c *cursor) topic(s *segment, topic []byte) (topicEntry, bool, error) {
 	c.key = appendTopicKey(c.key[:0], s.Segment, topic)
 	v, ok, err := c.get(c.key)
@@ -80,12 +81,14 @@ func (ix *Index) Streams(topic, prefix, after []byte, hasAfter bool, limit int) 
 	return found, more, nil
 }
 
+// listQuery holds the arguments of Index.Streams.
 type listQuery struct {
 	topic, prefix, after []byte
 	hasAfter             bool
 	limit                int
 }
 
+// wants reports whether a stream key matches the prefix and sorts after the previous page.
 func (q *listQuery) wants(key []byte) bool {
 	return bytes.HasPrefix(key, q.prefix) && (!q.hasAfter || bytes.Compare(key, q.after) > 0)
 }
@@ -204,10 +207,11 @@ func (t *table) list(q *listQuery) []StreamHead {
 	for at, more := uint32(0), true; more; at += listSlice {
 		more = t.listSome(&l, at)
 	}
-	l.cut()
+	l.truncate()
 	return l.out
 }
 
+// listSome offers up to listSlice streams, from position at on, to l. It returns false if there were none left.
 func (t *table) listSome(l *tableList, at uint32) bool {
 	defer t.runlock(t.rlock())
 	topic, ok := t.byTopic[string(l.q.topic)]
@@ -230,17 +234,19 @@ type tableList struct {
 	bound []byte // the highest key that can still be included, once the limit is reached
 }
 
+// offer adds a stream if it matches the query and can still be among the lowest keys.
 func (l *tableList) offer(key []byte, h Head) {
 	if l.bound != nil && bytes.Compare(key, l.bound) > 0 || !l.q.wants(key) {
 		return
 	}
 	l.out = append(l.out, StreamHead{Key: bytes.Clone(key), Head: h})
 	if len(l.out) > 2*l.q.limit {
-		l.cut()
+		l.truncate()
 	}
 }
 
-func (l *tableList) cut() {
+// truncate sorts the collected streams and drops those beyond the limit.
+func (l *tableList) truncate() {
 	sort.Slice(l.out, func(i, j int) bool { return bytes.Compare(l.out[i].Key, l.out[j].Key) < 0 })
 	if len(l.out) >= l.q.limit {
 		l.out = l.out[:l.q.limit]

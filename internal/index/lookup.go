@@ -51,6 +51,7 @@ func (ix *Index) Head(topic, key []byte) (Head, bool, error) {
 	}
 }
 
+// timeOf returns the recorded time of the event at an offset.
 func (ix *Index) timeOf(offset uint64) (int64, error) {
 	p, err := ix.location(offset)
 	return p.time, err
@@ -75,6 +76,7 @@ func (ix *Index) Locate(offset uint64) (Loc, error) {
 	return loc, err
 }
 
+// location returns the record location and recorded time of the event at an offset, or errs.NotFound.
 func (ix *Index) location(offset uint64) (location, error) {
 	u := ix.view.Load().holding(offset)
 	if u.table != nil {
@@ -98,6 +100,7 @@ func (ix *Index) location(offset uint64) (location, error) {
 	return p, err
 }
 
+// errNoEvent returns the error for an offset that is not in the index.
 func errNoEvent(offset uint64) error {
 	return errs.New(errs.NotFound, "no event at offset %d", offset)
 }
