@@ -91,7 +91,8 @@ func (l *Log) appendBatch(entries []Entry, digests []uint32, commit uint64) (n i
 	return n, l.write(batchEntries, entries[:n], digests, commit, 0)
 }
 
-// write makes one batch durable at the end of the active segment and publishes it to readers.
+// write makes one batch durable at the end of the active segment and publishes it to readers. See tail.encode for the
+// arguments.
 func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, note uint64) error {
 	t := l.tail
 	if err := l.ensureSpace(t, entries); err != nil {
@@ -107,7 +108,7 @@ func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, note 
 	}
 	t.advance(l.buf, kind, entries)
 	l.publish()
-	l.settleDoubt()
+	l.clearDoubtIfPassed()
 	l.synced(began, entries)
 	return nil
 }
@@ -122,13 +123,15 @@ func (l *Log) pages(at int64) []byte {
 	return padded
 }
 
-// settleDoubt clears the doubt once the log has grown past the highest index that a truncated batch may have held.
-func (l *Log) settleDoubt() {
+// clearDoubtIfPassed clears the doubt once the log has grown past the highest index that a truncated batch may have
+// held.
+func (l *Log) clearDoubtIfPassed() {
 	if l.tail.last >= l.doubt {
 		l.doubt = 0
 	}
 }
 
+// synced notifies the listener that the batch in l.buf is durable, and releases that buffer if it is unusually large.
 func (l *Log) synced(began time.Time, entries []Entry) {
 	if l.o.Listener.Synced != nil {
 		l.o.Listener.Synced(time.Since(began), len(l.buf), len(entries))
@@ -138,8 +141,8 @@ func (l *Log) synced(began time.Time, entries []Entry) {
 	}
 }
 
-// ensureSpace extends the file if the next batch would leave fewer than margin bytes free at its end. The new size is
-// durable before a batch header records it.
+// ensureSpace extends the file of t if a batch with these entries would leave fewer than margin bytes free at its end.
+// The margin reserves room for the next batch header. The new size is durable before a batch header records it.
 func (l *Log) ensureSpace(t *tail, entries []Entry) error {
 	size := t.requiredSize(entries)
 	if size <= t.size {
@@ -190,7 +193,7 @@ func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err
 	t.advance(l.buf, batchEntries, entries[:n])
 	t.marked = true
 	l.adopt(t)
-	l.settleDoubt()
+	l.clearDoubtIfPassed()
 	l.synced(began, entries[:n])
 	if l.o.Listener.Rolled != nil {
 		l.o.Listener.Rolled(h.first)
@@ -255,6 +258,7 @@ func (l *Log) Mark(commit uint64) error {
 	return l.mark(commit)
 }
 
+// mark implements Mark. The caller must hold l.writing.
 func (l *Log) mark(commit uint64) error {
 	if l.tail.marked && commit <= l.tail.commit {
 		return nil

@@ -73,6 +73,7 @@ func moveIn(o *Options, a Assembly) error {
 	return syncDirs(o, o.Dir, a.From)
 }
 
+// syncDirs makes the creation, renaming and removal of files in the directories durable.
 func syncDirs(o *Options, dirs ...string) error {
 	for _, dir := range dirs {
 		if err := o.FS.SyncDir(dir); err != nil {

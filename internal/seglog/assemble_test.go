@@ -171,7 +171,7 @@ func TestReplaceThroughEveryCrash(t *testing.T) {
 		disk := made.Clone()
 		faults := faultfs.New(disk)
 		l, _ := mustOpen(t, testOptions(faults))
-		held, _, err := l.hold(second.First)
+		held, _, err := l.acquireSegment(second.First)
 		if err != nil {
 			t.Fatal(err)
 		}

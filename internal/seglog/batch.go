@@ -27,9 +27,9 @@ type batch struct {
 	count  uint32
 	length uint32 // bytes of entries, including padding
 	commit uint64 // the highest index known to be committed when it was written
-	note   uint64
-	synced int64 // end of the durable data in this file before the write
-	size   int64 // durable file size before the write
+	note   uint64 // the doubt for batchCut, or the new first index for batchTrim
+	synced int64  // end of the durable data in this file before the write
+	size   int64  // durable file size before the write
 }
 
 // batchSum binds a batch header to its file and offset, so that bytes copied from elsewhere, even from this log, are
@@ -38,6 +38,8 @@ func batchSum(h *header, at int64, b []byte) uint32 {
 	return crc32.Update(uint32(mix(mix(h.shard, h.first), mix(h.salt, uint64(at)))), castagnoli, b[8:batchHeader])
 }
 
+// encode writes the batch header to the start of b. h is the header of its segment and at its file offset, both of
+// which seed the checksum.
 func (t *batch) encode(b []byte, h *header, at int64) {
 	le.PutUint32(b, batchMagic)
 	le.PutUint64(b[8:], t.seq)
@@ -52,6 +54,8 @@ func (t *batch) encode(b []byte, h *header, at int64) {
 	le.PutUint32(b[4:], batchSum(h, at, b))
 }
 
+// decodeBatch decodes the batch header at file offset at of the segment with header h. It returns false if b does not
+// start with a valid one.
 func decodeBatch(b []byte, h *header, at int64) (t batch, ok bool) {
 	if len(b) < batchHeader || le.Uint32(b) != batchMagic || le.Uint32(b[4:]) != batchSum(h, at, b) {
 		return t, false

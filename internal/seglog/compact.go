@@ -36,7 +36,7 @@ func (l *Log) Compact(c Compaction) (Segment, error) {
 	if err != nil {
 		return Segment{}, err
 	}
-	w := &compactor{l: l, c: &c, old: old, tail: l.compacted(old, sp, c.Generation)}
+	w := &compactor{l: l, c: &c, old: old, tail: l.compactionTail(old, sp, c.Generation)}
 	s, err := w.run()
 	if err != nil {
 		sp.discard(l.o.FS)
@@ -45,7 +45,9 @@ func (l *Log) Compact(c Compaction) (Segment, error) {
 	return s.describe(), sp.f.Close()
 }
 
-func (l *Log) compacted(old *segment, sp *spare, generation uint64) *tail {
+// compactionTail returns the write state for the compacted copy of old, which is written to the file sp with the given
+// generation.
+func (l *Log) compactionTail(old *segment, sp *spare, generation uint64) *tail {
 	h := old.head
 	h.version, h.generation, h.salt, h.maxBatch = compactedVersion, generation, l.o.Salt(), uint32(l.o.MaxBatchEntries)
 	t := newTail(newFile(sp.f, sp.path), old.name, h)
@@ -53,6 +55,7 @@ func (l *Log) compacted(old *segment, sp *spare, generation uint64) *tail {
 	return t
 }
 
+// compacted reports whether compaction has rewritten the segment.
 func (s *segment) compacted() bool { return s.head.generation > 0 }
 
 // removedEntry returns the empty entry that is read in place of one that compaction removed.
@@ -60,6 +63,7 @@ func (s *segment) removedEntry(index uint64) Entry {
 	return Entry{Index: index, Term: termOf(s.runs, index)}
 }
 
+// errRemoved returns the error for reading a record of an entry that compaction has removed.
 func errRemoved(index uint64) error {
 	return errs.New(errs.Trimmed, "seglog: entry %d was removed by compaction", index)
 }
@@ -68,11 +72,11 @@ func errRemoved(index uint64) error {
 // It skips removed ranges without reading each entry.
 func (ss *segmentSet) NextLeft(i uint64) (uint64, error) {
 	for i <= ss.Last() {
-		s, _, err := ss.hold(i)
+		s, _, err := ss.acquireSegment(i)
 		if err != nil {
 			return 0, err
 		}
-		next, err := s.nextLeft(&ss.cache, i)
+		next, err := s.nextRetained(&ss.cache, i)
 		s.file.done()
 		if err != nil || next <= s.last {
 			return next, err
@@ -82,7 +86,9 @@ func (ss *segmentSet) NextLeft(i uint64) (uint64, error) {
 	return i, nil
 }
 
-func (s *segment) nextLeft(c *positionCache, i uint64) (uint64, error) {
+// nextRetained returns the first index at or after i whose entry compaction has not removed, or s.last+1 if the segment
+// has none.
+func (s *segment) nextRetained(c *positionCache, i uint64) (uint64, error) {
 	if !s.compacted() {
 		return i, nil
 	}
@@ -137,6 +143,7 @@ type compactor struct {
 	out     []byte  // encoded batches that have not been written yet
 }
 
+// run copies the retained data of every entry to the new file, seals it and returns the new segment.
 func (w *compactor) run() (*segment, error) {
 	r := w.l.NewReader(entryAhead)
 	for i := w.old.head.first; i <= w.old.last; i++ {
@@ -187,6 +194,7 @@ func (w *compactor) add(e Entry) error {
 	return nil
 }
 
+// flush encodes the buffered entries as one batch, and writes the encoded batches once they reach compactBytes.
 func (w *compactor) flush() error {
 	if len(w.entries) == 0 {
 		return nil

@@ -1,8 +1,8 @@
 // Package seglog implements the segment log, the append-only store for the entries of one shard. It is the only place
 // where events are written to disk. Package replica uses it as the Raft log, and package index points into it.
 //
-// Start with log.go for the API, append.go for the write path and open.go for crash recovery. DESIGN.md describes the
-// byte layout and the crash safety of each write path.
+// Start with log.go, then append.go for the write path, segmentset.go for the read side and open.go for crash recovery.
+// DESIGN.md describes the byte layout and the crash safety of each write path.
 //
 // # Guarantees
 //
@@ -14,8 +14,7 @@
 // The one exception to Open's guarantee is the last batch, unless a mark follows it. A mark is a batch without entries,
 // which proves that the earlier batches were written completely. Without one, a torn write is indistinguishable from
 // later corruption, so Open truncates an invalid last batch and always reports that. It also reports the highest index
-// that the batch may have held, because acknowledged entries up to that index may be lost. The code calls this index
-// the doubt.
+// that the batch may have held, because acknowledged entries up to that index may be lost; see [Recovery].
 //
 // # Scope
 //
@@ -26,5 +25,22 @@
 //
 // A log is a directory of segment files, each named after its first index. A segment ends after the entry that fills
 // it. That boundary depends only on the first index, the entry sizes and the recorded segment size, so all replicas of
-// a log split it at the same entries. An entry consists of records and is written as part of a batch.
+// a log split it at the same entries.
+//
+// # Terms
+//
+//   - An entry is one Raft log entry. It consists of records, each with its own checksum, so that one event can be read
+//     and verified alone. A batch is the entries of one write, after a header.
+//   - A mark is a batch without entries. It proves that all earlier batches were written completely.
+//   - A cut is the truncation of an invalid last batch by Open. The doubt is the highest index that such a batch may
+//     have held. It stays on disk until the log has grown past it, and tells the replica which entries it may have
+//     lost.
+//   - The active segment is the last one, and the tail is the writer's state for it. Starting the next segment is a
+//     roll. The spare is the zero-filled file that is prepared for it.
+//   - A segment's logical size counts only its entries, so it is the same on all replicas.
+//   - Sealing makes a full segment immutable. It appends a footer, which holds each entry's position (file offset) and
+//     term and ends with a fixed-size trailer, and then writes the seal, a pointer to the footer, to the header page.
+//   - Trim removes the oldest segments, Truncate removes the newest entries, and Compact rewrites a sealed segment with
+//     less data. A segment's generation increases with each compaction.
+//   - A log is poisoned after a failed write or sync. It then rejects all writes until it is reopened.
 package seglog

@@ -28,6 +28,7 @@ func (l *Log) makeDurable(dir *segmentDir, sc *scan) error {
 	return syncFile(t.file)
 }
 
+// rewriteLastSeal writes the seal of the newest sealed segment again and syncs it; see Log.makeDurable.
 func rewriteLastSeal(dir *segmentDir) error {
 	for _, f := range slices.Backward(dir.files) {
 		if !f.sealed {
@@ -53,6 +54,7 @@ func (l *Log) clear(t *tail, to int64) error {
 	return syncFile(t.file)
 }
 
+// syncFile syncs a file during recovery.
 func syncFile(f *file) error {
 	if err := f.f.SyncData(); err != nil {
 		return recoveryError("sync", f.path, err)
@@ -60,6 +62,7 @@ func syncFile(f *file) error {
 	return nil
 }
 
+// recoveryError returns the error for a failed write or sync in Open. action is a verb phrase that the path completes.
 func recoveryError(action, path string, err error) error {
 	if noSpace(err) { // a copy-on-write file system needs space to overwrite data
 		return errs.New(errs.NoSpace, "seglog: no space to %s %s: %w; free space on the volume", action, path, err)

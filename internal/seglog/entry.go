@@ -31,14 +31,17 @@ type Entry struct {
 type entryHeader struct {
 	length      uint32 // length of the stored data, without padding
 	index, term uint64
-	digest      uint32
+	digest      uint32 // checksum of the entry's record headers
 	kind        Type
 }
 
+// entrySum returns the checksum of the entry header at the start of b. It is seeded with the shard and index, so that a
+// misplaced header does not verify.
 func entrySum(shard, index uint64, b []byte) uint32 {
 	return crc32.Update(uint32(mix(mix(0x656e747279000000, shard), index)), castagnoli, b[4:EntryHeader])
 }
 
+// appendEntryHeader appends the encoded header of an entry, including its checksum.
 func appendEntryHeader(dst []byte, shard uint64, h entryHeader) []byte {
 	var b [EntryHeader]byte
 	dst = append(dst, b[:]...)
@@ -74,6 +77,7 @@ func (e *Entry) usedAfter(used, segmentBytes int64) int64 {
 	return used
 }
 
+// align8 rounds n up to a multiple of 8.
 func align8(n int64) int64 { return (n + 7) &^ 7 }
 
 // storedBytes returns the length of the entry's data on disk.
@@ -131,6 +135,7 @@ func (h *entryHeader) open(b []byte, shard uint64) (Entry, error) {
 	return e, nil
 }
 
+// zeros is a read-only source of zero bytes for padding and comparisons.
 var zeros [64 << 10]byte
 
 // isZero reports whether all bytes are zero.

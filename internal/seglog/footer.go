@@ -22,11 +22,11 @@ const (
 // footer is the end of a sealed segment: blocks of entry positions, the term runs and the trailer. Only the positions
 // depend on how this replica batched its writes. The digest is the same on all replicas that hold the same entries.
 type footer struct {
-	at     int64 // file offset
-	count  uint64
+	at     int64  // file offset
+	count  uint64 // number of entries, including removed ones
 	first  uint64
 	last   uint64
-	used   int64
+	used   int64 // logical size; see entryBytes
 	runs   []run
 	digest [sha256.Size]byte
 	// If sparse is set, blocks whose positions are all 0 are omitted from the file, and blocks lists the numbers of the
@@ -38,13 +38,16 @@ type footer struct {
 // sumState is the running digest of the entry headers in an unsealed segment. Only the writer updates it.
 type sumState struct{ hash.Hash }
 
+// newSum returns the digest state of an empty segment.
 func newSum() sumState { return sumState{sha256.New()} }
 
+// digest returns the SHA-256 of the entry headers written so far.
 func (s sumState) digest() (d [sha256.Size]byte) {
 	s.Sum(d[:0])
 	return d
 }
 
+// blockSum returns the checksum of a position block, seeded with its segment and its block number.
 func blockSum(h *header, block int, positions []byte) uint32 {
 	return crc32.Update(uint32(mix(mix(h.shard, h.first), uint64(block))), castagnoli, positions)
 }
@@ -77,6 +80,8 @@ func encodeFooter(s *segment) []byte {
 	return appendTrailer(b, tail, s, sparse, len(blocks))
 }
 
+// appendTrailer appends the fixed-size trailer that ends the footer b. tail is the offset in b at which the position
+// blocks end, and blocks is their number.
 func appendTrailer(b []byte, tail int, s *segment, sparse bool, blocks int) []byte {
 	at := len(b)
 	b = append(b, make([]byte, trailerBytes)...)
@@ -96,9 +101,9 @@ func appendTrailer(b []byte, tail int, s *segment, sparse bool, blocks int) []by
 	return b
 }
 
-// trailerSum returns the checksum of the trailer t, excluding its checksum field, and of lists, the part of the footer
-// between the position blocks and the trailer. It is seeded with the shard and first index, so that the footer of
-// another segment does not verify.
+// trailerSum returns the checksum of a footer's fixed-size trailer t, excluding its checksum field, and of lists, the
+// block numbers and term runs that precede the trailer. It is seeded with the shard and first index, so that the footer
+// of another segment does not verify.
 func trailerSum(h *header, lists, t []byte) uint32 {
 	sum := crc32.Update(uint32(mix(mix(h.shard, h.first), 0x666f6f746572)), castagnoli, lists)
 	sum = crc32.Update(sum, castagnoli, t[:8])
@@ -170,6 +175,8 @@ func loadFooter(f *file, h *header, s seal) (*footer, error) {
 	return foot, nil
 }
 
+// decodeFooter decodes a footer from its trailer t and from lists, the preceding block numbers and term runs. It
+// returns false if they are inconsistent with each other, the header h or the seal s.
 func decodeFooter(lists, t []byte, h *header, s seal) (*footer, bool) {
 	v := func(i int) uint64 { return le.Uint64(t[16+8*i:]) }
 	f := &footer{at: s.footer, count: v(0), first: v(1), last: v(2), used: int64(v(4))}
@@ -193,12 +200,15 @@ type positionCache struct {
 	slots [2048]atomic.Pointer[positionBlock]
 }
 
+// positionBlock is a verified block of entry positions, with the file and block number that it came from.
 type positionBlock struct {
 	file  *file
 	block uint64
 	b     []byte
 }
 
+// find returns the file offset of the i-th entry of a sealed segment, or 0 if compaction removed it. It reads the
+// position block on a cache miss.
 func (c *positionCache) find(s *segment, i uint64) (int64, error) {
 	block := i / blockEntries
 	if s.foot.sparse && !s.foot.has(block) {
@@ -223,6 +233,7 @@ func (f *footer) has(block uint64) bool {
 	return ok
 }
 
+// readBlock reads and verifies one position block of a sealed segment, and returns it without its checksum.
 func readBlock(s *segment, block uint64) ([]byte, error) {
 	before := int64(block)
 	if s.foot.sparse {

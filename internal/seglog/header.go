@@ -42,6 +42,7 @@ type header struct {
 	doubt        uint64 // the log's doubt when the file was created; see Recovery.Doubt
 }
 
+// encode returns the header as one sector, including its checksum.
 func (h *header) encode() []byte {
 	b := make([]byte, sectorBytes)
 	copy(b, segmentMagic)
@@ -90,6 +91,7 @@ type seal struct {
 	sum    uint32
 }
 
+// encode returns the stored form of the seal for the segment with header h.
 func (s seal) encode(h *header) []byte {
 	b := make([]byte, sealBytes)
 	copy(b, sealMagic)
@@ -100,6 +102,7 @@ func (s seal) encode(h *header) []byte {
 	return b
 }
 
+// sealSum returns the checksum of the encoded seal b, seeded so that it verifies only in the file with header h.
 func sealSum(b []byte, h *header) uint32 {
 	sum := crc32.Update(uint32(mix(mix(h.shard, h.first), h.salt)), castagnoli, b[:12])
 	return crc32.Update(sum, castagnoli, b[16:sealBytes])

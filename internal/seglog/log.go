@@ -45,6 +45,7 @@ const (
 	maxBatchLimit   = 1 << 20
 )
 
+// normalize validates the options and fills in the defaults.
 func (o *Options) normalize() error {
 	if o.SegmentBytes < minSegmentBytes || o.SegmentBytes > maxSegmentBytes {
 		return errs.New(errs.Invalid, "seglog: invalid segment size %d: must be between 4 KiB and 1 GiB", o.SegmentBytes)
@@ -64,6 +65,7 @@ func (o *Options) normalize() error {
 	return nil
 }
 
+// randomSalt is the default for Options.Salt.
 func randomSalt() uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never returns an error; it crashes the program instead
@@ -140,8 +142,8 @@ func (l *Log) publish() {
 // Shard returns the shard number that seeds the checksums.
 func (l *Log) Shard() uint64 { return l.o.Shard }
 
-// holding returns the segment that contains entry i.
-func (s *state) holding(i uint64) (*segment, error) {
+// containing returns the segment that contains entry i.
+func (s *state) containing(i uint64) (*segment, error) {
 	if i < s.first() {
 		return nil, errs.New(errs.Trimmed, "seglog: entry %d has been trimmed; the first entry is %d", i, s.first())
 	}
@@ -163,6 +165,7 @@ type Segment struct {
 	Digest      [32]byte // set when sealed; the same on all replicas for one generation
 }
 
+// describe returns the exported description of the segment.
 func (s *segment) describe() Segment {
 	d := Segment{
 		Name: s.name, First: s.head.first, Last: s.last, Bytes: s.end, Full: s.full(), Sealed: s.foot != nil,
@@ -180,8 +183,8 @@ func (s *segment) describe() Segment {
 	return d
 }
 
-// Close writes a mark (see [Log.Mark]), unless the log is poisoned, and closes the files. Reads in progress complete
-// normally; later reads fail.
+// Close writes a mark (an empty batch that proves the earlier ones complete), unless the log is poisoned, and closes
+// the files. Reads in progress complete normally; later reads fail.
 func (l *Log) Close() error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
@@ -210,6 +213,8 @@ func (l *Log) Close() error {
 	return err
 }
 
+// now returns the current time if the listener measures durations, and otherwise the zero time without reading the
+// clock.
 func now(l *Listener) time.Time {
 	if l.Synced == nil && l.Prepared == nil {
 		return time.Time{}

@@ -152,7 +152,7 @@ func (l *Log) load(dir *segmentDir) (Recovery, error) {
 	if err != nil {
 		return Recovery{}, err
 	}
-	l.settleDoubt()
+	l.clearDoubtIfPassed()
 	rec.Doubt, rec.AtCut = l.doubt, rec.Cut != nil || sc.newest.kind == batchCut
 	rec.Commit = min(rec.Commit, l.tail.last)
 	l.tail.commit = max(l.tail.commit, rec.Commit)

@@ -6,12 +6,12 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// hold returns the segment that contains entry i and the entry's file offset. The file stays open until the caller
-// calls done on it.
-func (ss *segmentSet) hold(i uint64) (*segment, int64, error) {
+// acquireSegment returns the segment that contains entry i and the entry's file offset. The file stays open until the
+// caller calls done on it.
+func (ss *segmentSet) acquireSegment(i uint64) (*segment, int64, error) {
 	for {
 		s := ss.state.Load()
-		seg, err := s.holding(i)
+		seg, err := s.containing(i)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -61,7 +61,7 @@ func (ss *segmentSet) Entries(lo, hi, maxBytes uint64) ([]Entry, error) {
 // segmentEntries reads entries from a single segment. If the first does not fit, it returns none unless atLeastOne is
 // set.
 func (ss *segmentSet) segmentEntries(lo, hi, maxBytes uint64, atLeastOne bool) (out []Entry, bytes uint64, err error) {
-	s, pos, err := ss.hold(lo)
+	s, pos, err := ss.acquireSegment(lo)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -130,7 +130,7 @@ func (ss *segmentSet) entryOf(s *segment, w *window, index uint64, ahead int64) 
 // only one read. The payload uses buf if that is large enough. Possible errors are errs.Trimmed, errs.NotFound and
 // errs.Corrupt.
 func (ss *segmentSet) ReadRecord(index uint64, off, size uint32, buf []byte) (kind byte, payload []byte, err error) {
-	s, pos, err := ss.hold(index)
+	s, pos, err := ss.acquireSegment(index)
 	if err != nil {
 		return 0, nil, err
 	}

@@ -24,7 +24,7 @@ func (ss *segmentSet) NewReader(window int) *Reader {
 
 // Record is like Log.ReadRecord. The payload is valid until the next call.
 func (r *Reader) Record(index uint64, off, size uint32) (kind byte, payload []byte, err error) {
-	s, pos, err := r.segments.hold(index)
+	s, pos, err := r.segments.acquireSegment(index)
 	if err != nil {
 		return 0, nil, err
 	}
@@ -87,7 +87,7 @@ func (r *Reader) readRange(s *segment, lo, hi int64) (from, to int64) {
 // Entry reads a whole entry, whose data is valid until the next call. Sequential calls read the file in window-sized
 // chunks.
 func (r *Reader) Entry(index uint64) (Entry, error) {
-	s, pos, err := r.segments.hold(index)
+	s, pos, err := r.segments.acquireSegment(index)
 	if err != nil {
 		return Entry{}, err
 	}
@@ -103,6 +103,8 @@ func (r *Reader) Entry(index uint64) (Entry, error) {
 	return e, err
 }
 
+// adjustEntryReadAhead sets the read-ahead for the entry at file offset pos. It grows during sequential reads and is
+// reset after a jump.
 func (r *Reader) adjustEntryReadAhead(s *segment, pos int64) {
 	if r.onFile == s.file && pos >= r.lo && pos-r.hi <= int64(max(nearBytes, r.ahead)) {
 		r.ahead = min(max(4*r.ahead, entryAhead), r.limit)

@@ -28,6 +28,7 @@ func mix(a, b uint64) uint64 {
 // corrupt.
 func recordSeed(shard, index uint64) uint64 { return mix(mix(0x7265636f72640000, shard), index) }
 
+// recordSum returns the checksum of a record. seed is the result of recordSeed for its entry.
 func recordSum(seed uint64, kindAndPayload []byte) uint32 {
 	return crc32.Update(uint32(mix(seed, uint64(len(kindAndPayload)))), castagnoli, kindAndPayload)
 }
@@ -100,8 +101,10 @@ func (r *Records) Off() uint32 { return uint32(r.off) }
 // Err returns errs.Corrupt if the framing is invalid.
 func (r *Records) Err() error { return r.err }
 
+// header returns the header bytes of the current record.
 func (r *Records) header() []byte { return r.data[r.off : r.off+RecordHeader] }
 
+// intact reports whether the current record's checksum is valid for this seed; see recordSeed.
 func (r *Records) intact(seed uint64) bool {
 	return le.Uint32(r.data[r.off+4:]) == recordSum(seed, r.data[r.off+8:r.next])
 }

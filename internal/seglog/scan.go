@@ -16,15 +16,16 @@ type corruption struct {
 	definite bool // it cannot be a torn write
 }
 
+// err returns the corruption as an errs.Corrupt error for the file f.
 func (d *corruption) err(f *file) error { return corrupt(f.path, d.offset, "%s", d.reason) }
 
 // scan reads the batches of an unsealed segment and verifies every byte.
 type scan struct {
-	tail         *tail
-	length       int64 // file size
-	recordedSize int64 // the largest file size that a header records
-	kept         uint64
-	doubt        uint64
+	tail         *tail       // the state after the valid batches so far
+	length       int64       // file size
+	recordedSize int64       // the largest file size that a header records
+	kept         uint64      // the log's first index, as recorded so far
+	doubt        uint64      // as recorded so far; see Recovery.Doubt
 	stop         *corruption // nil if only zeros follow the batches
 	torn         batch       // the header at tail.end, if it is readable
 	rest         int64       // end of the last nonzero byte after tail.end, or tail.end
@@ -68,6 +69,8 @@ func (s *scan) run() error {
 	return s.failed
 }
 
+// get returns n bytes at file offset pos, or fewer at the end of the file. After a read error, which it stores in
+// s.failed, it returns nil.
 func (s *scan) get(pos int64, n int) []byte {
 	if s.failed != nil {
 		return nil
@@ -77,6 +80,8 @@ func (s *scan) get(pos int64, n int) []byte {
 	return b
 }
 
+// stopAt records the corruption that ends the scan. definite means that it cannot be a torn write. It always returns
+// false, for the caller to return.
 func (s *scan) stopAt(definite bool, offset int64, format string, args ...any) bool {
 	s.stop = &corruption{offset: offset, reason: fmt.Sprintf(format, args...), definite: definite}
 	return false
@@ -132,6 +137,7 @@ func (t *tail) checkBatch(h *batch) string {
 	return ""
 }
 
+// note updates the doubt and the log's first index after the valid batch h.
 func (s *scan) note(h *batch) {
 	if s.tail.last >= s.doubt {
 		s.doubt = 0
@@ -168,6 +174,8 @@ func (s *scan) entries(h *batch) bool {
 	return true
 }
 
+// stopEntry ends the scan at an invalid entry and returns false. d describes the corruption; nil means that the entry
+// is intact but its term has decreased.
 func (s *scan) stopEntry(d *corruption, index uint64, pos int64) bool {
 	if d == nil {
 		return s.stopAt(true, pos, "entry %d has a lower term than the previous entry", index)
@@ -288,6 +296,7 @@ func (s *scan) batchAt(pos int64) bool {
 	return err == nil && ok
 }
 
+// lastNonZero returns the position of the last nonzero byte in b, which must have one.
 func lastNonZero(b []byte) int {
 	i := len(b) - 1
 	for b[i] == 0 {

@@ -16,14 +16,17 @@ import (
 // file is a reference-counted segment file. It is closed when the log has released it and the last read is done. A
 // sealed segment's file can also be closed while it is idle; see fileCache.
 type file struct {
-	f          vfs.File
-	path       string
-	refs       atomic.Int64 // sum of 1 while the log holds it, 2 per active read, and evictedFlag
-	cache      *fileCache
+	f    vfs.File
+	path string
+	// refs packs three values into one atomic word. Bit 0 is set while the log holds the file, the bits above it count
+	// the reads in progress (so each adds 2), and evictedFlag is set while the cache has closed the file.
+	refs       atomic.Int64
+	cache      *fileCache  // nil until the file is eligible for eviction
 	referenced atomic.Bool // read since the eviction hand last passed
-	opening    sync.Mutex
+	opening    sync.Mutex  // serializes reopen
 }
 
+// newFile wraps an open file, with one reference that belongs to the log.
 func newFile(f vfs.File, path string) *file {
 	h := &file{f: f, path: path}
 	h.refs.Store(1)
@@ -78,6 +81,7 @@ func (h *file) read(b []byte, pos int64) ([]byte, error) {
 // run is a range of entries with the same term. It ends where the next run starts.
 type run struct{ first, term uint64 }
 
+// termOf returns the term of the entry at index, which the runs must cover.
 func termOf(runs []run, index uint64) uint64 {
 	i := sort.Search(len(runs), func(i int) bool { return runs[i].first > index })
 	return runs[i-1].term
@@ -88,16 +92,17 @@ type segment struct {
 	name   string
 	file   *file
 	head   header
-	last   uint64 // head.first-1 if the segment is empty
-	end    int64  // end of the batches
-	used   int64  // logical size
-	pos    []uint32
-	runs   []run
-	foot   *footer // nil until sealed; pos is nil afterwards
+	last   uint64   // head.first-1 if the segment is empty
+	end    int64    // end of the batches
+	used   int64    // logical size
+	pos    []uint32 // file offset of each entry, divided by 8; 0 if compaction removed it
+	runs   []run    // the terms of the entries
+	foot   *footer  // nil until sealed; pos is nil afterwards
 	sum    sumState
 	commit uint64 // commit index of the last batch read; 0 if sealed
 }
 
+// segmentName returns the file name of the segment that starts at index first. The names sort in index order.
 func segmentName(first uint64) string { return fmt.Sprintf("%020d.seg", first) }
 
 // parseName returns the first index in a segment's file name.
@@ -109,10 +114,13 @@ func parseName(name string) (first uint64, ok bool) {
 	return first, err == nil && first > 0
 }
 
+// empty reports whether the segment has no entries.
 func (s *segment) empty() bool { return s.last < s.head.first }
 
+// full reports whether the segment accepts no more entries.
 func (s *segment) full() bool { return s.used >= s.head.segmentBytes }
 
+// lastTerm returns the term of the last entry or, in an empty segment, of the entry before it.
 func (s *segment) lastTerm() uint64 {
 	if s.empty() {
 		return s.head.prevTerm
@@ -129,15 +137,18 @@ func (s *segment) position(c *positionCache, index uint64) (int64, error) {
 	return c.find(s, i)
 }
 
+// corrupt returns an errs.Corrupt error for a byte offset in the segment's file.
 func (s *segment) corrupt(at int64, format string, args ...any) error {
 	return corrupt(s.file.path, at, format, args...)
 }
 
+// corrupt returns an errs.Corrupt error with the details "file" and "offset".
 func corrupt(path string, at int64, format string, args ...any) *errs.Error {
 	return errs.New(errs.Corrupt, "seglog: %s is corrupt at byte %d: %w", path, at, fmt.Errorf(format, args...)).
 		With("file", path).With("offset", strconv.FormatInt(at, 10))
 }
 
+// noSpace reports whether err means that the disk is full.
 func noSpace(err error) bool {
 	return vfs.IsNoSpace(err) || errs.CodeOf(err) == errs.NoSpace
 }
@@ -150,6 +161,7 @@ type state struct {
 	bytes  int64 // total size of full
 }
 
+// newState returns the state for the given segments and computes its totals.
 func newState(full []*segment, active *segment) *state {
 	s := &state{full: full, active: active}
 	for _, seg := range full {
@@ -160,6 +172,7 @@ func newState(full []*segment, active *segment) *state {
 	return s
 }
 
+// first returns the first index of the oldest segment.
 func (s *state) first() uint64 {
 	if len(s.full) > 0 {
 		return s.full[0].head.first
@@ -185,6 +198,7 @@ func (s *state) at(first uint64) *segment {
 	return s.full[i]
 }
 
+// all returns a new slice of all segments, oldest first, including the active one.
 func (s *state) all() []*segment {
 	return append(append(make([]*segment, 0, len(s.full)+1), s.full...), s.active)
 }

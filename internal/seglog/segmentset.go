@@ -36,7 +36,7 @@ func (ss *segmentSet) Term(i uint64) (uint64, error) {
 	if i+1 == s.first() {
 		return s.find(s.first()).head.prevTerm, nil
 	}
-	seg, err := s.holding(i)
+	seg, err := s.containing(i)
 	if err != nil {
 		return 0, err
 	}
@@ -106,6 +106,7 @@ func (ss *segmentSet) Behind(n int) uint64 {
 	return s.full[i].head.first
 }
 
+// sealedAt returns the sealed segment that starts at index first, or errs.Invalid.
 func (ss *segmentSet) sealedAt(first uint64) (*segment, error) {
 	if s := ss.state.Load().at(first); s != nil && s.foot != nil {
 		return s, nil
@@ -141,6 +142,7 @@ func (ss *segmentSet) replace(seg *segment) {
 	ss.state.Store(newState(full, s.active))
 }
 
+// dropFirst hides the n oldest segments from readers.
 func (ss *segmentSet) dropFirst(n int) {
 	ss.publishing.Lock()
 	defer ss.publishing.Unlock()

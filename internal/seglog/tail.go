@@ -5,19 +5,20 @@ type tail struct {
 	name   string
 	file   *file
 	head   header
-	seq    uint64 // sequence number of the last batch
-	end    int64  // offset of the next batch
-	size   int64  // durable file size; the file is zero from end on
-	used   int64
-	last   uint64
-	term   uint64 // term of the last entry, or of the entry before an empty segment
-	pos    []uint32
+	seq    uint64   // sequence number of the last batch
+	end    int64    // offset of the next batch
+	size   int64    // durable file size; the file is zero from end on
+	used   int64    // logical size; see entryBytes
+	last   uint64   // index of the last entry
+	term   uint64   // term of the last entry, or of the entry before an empty segment
+	pos    []uint32 // as in segment
 	runs   []run
 	sum    sumState
 	marked bool   // the last batch cannot be torn: it is a mark, or was durable before the rename
 	commit uint64 // commit index in the last batch
 }
 
+// newTail returns the write state of a segment with header h that has no batches yet.
 func newTail(f *file, name string, h header) *tail {
 	return &tail{
 		name: name, file: f, head: h, end: pageBytes, size: h.size, last: h.first - 1, term: h.prevTerm,
@@ -25,6 +26,7 @@ func newTail(f *file, name string, h header) *tail {
 	}
 }
 
+// view returns an immutable snapshot of the segment for readers.
 func (t *tail) view() *segment {
 	return &segment{
 		name: t.name, file: t.file, head: t.head, last: t.last, end: t.end, used: t.used,
@@ -32,6 +34,7 @@ func (t *tail) view() *segment {
 	}
 }
 
+// full reports whether the segment accepts no more entries.
 func (t *tail) full() bool { return t.used >= t.head.segmentBytes }
 
 // fit returns how many of the entries go into the segment's next batch, or 0 if the segment is full.
@@ -56,8 +59,8 @@ func (t *tail) requiredSize(entries []Entry) int64 {
 	return alignPage(need + growth(t.head.segmentBytes))
 }
 
-// encode encodes the next batch, overwriting b. note is a header field whose meaning depends on kind; see batchCut and
-// batchTrim.
+// encode encodes the next batch, overwriting b. digests holds the result of Entry.digest for each entry. note is the
+// batch header's extra value: the doubt for batchCut, the log's new first index for batchTrim, and otherwise 0.
 func (t *tail) encode(b []byte, kind uint8, entries []Entry, digests []uint32, commit, note uint64) []byte {
 	b = append(b[:0], zeros[:batchHeader]...)
 	for i := range entries {
@@ -90,6 +93,8 @@ func (t *tail) entry(pos int64, e *Entry, head []byte) {
 	t.put(pos, e.Term, head, e.usedAfter(t.used, t.head.segmentBytes))
 }
 
+// put records the next entry: its file offset pos, its term, its encoded header head, and the segment's logical size
+// after it.
 func (t *tail) put(pos int64, term uint64, head []byte, used int64) {
 	t.last++
 	t.pos = append(t.pos, uint32(pos/8))

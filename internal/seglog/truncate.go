@@ -40,6 +40,8 @@ func (l *Log) Truncate(from uint64) error {
 	return nil
 }
 
+// truncate implements Truncate. It rewrites the segment that contains from, removes the later ones and publishes the
+// result. The caller must hold l.writing, l.sealing and l.preparing.
 func (l *Log) truncate(s *state, from uint64) error {
 	seg := s.find(from)
 	t, err := l.rewrite(seg, from)
@@ -69,6 +71,7 @@ func (l *Log) installRewritten(later []*segment, t *rewritten) error {
 	return l.commitFile(t.tail, t.from, nil)
 }
 
+// publishState makes t the active segment and s the state that readers see.
 func (l *Log) publishState(s *state, t *tail) {
 	l.publishing.Lock()
 	defer l.publishing.Unlock()
@@ -179,6 +182,7 @@ func (t *tail) extend(entries []Entry) error {
 	return nil
 }
 
+// draftError returns the error for a failed write to the temporary file of a truncation or compaction.
 func draftError(t *tail, err error) error {
 	if noSpace(err) {
 		return errs.New(errs.NoSpace, "seglog: no space to rewrite %s: %w; free space on the volume", t.file.path, err)

@@ -84,10 +84,12 @@ func (c *verifier) noteCorrupt(err error) bool {
 	return true
 }
 
+// note adds corruption at a byte offset of a file to the report.
 func (c *verifier) note(file string, at int64, reason string) {
 	c.r.Damages = append(c.r.Damages, Damage{File: file, Offset: at, Reason: reason})
 }
 
+// all verifies the links between the segments and then each segment, skipping those that are already trimmed.
 func (c *verifier) all() error {
 	n := len(c.files)
 	if n == 0 {
@@ -222,6 +224,7 @@ func (c *verifier) checkEnd(w *walk, i int) {
 	}
 }
 
+// summarize adds a segment that has been walked to the report's totals.
 func (c *verifier) summarize(w *walk) {
 	v := w.view
 	if v == nil {
@@ -259,6 +262,8 @@ type walk struct {
 	cache positionCache
 }
 
+// run verifies the batches up to w.limit. It reports corruption to the verifier, and returns only errors that abort the
+// whole check.
 func (w *walk) run() error {
 	t := w.tail
 	for t.end < w.limit {
@@ -280,6 +285,7 @@ func (w *walk) run() error {
 	return nil
 }
 
+// note reports corruption at a file offset, unless it is already reported.
 func (w *walk) note(at int64, reason string) {
 	if at != w.known {
 		w.c.note(w.f.file.path, at, reason)
@@ -311,6 +317,7 @@ func (w *walk) resync() bool {
 	return false
 }
 
+// batch verifies the batch with header h and its entries, and advances past it even if they are corrupt.
 func (w *walk) batch(h *batch) error {
 	t := w.tail
 	if why := t.checkBatch(h); why != "" {

@@ -24,11 +24,13 @@ type spare struct {
 	size int64
 }
 
+// discard closes and removes the file.
 func (s *spare) discard(fsys vfs.FS) {
 	_ = s.f.Close()
 	_ = fsys.Remove(s.path) // Open removes it if this fails
 }
 
+// alignPage rounds n up to a multiple of the page size.
 func alignPage(n int64) int64 { return (n + pageBytes - 1) &^ (pageBytes - 1) }
 
 // fullBytes returns the size of a preallocated file: the segment size plus room for batch headers, marks and the last
@@ -40,6 +42,7 @@ func fullBytes(segmentBytes int64) int64 {
 // growth returns the step by which a file grows beyond its preallocated size.
 func growth(segmentBytes int64) int64 { return min(growBytes, segmentBytes/16) }
 
+// zeroFill is the read-only buffer that writeZeros writes.
 var zeroFill [fillBytes]byte
 
 // writeZeros fills the range [from, to) of f with zeros.
@@ -118,6 +121,7 @@ func (s *spare) truncate(size int64) error {
 	return err
 }
 
+// makeSpare creates an empty file at path, replacing any existing one.
 func makeSpare(fsys vfs.FS, path string) (*spare, error) {
 	if err := fsys.Remove(path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, errs.New(errs.Unavailable, "seglog: remove %s: %w", path, err)
@@ -145,6 +149,7 @@ func (s *spare) grow(size int64) error {
 	return nil
 }
 
+// spareError returns the error for a failure to create or extend the next segment's file.
 func spareError(path string, err error) error {
 	if noSpace(err) {
 		return errs.New(errs.NoSpace, "seglog: no space for the next segment, %s: %w; free space on the volume", path, err)

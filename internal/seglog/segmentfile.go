@@ -24,12 +24,14 @@ type segmentFile struct {
 	bad    bool                    // Verify found the header page corrupt
 }
 
+// close closes all the files.
 func (d *segmentDir) close() {
 	for _, f := range d.files {
 		_ = f.file.release()
 	}
 }
 
+// listSegments returns the names of the segment files in o.Dir, oldest first.
 func listSegments(o *Options) ([]string, error) {
 	names, err := o.FS.List(o.Dir)
 	if err != nil {
@@ -94,6 +96,7 @@ func openSegmentFileAs(o *Options, name, file string) (*segmentFile, error) {
 	return f, f.decode(o, page)
 }
 
+// decode decodes the header page into f, and checks that it matches the file name and the shard.
 func (f *segmentFile) decode(o *Options, page []byte) error {
 	path := f.file.path
 	h, ok := decodeHeader(page)
@@ -171,6 +174,8 @@ func (f *segmentFile) open(next *header, w *window) (*segment, error) {
 	return s, nil
 }
 
+// load reads the footer of a sealed segment, or scans an unsealed one. next is the header of the following segment,
+// which tells an interrupted seal from corruption.
 func (f *segmentFile) load(next *header, w *window) (*segment, error) {
 	if f.sealed {
 		if f.foot == nil {
@@ -201,6 +206,7 @@ func (f *segmentFile) load(next *header, w *window) (*segment, error) {
 	return nil, sc.stop.err(f.file)
 }
 
+// sealedView returns the readable segment for a sealed file with the given footer.
 func (f *segmentFile) sealedView(foot *footer) *segment {
 	return &segment{
 		name: f.name, file: f.file, head: f.head, last: foot.last, end: foot.at, used: foot.used, runs: foot.runs, foot: foot,
