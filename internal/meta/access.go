@@ -34,6 +34,8 @@ func (m *Meta) ChangeAccess(ctx context.Context, c authz.Change) error {
 	return m.propose(ctx, command{Access: &c})
 }
 
+// changeAccess applies a change to the access-control state. The size limit rejects it only if it makes that state
+// larger.
 func (s *state) changeAccess(c *authz.Change) error {
 	next := *s
 	var err error

@@ -23,6 +23,7 @@ func (m *Meta) Expect(ctx context.Context, node, peer string) error {
 	return m.propose(ctx, command{Expect: &Expected{Node: node, Peer: peer, Added: m.o.Clock.Now().UTC()}})
 }
 
+// expect records a node that will join later, unless its name or address is taken.
 func (s *state) expect(e *Expected) error {
 	if _, known := s.Members[e.Node]; known {
 		return errs.New(errs.Exists, "node %s is already a member of the cluster", e.Node).With("node", e.Node)

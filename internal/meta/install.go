@@ -17,6 +17,7 @@ import (
 // final name, the directory is unchanged. From then on the only possible outcome is the state that it describes, and
 // every open completes the installation first. Each step is idempotent, and the intent file is deleted last.
 
+// intentName is the name of the intent file, which describes an installation in progress.
 const intentName = "install"
 
 // installation is the content of a leader's snapshot offer and of the intent file.
@@ -45,6 +46,7 @@ func (n *raftNode) offer() (replica.Snapshot, error) {
 	return replica.Snapshot{Index: s.Index, Term: in.Term, Data: encodeSnapshot(body)}, err
 }
 
+// decodeInstallation verifies and decodes a snapshot offer or an intent file. name identifies it in errors.
 func decodeInstallation(name string, b []byte) (*installation, error) {
 	body, err := snapshotBody(name, b)
 	if err != nil {
@@ -113,6 +115,7 @@ func (n *raftNode) quiesce() {
 	n.role, n.leader = replica.Follower, 0
 }
 
+// writeIntent durably writes the intent file, which commits the directory to the installation.
 func writeIntent(fsys vfs.FS, dir string, in *installation) error {
 	body, err := json.Marshal(in)
 	if err != nil {

@@ -22,6 +22,7 @@ type Layout struct {
 	Again bool `json:"-"`
 }
 
+// any reports whether the layout selects shards explicitly.
 func (l *Layout) any() bool { return len(l.Shards) > 0 || l.Partitions > 0 || l.Colocate != "" }
 
 // firstShard is the default shard of a topic.
@@ -39,6 +40,7 @@ func (s *state) assignShards(t *Topic, l *Layout) error {
 	return nil
 }
 
+// resolveLayout returns the shards that a layout selects, in partition order.
 func (s *state) resolveLayout(l *Layout) ([]uint32, error) {
 	switch {
 	case l.Colocate != "":
@@ -81,6 +83,7 @@ func (s *state) leastUsedShards(n int) ([]uint32, error) {
 	return chosen, nil
 }
 
+// shards returns the topic's shards in partition order.
 func (t *Topic) shards() []uint32 {
 	if len(t.Partitions) > 0 {
 		return t.Partitions

@@ -119,6 +119,7 @@ func (s *state) putMember(m *Member) error {
 	return nil
 }
 
+// removeMember removes a member or an expected node. A member's replica ID is remembered, so that it cannot rejoin.
 func (s *state) removeMember(r *removal) error {
 	was, known := s.Members[r.Node]
 	if _, expected := s.Expected[r.Node]; expected && !known {
@@ -146,6 +147,7 @@ func (s *state) removeMember(r *removal) error {
 	return nil
 }
 
+// drainMember sets or clears a member's Draining flag.
 func (s *state) drainMember(d *drain) error {
 	was, known := s.Members[d.Node]
 	if !known {
@@ -210,6 +212,7 @@ func (s *state) replicateShard(sh *Shard, expected []uint64) error {
 	return nil
 }
 
+// rescueShard sets a shard's Lost and Survivor fields.
 func (s *state) rescueShard(r *rescue) error {
 	sh, known := s.Shards[r.Shard]
 	if !known {

@@ -130,6 +130,7 @@ func (n *raftNode) load() error {
 	return nil
 }
 
+// errMissingEntries returns the error for a gap between the snapshot's last index and the log's first.
 func errMissingEntries(dir string, first, snapshot uint64) error {
 	name := filepath.Join(dir, snapshotName)
 	return errs.New(errs.Corrupt, "meta log is missing entries: it starts at entry %d, but its snapshot ends at %d", first, snapshot).

@@ -25,6 +25,7 @@ type outcome struct {
 	err   error
 }
 
+// end delivers the outcome. It must be called at most once.
 func (c *proposal) end(index uint64, err error) { c.done <- outcome{index, err} }
 
 // LeaderTimeout is how long a change waits for a leader. It is longer than an election takes.
@@ -91,6 +92,7 @@ func (n *raftNode) Propose(ctx context.Context, payload []byte) (uint64, error) 
 	}
 }
 
+// errLeaderless returns the error for a change that was never proposed because no leader was elected in time.
 func errLeaderless() error {
 	return errs.New(errs.NoLeader, "meta group has no leader: quorum is lost or an election is in progress; nothing was changed, retry when a majority of nodes is running")
 }

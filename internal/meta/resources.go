@@ -26,6 +26,7 @@ type ref struct {
 	Name string `json:"name"`
 }
 
+// refOf returns the key of a resource in state.Resources.
 func refOf(r *resource.Resource) ref { return ref{r.Kind, r.Name} }
 
 // MarshalText encodes a ref as a JSON object key.
@@ -180,6 +181,7 @@ func (s *state) newResourceID(name, salt string) string {
 	return id
 }
 
+// hasResourceID reports whether any resource has this ID.
 func (s *state) hasResourceID(id string) bool {
 	for _, r := range s.Resources {
 		if r.ID == id {
@@ -271,6 +273,7 @@ type oldVersion struct {
 	bytes  int
 }
 
+// compareRefs orders resources by kind and then by name.
 func compareRefs(a, b ref) int {
 	if a.Kind != b.Kind {
 		return strings.Compare(a.Kind, b.Kind)
@@ -284,10 +287,12 @@ type withdrawal struct {
 	Expect *uint64 `json:"expect,omitempty"`
 }
 
+// errResourceNotFound returns the error for a resource that has not been applied.
 func errResourceNotFound(r ref) error {
 	return errs.New(errs.NotFound, "%s %s not found among the applied resources", r.Kind, r.Name).With(r.Kind, r.Name)
 }
 
+// withdraw deletes a resource and increases the resource version.
 func (s *state) withdraw(w *withdrawal) error {
 	if _, known := s.Resources[w.Of]; !known {
 		return errResourceNotFound(w.Of)
@@ -337,6 +342,7 @@ func (p *pause) apply(r *resource.Resource) {
 	r.Paused, r.PausedLanes = false, rest
 }
 
+// pause applies a pause command to all its resources, or to none if one does not exist.
 func (s *state) pause(p *pause) error {
 	of := p.Of
 	if len(of) == 0 {

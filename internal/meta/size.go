@@ -34,6 +34,7 @@ func (s *state) bytes() (total int) {
 	return total + s.Access.Bytes()
 }
 
+// bytesOf returns an upper bound for the encoded size of a resource, including its old versions.
 func bytesOf(r *resource.Resource) int {
 	total := itemOverhead + 2*len(r.Name) + len(r.ID) + len(r.From)
 	for _, scope := range r.Scopes {

@@ -19,6 +19,7 @@ const (
 	snapshotHeader = 16
 )
 
+// castagnoli is the CRC-32C table for snapshot checksums.
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // saveSnapshot durably replaces the previous snapshot.
@@ -30,6 +31,7 @@ func saveSnapshot(fsys vfs.FS, dir string, s *state) error {
 	return vfs.Replace(fsys, filepath.Join(dir, snapshotName), encodeSnapshot(body))
 }
 
+// encodeSnapshot prefixes a JSON body with the snapshot header.
 func encodeSnapshot(body []byte) []byte {
 	b := binary.LittleEndian.AppendUint32(nil, snapshotMagic)
 	b = binary.LittleEndian.AppendUint32(b, snapshotFormat)
@@ -51,6 +53,7 @@ func loadSnapshot(fsys vfs.FS, dir string) (*state, error) {
 	return decodeSnapshot(name, b)
 }
 
+// readFile returns the contents of a file.
 func readFile(fsys vfs.FS, name string) ([]byte, error) {
 	f, err := fsys.Open(name)
 	if err != nil {
@@ -73,6 +76,7 @@ func snapshotSum(head, body []byte) uint32 {
 	return crc32.Update(crc32.Checksum(head, castagnoli), castagnoli, body)
 }
 
+// decodeSnapshot verifies and decodes the contents b of the snapshot file with this name.
 func decodeSnapshot(name string, b []byte) (*state, error) {
 	body, err := snapshotBody(name, b)
 	if err != nil {
@@ -85,6 +89,7 @@ func decodeSnapshot(name string, b []byte) (*state, error) {
 	return s, nil
 }
 
+// errCorruptSnapshot returns the error for an invalid snapshot or intent file.
 func errCorruptSnapshot(name string) error {
 	return errs.New(errs.Corrupt, "%s is corrupt", name).With("file", name).With("offset", "0")
 }

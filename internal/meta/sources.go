@@ -70,6 +70,8 @@ func (s *state) checkSourceCycles(a *resource.Application) error {
 	return nil
 }
 
+// errWrongShard returns the error for a source whose topic is not on the source's one shard. shard is 0 if that is not
+// chosen yet.
 func errWrongShard(source string, t *Topic, shard uint32) error {
 	where := ", but a source writes to a single shard"
 	if shard != 0 {

@@ -101,6 +101,7 @@ type state struct {
 	Access authz.State `json:"access,omitzero"`
 }
 
+// newState returns the state of an empty log.
 func newState() *state { return &state{Topics: map[string]Topic{}, Cursors: map[string]Cursor{}} }
 
 // apply applies one command. The result must depend only on the state and the command, so that all replicas agree. A
@@ -221,6 +222,7 @@ func (s *state) useTopics(names []string) error {
 	return nil
 }
 
+// deleteTopic deletes a topic that has never been used, together with its resource.
 func (s *state) deleteTopic(name string) error {
 	if s.Topics[name].Used {
 		return errs.New(errs.Conflict, "topic %s has events or an append in flight; this operation deletes only empty topics", name).With("topic", name)
@@ -240,6 +242,7 @@ func (s *state) deleteTopic(name string) error {
 // maxCursors limits the named cursors, all of which are held in memory and in every snapshot.
 const maxCursors = 10_000
 
+// setCursor creates or moves a cursor. After an error, the caller must restore s.Cursors.
 func (s *state) setCursor(c *setCursor) error {
 	was, ok := s.Cursors[c.Name]
 	if c.Expect != nil && was.Position != *c.Expect {
