@@ -206,7 +206,8 @@ func (h *Host) Close() error {
 }
 
 // Drain transfers the leadership of every locally led group to another node. It returns when no such group has an
-// eligible successor, or when ctx is done. It waits up to successorWait for a lagging follower to become eligible.
+// eligible successor, or when ctx is done. It waits briefly for a lagging follower to become eligible, and
+// returns an error if none does.
 func (h *Host) Drain(ctx context.Context) error {
 	h.life.stopping.Store(true)
 	if h.roster.meta == nil || h.roster.Alone() {
@@ -217,19 +218,30 @@ func (h *Host) Drain(ctx context.Context) error {
 	logFailure(h.o.Logger, "announce shutdown to the cluster", h.reconciler.registerWithin(ctx))
 	tick := time.NewTicker(reconcileInterval / 10)
 	defer tick.Stop()
-	for began := time.Now(); ; {
-		led, mayWait := 0, time.Since(began) < successorWait
+	wait := newSuccessorWait(ctx)
+	for {
+		pending, abandoned := 0, []uint32(nil)
 		for _, g := range h.groupTracker.local() {
-			next := h.leaderManager.successor(&g)
-			// A newly elected leader does not know its followers' progress yet.
-			if next != 0 || g.leads() && g.Members == nil || mayWait && h.leaderManager.expectsSuccessor(&g) {
-				led++
-			}
-			if next != 0 && h.leaderManager.prepareTransfer(&g) {
-				_ = g.control.Transfer(next)
+			switch next := h.leaderManager.successor(&g); {
+			case next != 0:
+				pending++
+				wait.found(g.number)
+				if h.leaderManager.prepareTransfer(&g) {
+					_ = g.control.Transfer(next)
+				}
+			case g.leads() && g.Members == nil: // a newly elected leader does not know its followers' progress yet
+				pending++
+			case !h.leaderManager.expectsSuccessor(&g):
+			case wait.continues(g.number):
+				pending++
+			default:
+				abandoned = append(abandoned, g.number)
 			}
 		}
-		if led == 0 {
+		if pending == 0 {
+			if len(abandoned) > 0 {
+				return errs.New(errs.Unavailable, "no follower of shards %v caught up in time to take over; they will hold an election", abandoned)
+			}
 			return nil
 		}
 		select {

@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"context"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -33,7 +34,7 @@ type leadership struct {
 	since time.Time
 }
 
-// ledFor returns how long this node has led a group in the current term. Only run may call it.
+// ledFor returns how long this node has led a group in the current term. Only reconciler.run may call it.
 func (lm *leaderManager) ledFor(g *group) time.Duration {
 	now := lm.o.Clock.Now()
 	if lm.leads[g.number].term != g.status.Term {
@@ -75,14 +76,40 @@ func (lm *leaderManager) successor(g *group) uint64 {
 	return g.Successor(lm.unfitLeaders(true))
 }
 
-// successorWait limits how long a stopping node waits for a follower to become eligible as its successor.
-const successorWait = 2 * time.Second
+// maxSuccessorWait limits how long a stopping node waits for a follower to become eligible as its successor.
+const maxSuccessorWait = 2 * time.Second
+
+// successorWait measures, for each group, how long a stopping leader has been without an eligible successor.
+type successorWait struct {
+	limit time.Duration
+	since map[uint32]time.Time
+}
+
+// newSuccessorWait leaves at least half of the time until ctx's deadline for the rest of the shutdown.
+func newSuccessorWait(ctx context.Context) *successorWait {
+	w := &successorWait{limit: maxSuccessorWait, since: map[uint32]time.Time{}}
+	if deadline, ok := ctx.Deadline(); ok {
+		w.limit = min(w.limit, time.Until(deadline)/2)
+	}
+	return w
+}
+
+// found records that a group has an eligible successor. If the transfer fails, the wait starts again.
+func (w *successorWait) found(group uint32) { delete(w.since, group) }
+
+// continues records that a group has no eligible successor, and reports whether the leader should keep waiting.
+func (w *successorWait) continues(group uint32) bool {
+	if _, waiting := w.since[group]; !waiting {
+		w.since[group] = time.Now()
+	}
+	return time.Since(w.since[group]) < w.limit
+}
 
 // expectsSuccessor reports whether this node leads a group with another voter that is fit and in contact. Such a voter
 // can be ineligible for a moment: it lags under load, and Raft marks every follower inactive at each quorum check.
 func (lm *leaderManager) expectsSuccessor(g *group) bool {
 	unfit := lm.unfitLeaders(true)
 	return g.leads() && slices.ContainsFunc(g.Members, func(m replica.Member) bool {
-		return m.ID != g.Self && !m.Learner && !unfit[m.ID] && lm.health.inContact(m.ID)
+		return m.ID != g.Self && !m.Learner && !m.Snapshot && !unfit[m.ID] && lm.health.inContact(m.ID)
 	})
 }
