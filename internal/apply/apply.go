@@ -90,7 +90,7 @@ func (s *Server) applyOnce(
 	for _, d := range all {
 		item := resource.Item{Kind: d.Kind, Name: d.Name, Was: d.Was, Spec: d.Spec, Now: opts.now}
 		if s, is := d.Body.(*resource.Source); is {
-			item.Topics, item.Together = s.Topics(), s.Outside()
+			item.Topics, item.Together = s.Topics(), s.IsExternal()
 		}
 		a.Items = append(a.Items, item)
 	}

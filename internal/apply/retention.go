@@ -38,7 +38,7 @@ func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, 
 		if note := s.snapshotMismatch(d.Name, t.Keep); note != "" {
 			answer[i].Notes = append(answer[i].Notes, note)
 		}
-		answer[i].Notes = append(answer[i].Notes, r.notes(t.Keep, effects[i].Now.Keeping, dry)...)
+		answer[i].Notes = append(answer[i].Notes, r.notes(t.Keep, effects[i].Now.Retention, dry)...)
 	}
 	return nil
 }

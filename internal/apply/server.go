@@ -107,7 +107,7 @@ func message(r *resource.Resource) *gestav1.Resource {
 	v := r.Version()
 	return &gestav1.Resource{
 		Kind: r.Kind, Name: r.Name, Change: v.Change, Time: timestamppb.New(v.Time), Actor: v.Actor, Paused: r.Paused,
-		SpecJson: resource.Hide(r.Kind, v.Spec),
+		SpecJson: resource.Redact(r.Kind, v.Spec),
 	}
 }
 
@@ -153,7 +153,7 @@ func (s *Server) ListResourceVersions(ctx context.Context, q *gestav1.ListResour
 	list := &gestav1.ListResourceVersionsResponse{}
 	for i := len(r.Versions) - 1; i >= 0; i-- {
 		v := &r.Versions[i]
-		m := &gestav1.ResourceVersion{Change: v.Change, Time: timestamppb.New(v.Time), Actor: v.Actor, SpecJson: resource.Hide(r.Kind, v.Spec)}
+		m := &gestav1.ResourceVersion{Change: v.Change, Time: timestamppb.New(v.Time), Actor: v.Actor, SpecJson: resource.Redact(r.Kind, v.Spec)}
 		if i > 0 {
 			m.Differences = differences(r.Kind, r.Versions[i-1].Spec, v.Spec)
 		}

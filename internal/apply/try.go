@@ -53,8 +53,8 @@ func (s *Server) tryAll(
 
 // isExternal reports whether a resource uses an external system through the nodes' network and secrets.
 func isExternal(body any) bool {
-	b, is := body.(interface{ Outside() bool })
-	return is && b.Outside()
+	b, is := body.(interface{ IsExternal() bool })
+	return is && b.IsExternal()
 }
 
 // checkConcurrency limits how many resources are checked against external systems at once.

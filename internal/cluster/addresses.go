@@ -77,7 +77,7 @@ func (b *addressBook) Addr(replica uint64) (string, bool) {
 
 // ConfirmedAddr returns the peer address of a replica's node, provided that its registered and self-reported addresses
 // agree.
-func (b *addressBook) Agreed(replica uint64) (string, bool) {
+func (b *addressBook) ConfirmedAddr(replica uint64) (string, bool) {
 	m, err := b.roster.openedMeta()
 	if err != nil || b.addrMismatch(replica) {
 		return "", false

@@ -54,8 +54,8 @@ func (b *bootstrapper) bootstrapOrJoin(ctx context.Context) error {
 
 // adopt durably assigns the data directory to a cluster.
 func (b *bootstrapper) adopt(cluster string, founders []Founder) error {
-	enforced := b.o.Closed && slices.ContainsFunc(founders, func(f Founder) bool { return f.Replica == b.roster.self })
-	if err := b.o.Keep(cluster, founders, enforced); err != nil {
+	enforced := b.o.EnforceAccess && slices.ContainsFunc(founders, func(f Founder) bool { return f.Replica == b.roster.self })
+	if err := b.o.SaveCluster(cluster, founders, enforced); err != nil {
 		return fmt.Errorf("save cluster ID: %w", err)
 	}
 	b.roster.setCluster(cluster, founders, enforced)

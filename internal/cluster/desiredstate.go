@@ -82,7 +82,7 @@ func (r *reconciler) founderMembers() (members []meta.Member, registered bool) {
 // request. It waits for all founders, which are members even before they register.
 func (r *reconciler) raiseFeatureLevel(ctx context.Context) error {
 	level := min(r.roster.meta.Lowest(), meta.FeatureAutomatic)
-	if level <= r.roster.meta.Feature() || len(r.roster.Absent()) > 0 {
+	if level <= r.roster.meta.Feature() || len(r.roster.AbsentFounders()) > 0 {
 		return nil
 	}
 	if err := r.roster.meta.Raise(ctx, level); err != nil {

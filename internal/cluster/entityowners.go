@@ -33,8 +33,8 @@ func (t *healthTracker) Service(kind string) (service string, node uint64) {
 	return k.service, k.firstNode
 }
 
-// AllowsNewLife reports whether a kind's handlers allow deleted entities to be recreated.
-func (t *healthTracker) AllowsNewLife(kind string) bool {
+// AllowsRecreate reports whether a kind's handlers allow deleted entities to be recreated.
+func (t *healthTracker) AllowsRecreate(kind string) bool {
 	return (*t.serving.Load())[kind].allowsRecreate
 }
 
@@ -89,7 +89,7 @@ func handlersByKind(nodes []Node) map[string]kindInfo {
 				continue
 			}
 			serving[s.Kind] = kindInfo{
-				service: s.Service, firstNode: n.Member.Replica, since: s.Since, allowsRecreate: s.NewLife,
+				service: s.Service, firstNode: n.Member.Replica, since: s.Since, allowsRecreate: s.AllowsRecreate,
 				state: s.State, version: s.Version,
 			}
 		}

@@ -26,7 +26,7 @@ func (h *Host) completeRecovery(ctx context.Context) error {
 		}
 		h.o.Logger.Warn("forced recovery removed a node; it can rejoin with an empty data directory", "node", m.Node)
 	}
-	for _, f := range h.roster.Absent() {
+	for _, f := range h.roster.AbsentFounders() {
 		if f.Replica == h.roster.self {
 			continue
 		}

@@ -67,7 +67,7 @@ func (gt *groupTracker) local() []group {
 
 // view builds the view of a group from its local replica's status and commit index.
 func (gt *groupTracker) view(number uint32, st replica.Status, committed uint64, members []replica.Member, conf replica.Conf, c groupControl) group {
-	return group{Group: Group{Self: gt.roster.self, Due: gt.catchUpIndex(number, committed), Members: members}, number: number, status: st, conf: conf, control: c}
+	return group{Group: Group{Self: gt.roster.self, CatchUpIndex: gt.catchUpIndex(number, committed), Members: members}, number: number, status: st, conf: conf, control: c}
 }
 
 // OtherVoters returns the other nodes that vote in the local groups. This node cannot commit without a quorum of them.

@@ -21,7 +21,7 @@ type GroupView struct {
 	// Tolerates is the number of arbitrary node failures that the group can survive, or -1 if it has no quorum now.
 	Tolerates int
 	// Converged is set if the replicas and the number of voters match the desired state.
-	Settled bool
+	Converged bool
 }
 
 // Groups returns this node's view of every group, with the meta group first.
@@ -53,7 +53,7 @@ func (t *healthTracker) viewShard(s meta.Shard, nodes []Node) GroupView {
 
 // checkChangeable rejects a placement change while the previous one is in progress or the shard has no quorum.
 func (v *GroupView) checkChangeable() error {
-	if err := v.checkQuorum(); err != nil || v.Settled {
+	if err := v.checkQuorum(); err != nil || v.Converged {
 		return err
 	}
 	return errs.New(errs.Conflict, "a membership change of shard %d is in progress; retry when it completes", v.Number)
@@ -104,7 +104,7 @@ func viewOf(number uint32, nodes []Node, wanted []string, maxVoters int) GroupVi
 	if changing { // The outgoing voters must also agree, and the report does not include their number.
 		v.Tolerates = min(v.Tolerates, 0)
 	}
-	v.Settled = !changing && len(reported) == len(wanted) && len(v.Voters) >= voterCount(len(wanted), maxVoters) &&
+	v.Converged = !changing && len(reported) == len(wanted) && len(v.Voters) >= voterCount(len(wanted), maxVoters) &&
 		!slices.ContainsFunc(reported, func(r ReplicaHealth) bool { return !slices.Contains(wanted, r.Node) })
 	slices.Sort(v.Voters)
 	slices.Sort(v.Learners)

@@ -19,8 +19,8 @@ func TestViewDuringJointConsensus(t *testing.T) {
 		report.Changing = changing
 		nodes[0].Health.Shards = []ShardHealth{report}
 		v := viewOf(1, nodes, wanted, len(wanted))
-		if v.Settled == changing || (v.Tolerates == 1) == changing {
-			t.Errorf("changing %v: settled %v, tolerates %d", changing, v.Settled, v.Tolerates)
+		if v.Converged == changing || (v.Tolerates == 1) == changing {
+			t.Errorf("changing %v: settled %v, tolerates %d", changing, v.Converged, v.Tolerates)
 		}
 	}
 }

@@ -18,9 +18,9 @@ type Health struct {
 	Started time.Time `json:"started"`
 	Disk    Disk      `json:"disk"`
 	// DiskLatency is the disk write latency of the slowest shard.
-	Pace   time.Duration `json:"pace_nanos,omitempty"`
-	Memory uint64        `json:"memory_bytes"`
-	Load   Load          `json:"load"`
+	DiskLatency time.Duration `json:"pace_nanos,omitempty"`
+	Memory      uint64        `json:"memory_bytes"`
+	Load        Load          `json:"load"`
 	// Serving lists the entity kinds that the node's handlers serve.
 	Serving []Serving `json:"serving,omitempty"`
 	// Stopping is set when the node is shutting down and accepts no new work.
@@ -37,7 +37,7 @@ type Serving struct {
 	// Since is when the service started to serve the kind on this node.
 	Since time.Time `json:"since"`
 	// AllowsRecreate is set if deleted entities may be recreated.
-	NewLife bool `json:"new_life,omitempty"`
+	AllowsRecreate bool `json:"new_life,omitempty"`
 	// State and Version identify the states that the handlers write. Reads lists the versions that all of them can
 	// read; older nodes leave it nil.
 	State   string   `json:"state,omitempty"`
@@ -54,8 +54,8 @@ type Load struct {
 
 // Disk describes the volume of a node's data directory, in bytes.
 type Disk struct {
-	Free  uint64 `json:"free_bytes"`
-	Floor uint64 `json:"floor_bytes"` // the free space below which the disk counts as nearly full
+	Free    uint64 `json:"free_bytes"`
+	MinFree uint64 `json:"floor_bytes"` // the free space below which the disk counts as nearly full
 }
 
 // ShardHealth is the state of one replica, as reported by its own node.
@@ -97,7 +97,7 @@ func (h *Host) Health(base Health) []byte {
 	own.Ready, own.Reasons, own.Disk, own.Started, own.Serving, own.Load = base.Ready, base.Reasons, base.Disk, base.Started, base.Serving, base.Load
 	own.Stopping = h.life.stopping.Load()
 	// On a single node, these are already among the readiness reasons.
-	if _, err := h.roster.openedMeta(); err == nil && !h.roster.Alone() {
+	if _, err := h.roster.openedMeta(); err == nil && !h.roster.IsSingleNode() {
 		own.Reasons = append(own.Reasons, h.replicaSet.groupProblems()...)
 	}
 	h.healthTracker.recordOwn(own)
@@ -112,7 +112,7 @@ func (h *Host) Health(base Health) []byte {
 func (h *Host) collectHealth() Health {
 	var memory runtime.MemStats
 	runtime.ReadMemStats(&memory)
-	out := Health{Node: h.o.Self.Node, Version: h.o.Self.Version, Memory: memory.Sys - memory.HeapReleased, Pace: h.replicaSet.diskLatency()}
+	out := Health{Node: h.o.Self.Node, Version: h.o.Self.Version, Memory: memory.Sys - memory.HeapReleased, DiskLatency: h.replicaSet.diskLatency()}
 	if _, err := h.roster.openedMeta(); err != nil {
 		return out
 	}

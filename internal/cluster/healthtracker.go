@@ -63,15 +63,15 @@ type Node struct {
 	Member meta.Member
 	Health Health
 	// Self is set for this node. For other nodes, ReportedAt is when the latest report arrived, or zero.
-	Self    bool
-	HeardAt time.Time
+	Self       bool
+	ReportedAt time.Time
 	// Silent is set if the node is unreachable or has not reported recently.
 	Silent bool
 	Link   Link
 }
 
 // Problems returns a node's problems. It ignores the last report of a silent node, which is stale.
-func (n *Node) Troubles() []string {
+func (n *Node) Problems() []string {
 	switch {
 	case !n.Silent:
 		return n.Health.Reasons
@@ -102,7 +102,7 @@ func (t *healthTracker) recordOwn(own Health) {
 }
 
 // RecordReport records a peer's encoded health report and its time of arrival. It ignores a malformed report.
-func (t *healthTracker) Heard(replica uint64, body []byte, at time.Time) {
+func (t *healthTracker) RecordReport(replica uint64, body []byte, at time.Time) {
 	var got Health
 	if json.Unmarshal(body, &got) != nil {
 		return
@@ -114,7 +114,7 @@ func (t *healthTracker) Heard(replica uint64, body []byte, at time.Time) {
 }
 
 // RecordLink records the state of the connection to a peer.
-func (t *healthTracker) Linked(replica uint64, link Link) {
+func (t *healthTracker) RecordLink(replica uint64, link Link) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	was := t.peerReports[replica]
@@ -136,13 +136,13 @@ func (t *healthTracker) Nodes() []Node {
 		if nodes[i].Self {
 			nodes[i].Health = t.ownHealth
 		} else if got, ok := t.peerReports[o.Replica]; ok {
-			nodes[i].Health, nodes[i].HeardAt, nodes[i].Link = got.health, got.at, got.link
+			nodes[i].Health, nodes[i].ReportedAt, nodes[i].Link = got.health, got.at, got.link
 		}
 	}
 	t.mu.RUnlock()
 	for i := range nodes {
 		n := &nodes[i]
-		n.Silent = !n.Self && (now.Sub(n.HeardAt) > silenceTimeout || !t.o.Transport.Connected(n.Member.Replica))
+		n.Silent = !n.Self && (now.Sub(n.ReportedAt) > silenceTimeout || !t.o.Transport.Connected(n.Member.Replica))
 	}
 	return nodes
 }
@@ -177,7 +177,7 @@ func (t *healthTracker) digestReports() {
 	t.leaders.Store(&leaders)
 	t.serving.Store(&serving)
 	for _, n := range nodes {
-		at := n.HeardAt
+		at := n.ReportedAt
 		if n.Self {
 			at = t.o.Clock.Now()
 		}

@@ -38,7 +38,7 @@ func TestHealthReportsExpire(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tracker.Heard(2, report, now.Now())
+	tracker.RecordReport(2, report, now.Now())
 	now.Advance(silenceTimeout)
 	check("at the timeout", true)
 	now.Advance(time.Nanosecond)

@@ -154,11 +154,11 @@ func (h *Host) Open(ctx context.Context) error {
 	h.roster.meta, err = meta.Open(meta.Options{
 		FS: h.o.FS, Dir: h.o.Dir("meta"), Clock: h.o.Clock, Logger: h.o.Logger.With("group", "meta"),
 		Replica: id.Replica, Voters: h.roster.initialVoters(metaGroup, voters),
-		Topics: h.o.Limits.Topics, Closed: id.Closed,
+		Topics: h.o.Limits.Topics, Closed: id.AccessEnforced,
 		Send: h.peerRPC.sender(metaGroup), Forward: h.peerRPC.proposeAt, Borrow: h.peerRPC.fetchMetaState,
 		Poisoned: h.o.Listener.poisoned, Changed: h.life.wake,
 		Hold:     func() error { return h.roster.recordGroup(metaGroup) },
-		Complete: func() bool { return len(h.roster.Absent()) == 0 },
+		Complete: func() bool { return len(h.roster.AbsentFounders()) == 0 },
 	})
 	if err != nil {
 		return err
@@ -210,7 +210,7 @@ func (h *Host) Close() error {
 // returns an error if none does.
 func (h *Host) Drain(ctx context.Context) error {
 	h.life.stopping.Store(true)
-	if h.roster.meta == nil || h.roster.Alone() {
+	if h.roster.meta == nil || h.roster.IsSingleNode() {
 		return nil
 	}
 	// Announce the shutdown first. Otherwise the new leaders would hand leadership back to this node as the preferred

@@ -139,7 +139,7 @@ func (b *bootstrapper) checkJoin(m *meta.Meta, j *joinRequest) error {
 // checkFoundersRegistered blocks joins until every founder has registered, so that a new node cannot take a founder's
 // name.
 func (b *bootstrapper) checkFoundersRegistered() error {
-	for _, f := range b.roster.Absent() {
+	for _, f := range b.roster.AbsentFounders() {
 		return errs.New(errs.Unavailable, "initial member %s (%s) has not started since the cluster was bootstrapped; start it, or remove it if its data directory is lost (gesta cluster remove %s)", f.Node, f.Peer, f.Node).With("node", f.Node)
 	}
 	return nil

@@ -27,7 +27,7 @@ func TestPromotionRequiresRecentEntries(t *testing.T) {
 			t.Errorf("%s: %d, want %d", c.what, got, c.catchUpIndex)
 		}
 		for match := c.catchUpIndex - 1; match <= c.catchUpIndex; match++ {
-			g := Group{Self: 1, Due: c.catchUpIndex, Members: []replica.Member{{ID: 1, Active: true, Match: 45}, {ID: 2, Active: true, Match: 45}, {ID: 3, Active: true, Learner: true, Match: match}}}
+			g := Group{Self: 1, CatchUpIndex: c.catchUpIndex, Members: []replica.Member{{ID: 1, Active: true, Match: 45}, {ID: 2, Active: true, Match: 45}, {ID: 3, Active: true, Learner: true, Match: match}}}
 			if votes := len(g.Next([]uint64{1, 2, 3}, 3).Changes) > 0; votes != (match == c.catchUpIndex) {
 				t.Errorf("%s: with index %d of %d, promoted = %v", c.what, match, c.catchUpIndex, votes)
 			}

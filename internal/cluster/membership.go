@@ -10,7 +10,7 @@ import (
 // so the simulator uses the same logic as a Host.
 type Group struct {
 	// Self is the local replica. CatchUpIndex is the index that a replica must have reached to count as caught up.
-	Self, Due uint64
+	Self, CatchUpIndex uint64
 	// Members is the leader's view of the group's replicas. It is empty if Self is not the leader.
 	Members []replica.Member
 }
@@ -24,7 +24,7 @@ type Step struct {
 // isCaughtUp reports whether a replica is active and nearly up to date. Raft marks a new replica active before it has
 // responded, but its match index is 0.
 func (g *Group) isCaughtUp(m replica.Member) bool {
-	return m.Active && !m.Snapshot && m.Match > 0 && m.Match >= g.Due
+	return m.Active && !m.Snapshot && m.Match > 0 && m.Match >= g.CatchUpIndex
 }
 
 // Next returns the next step from the group's current membership toward the wanted replicas, of which at most maxVoters

@@ -27,7 +27,7 @@ func TestVotersAreExchangedInOneStep(t *testing.T) {
 		{"the leader stays until another leads", []replica.Member{voter(1, true), voter(2, true), voter(3, true), learner}, []uint64{2, 3, 4}, []replica.ConfChange{add}},
 		{"needed voters stay", []replica.Member{voter(1, true), voter(2, true), voter(3, false), voter(5, false), voter(6, true), learner}, []uint64{3, 4, 5}, []replica.ConfChange{add}},
 	} {
-		g := Group{Self: 1, Due: last, Members: c.members}
+		g := Group{Self: 1, CatchUpIndex: last, Members: c.members}
 		if got := g.Next(c.wanted, len(c.wanted)); !reflect.DeepEqual(got.Changes, c.want) || got.Transfer != 0 {
 			t.Errorf("%s: %+v, want %+v", c.what, got, c.want)
 		}
@@ -38,7 +38,7 @@ func TestVotersAreExchangedInOneStep(t *testing.T) {
 // once.
 func TestVotersWaitForTheirReplacement(t *testing.T) {
 	for _, reachable := range []bool{true, false} {
-		g := Group{Self: 1, Due: 5000, Members: []replica.Member{
+		g := Group{Self: 1, CatchUpIndex: 5000, Members: []replica.Member{
 			{ID: 1, Active: true, Match: 5000}, {ID: 2, Active: true, Match: 5000}, {ID: 3, Active: reachable, Match: 5000}, {ID: 4, Learner: true, Match: 10},
 		}}
 		got := g.Next([]uint64{1, 2, 4}, 3).Changes
@@ -72,7 +72,7 @@ func TestAShardShrinksInOneStep(t *testing.T) {
 		{"remaining voter is lost", []replica.Member{voter(1, last, true), voter(2, last, true), voter(3, last, false)}, []uint64{3}, Step{}},
 		{"five become three", []replica.Member{voter(1, last, true), voter(2, last, true), voter(3, 10, true), voter(4, last, true), voter(5, last, true)}, []uint64{1, 2, 3}, out(4, 5)},
 	} {
-		g := Group{Self: 1, Due: last, Members: c.members}
+		g := Group{Self: 1, CatchUpIndex: last, Members: c.members}
 		if got := g.Next(c.wanted, len(c.wanted)); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: %+v, want %+v", c.what, got, c.want)
 		}

@@ -43,7 +43,7 @@ func (c *peerRPC) proposeAt(ctx context.Context, leader uint64, payload []byte) 
 // reports.
 func (c *peerRPC) metaLeader() (uint64, error) {
 	leader, reason := c.roster.meta.Status().Leader, c.roster.meta.Stopped()
-	if reason != nil && c.roster.Alone() {
+	if reason != nil && c.roster.IsSingleNode() {
 		return 0, errs.New(errs.Unavailable, "meta group has stopped; nothing was changed, restart the node (%w)", reason)
 	}
 	if reason != nil {

@@ -29,9 +29,9 @@ type Transport interface {
 	SetPeers(replicas []uint64)
 	// Connected reports whether a member is currently reachable.
 	Connected(to uint64) bool
-	// Seceded reports whether a forced recovery turned a member into a separate cluster that continues this cluster's
+	// LeftByRecovery reports whether a forced recovery turned a member into a separate cluster that continues this cluster's
 	// data.
-	Seceded(member uint64) bool
+	LeftByRecovery(member uint64) bool
 }
 
 // Seed is the name and address of an initial member.
@@ -59,7 +59,7 @@ type Identity struct {
 	Cluster  string
 	Founders []Founder
 	// AccessEnforced is set if the directory bootstrapped its cluster with access control enforced.
-	Closed bool
+	AccessEnforced bool
 	// Groups lists every group of which the directory has ever held a replica; 0 is the meta group. If a listed group's
 	// directory is missing, the replica has lost its acknowledgments and votes, and must not start as a new one.
 	Groups []uint32
@@ -90,13 +90,13 @@ type Options struct {
 	Self     meta.Member
 	Identity Identity
 	// EnforceAccess enforces access control from the start if this node bootstraps a cluster.
-	Closed bool
+	EnforceAccess bool
 	// SaveCluster persists the cluster ID, the founders and the initial access mode in the directory's identity. It is
 	// called before anything depends on them.
-	Keep func(cluster string, founders []Founder, closed bool) error
+	SaveCluster func(cluster string, founders []Founder, closed bool) error
 	// SaveGroup durably adds a group to the directory's identity.
-	Hold    func(group uint32) error
-	Forming Forming
+	SaveGroup func(group uint32) error
+	Forming   Forming
 	// Factor is the replication factor of a shard.
 	Factor    int
 	Limits    *limits.Limits
@@ -130,7 +130,7 @@ const metaGroup = 0
 const Feature = meta.Feature
 
 // NoPeers is the Transport of a node that has no peers.
-type Alone struct{}
+type NoPeers struct{}
 
 // errNoPeerListener returns the error for an attempt to contact a peer from a node that has no peer listener.
 func errNoPeerListener() error {
@@ -138,31 +138,31 @@ func errNoPeerListener() error {
 }
 
 // Send drops all messages.
-func (Alone) Send(uint32, []*pb.Message) {}
+func (NoPeers) Send(uint32, []*pb.Message) {}
 
 // Call always fails, because there is no peer to call.
-func (Alone) Call(context.Context, uint64, string, []byte) ([]byte, error) {
+func (NoPeers) Call(context.Context, uint64, string, []byte) ([]byte, error) {
 	return nil, errNoPeerListener()
 }
 
 // CallAddr always fails, because the node has no peer listener.
-func (Alone) CallAddr(context.Context, string, string, []byte) ([]byte, error) {
+func (NoPeers) CallAddr(context.Context, string, string, []byte) ([]byte, error) {
 	return nil, errNoPeerListener()
 }
 
 // Fetch always fails, because there is no peer to fetch from.
-func (Alone) Fetch(context.Context, uint64, uint32, string, int64, func([]byte) error) error {
+func (NoPeers) Fetch(context.Context, uint64, uint32, string, int64, func([]byte) error) error {
 	return errNoPeerListener()
 }
 
 // Connected always returns false.
-func (Alone) Connected(uint64) bool { return false }
+func (NoPeers) Connected(uint64) bool { return false }
 
-// Seceded always returns false.
-func (Alone) Seceded(uint64) bool { return false }
+// LeftByRecovery always returns false.
+func (NoPeers) LeftByRecovery(uint64) bool { return false }
 
 // SetCluster does nothing.
-func (Alone) SetCluster(string) {}
+func (NoPeers) SetCluster(string) {}
 
 // SetPeers does nothing.
-func (Alone) SetPeers([]uint64) {}
+func (NoPeers) SetPeers([]uint64) {}

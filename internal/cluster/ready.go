@@ -103,7 +103,7 @@ func (rd *readiness) Ready() (bool, []string) {
 	}
 	var reason []string
 	switch {
-	case rd.roster.Alone():
+	case rd.roster.IsSingleNode():
 		reason = rd.replicas.groupProblems() // no other node can serve these groups
 	case rd.isIsolated():
 		reason = append(reason, rd.isolationReason(m.Size()))
@@ -121,7 +121,7 @@ func (rd *readiness) Ready() (bool, []string) {
 // one, so clients should go there.
 func (rd *readiness) secededReasons() (reason []string) {
 	for _, id := range rd.roster.others() {
-		if node := rd.roster.displayName(id); rd.o.Transport.Seceded(id) {
+		if node := rd.roster.displayName(id); rd.o.Transport.LeftByRecovery(id) {
 			reason = append(reason, fmt.Sprintf("node %s was split into a new cluster by gesta recover. Stop this node and join it to that cluster with an empty data directory; to keep this cluster instead, stop node %s and remove it here (gesta cluster remove %s)", node, node, node))
 		}
 	}

@@ -76,7 +76,7 @@ func (r *repairer) Source(number uint32, replica uint64) shard.Source {
 // none does.
 func (r *repairer) Digests(ctx context.Context, number uint32) (map[uint64][]shard.Piece, error) {
 	all, last := map[uint64][]shard.Piece{}, error(nil)
-	for _, id := range r.roster.OthersOf(number) {
+	for _, id := range r.roster.OtherReplicas(number) {
 		var pieces []shard.Piece
 		if err := r.rpc.callWithTimeout(ctx, digestsTimeout, id, methodDigests, shardRequest{number}, &pieces); err != nil {
 			last = err
@@ -94,7 +94,7 @@ func (r *repairer) Digests(ctx context.Context, number uint32) (map[uint64][]sha
 // support this RPC.
 func (r *repairer) Offers(ctx context.Context, number uint32) (map[uint64]shard.Manifest, error) {
 	all, last := map[uint64]shard.Manifest{}, error(nil)
-	for _, id := range r.roster.OthersOf(number) {
+	for _, id := range r.roster.OtherReplicas(number) {
 		var b []byte
 		err := r.rpc.callWithTimeout(ctx, digestsTimeout, id, methodOffer, shardRequest{number}, &b)
 		if err == nil {
@@ -114,7 +114,7 @@ func (r *repairer) Offers(ctx context.Context, number uint32) (map[uint64]shard.
 // fetchSegments downloads the segments in a manifest into a shard's directory, preferring the manifest's sender.
 func (r *repairer) fetchSegments(o *shard.Options, number uint32, m shard.Manifest) error {
 	sources := []shard.Source{peerSource{r.o.Transport, m.Sender, number}}
-	for _, id := range r.roster.OthersOf(number) {
+	for _, id := range r.roster.OtherReplicas(number) {
 		if id != m.Sender {
 			sources = append(sources, peerSource{r.o.Transport, id, number})
 		}
@@ -135,7 +135,7 @@ func (r *repairer) scrubOptions(o *shard.Options) shard.ScrubOptions {
 			r.o.Listener.damaged(o.Number)
 		},
 	}
-	if len(r.roster.OthersOf(o.Number)) > 0 {
+	if len(r.roster.OtherReplicas(o.Number)) > 0 {
 		s.Peers = r
 	}
 	return s
@@ -143,7 +143,7 @@ func (r *repairer) scrubOptions(o *shard.Options) shard.ScrubOptions {
 
 // isRepairable reports whether other replicas might be able to repair a replica that failed to open with this error.
 func (r *repairer) isRepairable(number uint32, cause error) bool {
-	return cause != nil && errs.CodeOf(cause) == errs.Corrupt && len(r.roster.OthersOf(number)) > 0
+	return cause != nil && errs.CodeOf(cause) == errs.Corrupt && len(r.roster.OtherReplicas(number)) > 0
 }
 
 // repair restores a corrupt shard from other replicas and tries to open it again.

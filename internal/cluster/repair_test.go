@@ -12,7 +12,7 @@ import (
 
 // The scrub rate limit applies to the whole node, however many shards it has.
 func TestShardsShareTheScrubbersBudget(t *testing.T) {
-	h := New(Options{Transport: Alone{}})
+	h := New(Options{Transport: NoPeers{}})
 	defer h.life.stop()
 	h.meta = openMeta(t, 1)
 	pace := func(number uint32, bytes int, timeout time.Duration) error {

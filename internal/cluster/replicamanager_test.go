@@ -19,7 +19,7 @@ import (
 
 // slowPeers is a transport whose peers respond only when the test allows it.
 type slowPeers struct {
-	Alone
+	NoPeers
 	asked, response chan struct{}
 }
 

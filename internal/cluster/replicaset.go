@@ -133,7 +133,7 @@ func (rs *replicaSet) Stopped(number uint32) error {
 // checkAnyShardOpen returns an error if nothing can be served, because this is the only node and none of its shards
 // opens.
 func (rs *replicaSet) checkAnyShardOpen() error {
-	if !rs.roster.Alone() {
+	if !rs.roster.IsSingleNode() {
 		return nil
 	}
 	rs.mu.RLock()

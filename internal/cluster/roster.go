@@ -36,7 +36,7 @@ func (r *roster) Identity() Identity {
 func (r *roster) setCluster(cluster string, founders []Founder, enforced bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.id.Cluster, r.id.Founders, r.id.Closed = cluster, founders, enforced
+	r.id.Cluster, r.id.Founders, r.id.AccessEnforced = cluster, founders, enforced
 }
 
 // selfAsFounder returns this node as a Founder.
@@ -58,7 +58,7 @@ func (r *roster) recordGroup(group uint32) error {
 	if slices.Contains(r.Identity().Groups, group) {
 		return nil
 	}
-	if err := r.o.Hold(group); err != nil {
+	if err := r.o.SaveGroup(group); err != nil {
 		return err
 	}
 	r.mu.Lock()
@@ -88,7 +88,7 @@ func (r *roster) markOpened() {
 }
 
 // FeatureLevel returns the cluster's feature level.
-func (r *roster) Level() uint32 {
+func (r *roster) FeatureLevel() uint32 {
 	m, err := r.openedMeta()
 	if err != nil {
 		return 0
@@ -102,8 +102,8 @@ func (r *roster) AccessEnforced() bool {
 	return err == nil && m.Access().Closed
 }
 
-// Alone reports whether this is the only node in the cluster, in which case every leader is local.
-func (r *roster) Alone() bool {
+// IsSingleNode reports whether this is the only node in the cluster, in which case every leader is local.
+func (r *roster) IsSingleNode() bool {
 	switch r.meta.Size() {
 	case 0: // the meta group has no state yet
 		founders := r.Identity().Founders
@@ -146,8 +146,8 @@ func (r *roster) others() (ids []uint64) {
 	return ids
 }
 
-// OthersOf returns the replicas of a shard other than this node's.
-func (r *roster) OthersOf(number uint32) []uint64 {
+// OtherReplicas returns the replicas of a shard other than this node's.
+func (r *roster) OtherReplicas(number uint32) []uint64 {
 	s, _ := r.meta.Shard(number)
 	return slices.DeleteFunc(slices.Clone(s.Replicas), func(id uint64) bool { return id == r.self })
 }
@@ -193,7 +193,7 @@ func (r *roster) Admit(node string, replica uint64) error {
 }
 
 // AbsentFounders returns the founders that have neither registered nor been removed.
-func (r *roster) Absent() (absent []Founder) {
+func (r *roster) AbsentFounders() (absent []Founder) {
 	for _, f := range r.Identity().Founders {
 		_, known := r.meta.Member(f.Replica)
 		if _, gone := r.meta.Gone(f.Replica); !known && !gone {
@@ -205,7 +205,7 @@ func (r *roster) Absent() (absent []Founder) {
 
 // absentFounder returns the founder with the given name, if it has neither registered nor been removed.
 func (r *roster) absentFounder(node string) (Founder, bool) {
-	absent := r.Absent()
+	absent := r.AbsentFounders()
 	i := slices.IndexFunc(absent, func(f Founder) bool { return f.Node == node })
 	if i < 0 {
 		return Founder{}, false
@@ -241,7 +241,7 @@ func (r *roster) displayName(id uint64) string {
 }
 
 // NameIfJoined is like Name, but is safe to call before the node has joined a cluster.
-func (r *roster) Known(id uint64) string {
+func (r *roster) NameIfJoined(id uint64) string {
 	if _, err := r.openedMeta(); err != nil {
 		return ""
 	}

@@ -99,7 +99,7 @@ func (lm *leaderManager) refuseAppends(g *group, successor uint64) {
 
 // isDiskFull reports whether the node's reported free disk space is below its minimum.
 func (n *Node) isDiskFull() bool {
-	return n.Health.Disk.Floor > 0 && n.Health.Disk.Free < n.Health.Disk.Floor
+	return n.Health.Disk.MinFree > 0 && n.Health.Disk.Free < n.Health.Disk.MinFree
 }
 
 // isMetaStopped reports whether the node has reported its meta group replica as stopped.
@@ -112,7 +112,7 @@ func (n *Node) isMetaStopped() bool {
 func (lm *leaderManager) unfitLeaders(mustStepDown bool) map[uint64]bool {
 	ids, nodes, own := map[uint64]bool{}, lm.health.Nodes(), lm.replicas.diskLatency()
 	for _, n := range nodes {
-		slower := isSlowDisk(n.Health.Pace) || isSlowDisk(own) && n.Health.Pace > own/minDiskSpeedup
+		slower := isSlowDisk(n.Health.DiskLatency) || isSlowDisk(own) && n.Health.DiskLatency > own/minDiskSpeedup
 		ids[n.Member.Replica] = !n.Member.Leads() || n.isDiskFull() || n.isMetaStopped() || !n.Self && (slower && !mustStepDown || isClockSkewed(&n, nodes))
 	}
 	return ids

@@ -20,7 +20,7 @@ import (
 func (c *Server) Status(context.Context, *gestav1.ClusterStatusRequest) (*gestav1.ClusterStatusResponse, error) {
 	i := c.host.Identity()
 	s := &gestav1.ClusterStatusResponse{
-		ClusterId: i.Cluster, NodeId: i.Node, Feature: c.host.Level(), Nodes: c.Nodes(), Expected: c.expected(), Groups: c.Groups(), Tolerates: -1,
+		ClusterId: i.Cluster, NodeId: i.Node, Feature: c.host.FeatureLevel(), Nodes: c.Nodes(), Expected: c.expected(), Groups: c.Groups(), Tolerates: -1,
 	}
 	if len(s.Groups) > 0 {
 		s.Tolerates = slices.MinFunc(s.Groups, func(a, b *gestav1.ClusterGroup) int { return int(a.Tolerates - b.Tolerates) }).Tolerates
@@ -102,9 +102,9 @@ func nodeOf(n cluster.Node, reports map[uint32]leaderReport) *gestav1.ClusterNod
 	m, h := n.Member, n.Health
 	out := &gestav1.ClusterNode{
 		NodeId: m.Node, Zone: m.Zone, Version: m.Version, GrpcAddress: m.GRPC, HttpAddress: m.HTTP, PeerAddress: m.Peer,
-		State: stateOf(n), Reasons: n.Troubles(), Joined: timestamppb.New(m.Joined), Started: optionalTimestamp(h.Started), Heard: optionalTimestamp(n.HeardAt),
+		State: stateOf(n), Reasons: n.Problems(), Joined: timestamppb.New(m.Joined), Started: optionalTimestamp(h.Started), Heard: optionalTimestamp(n.ReportedAt),
 		Connected: n.Link.Connected, RoundTrip: durationpb.New(n.Link.RoundTrip), ClockOffset: durationpb.New(n.Link.ClockOffset),
-		DiskFreeBytes: h.Disk.Free, DiskFloorBytes: h.Disk.Floor, MemoryBytes: h.Memory,
+		DiskFreeBytes: h.Disk.Free, DiskFloorBytes: h.Disk.MinFree, MemoryBytes: h.Memory,
 		AppendsPerSecond: h.Load.Appends, Processors: h.Load.Processors, Feature: m.Feature,
 	}
 	if n.Self {
@@ -151,7 +151,7 @@ func (c *Server) expected() (list []*gestav1.ExpectedNode) {
 	for _, e := range c.host.Meta().Expected() {
 		list = append(list, &gestav1.ExpectedNode{NodeId: e.Node, PeerAddress: e.Peer, Added: optionalTimestamp(e.Added)})
 	}
-	for _, f := range c.host.Absent() {
+	for _, f := range c.host.AbsentFounders() {
 		if f.Replica != c.host.Identity().Replica {
 			list = append(list, &gestav1.ExpectedNode{NodeId: f.Node, PeerAddress: f.Peer})
 		}
@@ -163,7 +163,7 @@ func (c *Server) expected() (list []*gestav1.ExpectedNode) {
 func (c *Server) Groups() (list []*gestav1.ClusterGroup) {
 	for _, v := range c.host.Groups() {
 		list = append(list, &gestav1.ClusterGroup{
-			Shard: v.Number, Leader: v.Leader, Voters: v.Voters, Learners: v.Learners, Tolerates: int32(v.Tolerates), Settled: v.Settled,
+			Shard: v.Number, Leader: v.Leader, Voters: v.Voters, Learners: v.Learners, Tolerates: int32(v.Tolerates), Settled: v.Converged,
 		})
 	}
 	return list

@@ -90,7 +90,7 @@ func (h *actor) kind(name string) KindConfig {
 	}
 	return KindConfig{
 		Name: name, Commands: commands, Events: map[string]EventType{"did": {Versions: versions}, "foreign": {Versions: []uint32{0}}},
-		State: "tally", Version: h.build, States: event.States{Type: "tally", Versions: states}, Every: every,
+		State: "tally", Version: h.build, States: event.States{Type: "tally", Versions: states}, SnapshotInterval: every,
 		Idle: 30 * time.Second, Timeout: testTimeout, NewLife: !h.w.mortal, CheckReplay: h.w.checks, Concurrency: 2, Queue: 50, EntityQueue: 20,
 	}
 }

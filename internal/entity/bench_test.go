@@ -14,7 +14,7 @@ import (
 // BenchmarkCore measures the core's cost per command for hot entities, without a log or a handler.
 func BenchmarkCore(b *testing.B) {
 	now := time.Unix(1_700_000_000, 0)
-	c := New(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDs: "x"})
+	c := New(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDPrefix: "x"})
 	c.At(now)
 	kind := KindConfig{Name: testKind, Commands: map[string]CommandType{"do": {}}, Events: map[string]EventType{"did": {Versions: []uint32{0}}},
 		State: "s", Timeout: time.Hour, Idle: time.Hour, Concurrency: 1000, Queue: 1000, EntityQueue: 1000}

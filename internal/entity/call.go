@@ -22,7 +22,7 @@ type Call struct {
 	Metadata []event.Pair
 	// RequestContext is opaque data, such as headers, that is passed from the caller to the handler. It is not part of
 	// the command: it is not stored, and may differ on a retry.
-	Aside []byte
+	RequestContext []byte
 	// Expected is the revision that the entity must have, if Expects is set.
 	Expected uint64
 	Expects  bool
@@ -35,7 +35,7 @@ type Call struct {
 	// Forwarded is true if the call came from another node. It is not forwarded again.
 	Forwarded bool
 	// Crashes is the number of handler processes that the command has crashed on other nodes.
-	Losses int
+	Crashes int
 	// Received is the arrival time, and Deadline is when the caller stops waiting.
 	Received, Deadline time.Time
 	// Done is called once, on the dispatcher's goroutine, after Outcome and Err are set. It must not block.

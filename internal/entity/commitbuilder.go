@@ -46,9 +46,9 @@ func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision
 	w.append[0].Expect = event.Expect{Kind: event.Exact, Revision: e.revision}
 	w.call.Commit, w.call.User = &w.commit, w
 	if e.lastWrite != nil {
-		w.commit.RestsOn = e.lastWrite.write.lastEventID()
+		w.commit.ExpectedID = e.lastWrite.write.lastEventID()
 	} else if e.deleted {
-		w.commit.RestsOn = e.tombstone // the entity is being recreated
+		w.commit.ExpectedID = e.tombstone // the entity is being recreated
 	}
 	e.revision += uint64(n)
 	e.deleted = d.Delete
@@ -108,7 +108,7 @@ func (cb *commitBuilder) snapshotFor(b *binding, e *entity, d *Decision, revisio
 	if d.Delete {
 		return &event.State{Payload: event.Payload{Type: event.Tombstone}}
 	}
-	if b.conf.Every == 0 || d.State == nil || revision < e.snapshotAt+b.conf.Every {
+	if b.conf.SnapshotInterval == 0 || d.State == nil || revision < e.snapshotAt+b.conf.SnapshotInterval {
 		return nil
 	}
 	switch {
@@ -125,7 +125,7 @@ func (cb *commitBuilder) snapshotFor(b *binding, e *entity, d *Decision, revisio
 // addEarlierStates adds a snapshot for each of a commit's events before the last, for a kind whose snapshot interval is
 // 1. It adds none if any is missing or they do not fit; those states are then computed on demand.
 func (cb *commitBuilder) addEarlierStates(b *binding, d *Decision, w *write) {
-	if b.conf.Every != 1 || len(w.append[0].Events) == 1 || cb.cfg.EveryState == nil || !cb.cfg.EveryState() {
+	if b.conf.SnapshotInterval != 1 || len(w.append[0].Events) == 1 || cb.cfg.EveryState == nil || !cb.cfg.EveryState() {
 		return
 	}
 	states := d.EarlierStates

@@ -3,7 +3,7 @@ package entity
 import "github.com/gesta-db/gesta/internal/errs"
 
 // Compaction is the compaction policy of an entity topic. The zero value retains all events.
-type Kept struct {
+type Compaction struct {
 	// Newest is true if only the newest event of each stream is retained.
 	Newest bool
 	// State and Version identify the snapshot that is retained together with all later events. It is authoritative,
@@ -15,10 +15,10 @@ type Kept struct {
 // checkCompaction returns an error if the topic of kind k is compacted in a way that prevents handler h from loading
 // its entities.
 func (d *Dispatcher) checkCompaction(k *KindConfig, h *Hello) error {
-	if d.cfg.Kept == nil {
+	if d.cfg.Compaction == nil {
 		return nil
 	}
-	policy := d.cfg.Kept(k.Name)
+	policy := d.cfg.Compaction(k.Name)
 	switch {
 	case policy.Newest:
 		return errs.New(errs.Unsupported, "topic %s is compacted to the newest event of each key, but a handler needs all events or a snapshot; configure the topic to retain snapshots (keep: {state: TYPE/VERSION}) or all events, or give the entity kind another name", k.Name).

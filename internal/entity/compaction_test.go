@@ -12,16 +12,16 @@ import (
 func TestCheckCompaction(t *testing.T) {
 	k := &KindConfig{Name: "orders", States: event.States{Type: "order", Versions: []uint32{4, 3}}}
 	for _, c := range []struct {
-		kept    Kept
+		kept    Compaction
 		refused string
 	}{
-		{Kept{}, ""},
-		{Kept{State: "order", Version: 3}, ""},
-		{Kept{State: "order", Version: 2}, "topic orders is compacted to snapshots of type order/2"},
-		{Kept{State: "cart", Version: 3}, "cannot read"},
-		{Kept{Newest: true}, "topic orders is compacted to the newest event"},
+		{Compaction{}, ""},
+		{Compaction{State: "order", Version: 3}, ""},
+		{Compaction{State: "order", Version: 2}, "topic orders is compacted to snapshots of type order/2"},
+		{Compaction{State: "cart", Version: 3}, "cannot read"},
+		{Compaction{Newest: true}, "topic orders is compacted to the newest event"},
 	} {
-		d := &Dispatcher{cfg: Config{Kept: func(kind string) Kept {
+		d := &Dispatcher{cfg: Config{Compaction: func(kind string) Compaction {
 			if kind != "orders" {
 				t.Errorf("Kept was called for %s", kind)
 			}

@@ -13,17 +13,17 @@ type Config struct {
 	Logger   *slog.Logger
 	Listener *Listener // may be nil
 	// IDPrefix is the prefix of the IDs that are generated for commands without one. It must be unique to this core.
-	IDs string
+	IDPrefix string
 	// ServedElsewhere reports whether another node has a handler for a kind, so that commands need not wait for one
 	// here. It is nil on a single node.
-	Elsewhere func(kind string) bool
+	ServedElsewhere func(kind string) bool
 	// EveryState reports whether a commit may store a snapshot with each of its events, which all nodes must support.
 	// nil means false.
 	EveryState func() bool
 	// Migrations returns the current schema migrations. It may be nil.
 	Migrations func() Migrations
 	// Compaction returns the compaction policy of a kind's topic. If it is nil, topics retain all events.
-	Kept func(kind string) Kept
+	Compaction func(kind string) Compaction
 	// Redispatch forwards a call that failed with ReasonMoved to the node that now serves its entity, and reports
 	// whether it did. If it is nil or returns false, the caller gets the error.
 	Redispatch func(*Call) bool
@@ -31,10 +31,10 @@ type Config struct {
 
 // ReasonMoved is the value of the error detail "reason" when this node has no handler for a call's kind but another
 // node has. The call was not executed, and the gateway routes it again.
-const Moved = "moved"
+const ReasonMoved = "moved"
 
 // CrashesDetail is the name of the error detail that holds the number of handler processes that a command has crashed.
-const Losses = "losses"
+const CrashesDetail = "losses"
 
 // Limits and timings of the core.
 const (

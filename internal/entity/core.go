@@ -110,20 +110,20 @@ func (c *Core) Tick() {
 // redirectWaiting fails the calls that are waiting for a handler with ReasonMoved, if their kind has no handler on this
 // node but has one on another.
 func (c *Core) redirectWaiting() {
-	if c.cfg.Elsewhere == nil {
+	if c.cfg.ServedElsewhere == nil {
 		return
 	}
 	for _, k := range c.entities.kinds {
-		if len(k.bindings) > 0 || len(k.waiting) == 0 && len(k.folds) == 0 || !c.cfg.Elsewhere(k.name) {
+		if len(k.bindings) > 0 || len(k.waiting) == 0 && len(k.folds) == 0 || !c.cfg.ServedElsewhere(k.name) {
 			continue
 		}
-		err := errs.New(errs.Unavailable, "the handlers for entity kind %s have moved to other nodes; the command was not executed; retry", k.name).With("reason", Moved)
+		err := errs.New(errs.Unavailable, "the handlers for entity kind %s have moved to other nodes; the command was not executed; retry", k.name).With("reason", ReasonMoved)
 		waiting, folds := k.waiting, k.folds
 		k.waiting, k.folds = nil, nil
 		for _, e := range waiting {
 			e.awaitsHandler = false
 			for cmd := e.queue.first; cmd != nil; cmd = cmd.next {
-				cmd.call.Losses = c.crashes.statsOf(cmd).crashes
+				cmd.call.Crashes = c.crashes.statsOf(cmd).crashes
 			}
 			c.exec.failQueued(e, err)
 		}

@@ -21,7 +21,7 @@ type Log interface {
 	Shard(topic, key []byte) uint32
 	// Lookup fills in each request with the newest revision of its stream and the outcomes of its command IDs. All
 	// streams must be on the given shard. It is linearizable.
-	Look(ctx context.Context, shard uint32, looks []*event.Lookup) error
+	Lookup(ctx context.Context, shard uint32, looks []*event.Lookup) error
 	// Command returns the latest outcome and request digest for a command ID. It uses only local data, so it can miss a
 	// committed command. It does not retain its arguments.
 	Command(topic, key, id []byte) (o event.Outcome, digest [32]byte, ok bool, err error)
@@ -283,7 +283,7 @@ func (d *Dispatcher) perform(s Step) {
 
 // redispatch forwards a call that failed because its kind is now served on another node, and reports whether it did.
 func (d *Dispatcher) redispatch(call *Call) bool {
-	return d.cfg.Redispatch != nil && !call.Forwarded && errs.As(call.Err).Details["reason"] == Moved && d.cfg.Redispatch(call)
+	return d.cfg.Redispatch != nil && !call.Forwarded && errs.As(call.Err).Details["reason"] == ReasonMoved && d.cfg.Redispatch(call)
 }
 
 // runRead runs f, which reads from the log, on a pooled goroutine, or on a new one if the pool's queue is full.
@@ -344,7 +344,7 @@ func (d *Dispatcher) confirm(qs []*Confirmation) {
 	for i, q := range qs {
 		lookups[i] = &q.Lookup
 	}
-	err := d.log.Look(d.ctx, d.log.Shard(qs[0].Topic, qs[0].Key), lookups)
+	err := d.log.Lookup(d.ctx, d.log.Shard(qs[0].Topic, qs[0].Key), lookups)
 	for _, q := range qs {
 		q.Err = err
 	}

@@ -97,7 +97,7 @@ func (t *entityTable) remove(e *entity, reason string) {
 	t.bytes -= e.size()
 	t.count--
 	delete(e.kind.entities, e.key)
-	if notify := t.cfg.Listener.Forgotten; notify != nil && reason != "" {
+	if notify := t.cfg.Listener.Evicted; notify != nil && reason != "" {
 		notify(e.kind.name, reason)
 	}
 	t.removeKindIfUnused(e.kind)

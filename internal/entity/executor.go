@@ -39,8 +39,8 @@ func (x *executor) execute(call *Call) {
 		return
 	}
 	cmd := &command{call: call, entity: e}
-	if call.Losses > 0 {
-		x.crashes.raise(e.crashSubject(), cmd.contentDigest(), call.Losses, x.now)
+	if call.Crashes > 0 {
+		x.crashes.raise(e.crashSubject(), cmd.contentDigest(), call.Crashes, x.now)
 	}
 	if call.ID != "" && call.Command != "" {
 		cmd.digest = event.RequestDigest(call.Command, &call.Payload)

@@ -122,7 +122,7 @@ func (f *fold) cachedBase(now time.Time) foldedState {
 // most one snapshot interval behind or no snapshot is closer. Otherwise the read starts from a snapshot, so its cost
 // does not depend on earlier reads.
 func (f *fold) chooseBase(spec *event.LoadSpec, now time.Time) {
-	last, every := f.cachedBase(now), f.cacheEntry.binding.conf.Every
+	last, every := f.cachedBase(now), f.cacheEntry.binding.conf.SnapshotInterval
 	if f.fromEvents || every == 0 || f.revision-last.revision <= every || f.noCloserSnapshot {
 		f.cachedStart, spec.After = last, last.revision
 	}

@@ -60,14 +60,14 @@ type KindConfig struct {
 	Version uint32
 	States  event.States
 	// SnapshotInterval is the number of events between snapshots. 0 disables snapshots.
-	Every       uint64
-	Idle        time.Duration // how long an entity without work stays in memory
-	Timeout     time.Duration // how long the handler may take for a task
-	NewLife     bool          // a command may recreate a deleted entity
-	CheckReplay bool          // verify a snapshot before commands are decided on it
-	Concurrency int           // maximum tasks and loads in flight
-	Queue       int           // maximum unfinished calls for the kind
-	EntityQueue int           // maximum unfinished commands for one entity
+	SnapshotInterval uint64
+	Idle             time.Duration // how long an entity without work stays in memory
+	Timeout          time.Duration // how long the handler may take for a task
+	NewLife          bool          // a command may recreate a deleted entity
+	CheckReplay      bool          // verify a snapshot before commands are decided on it
+	Concurrency      int           // maximum tasks and loads in flight
+	Queue            int           // maximum unfinished calls for the kind
+	EntityQueue      int           // maximum unfinished commands for one entity
 	// Schema describes the kind's Protobuf messages. It is nil if the handler sent no descriptors.
 	Schema *schema.Set
 
@@ -160,19 +160,19 @@ func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 		return nil, invalidField(field+".name", "%v", err)
 	}
 	k := &KindConfig{Name: m.Name, State: m.GetState().GetName(), Version: m.GetState().GetVersion(),
-		NewLife: m.NewLife, CheckReplay: m.CheckReplay, Every: defaultSnapshotInterval}
+		NewLife: m.NewLife, CheckReplay: m.CheckReplay, SnapshotInterval: defaultSnapshotInterval}
 	k.States = event.States{Type: k.State, Versions: append([]uint32{k.Version}, m.GetState().GetReads()...)}
 	if len(k.State) > maxTextBytes || len(k.States.Versions) > maxNames+1 || k.State == event.Tombstone {
 		return nil, invalidField(field+".state", "is invalid: its name is too long or is the reserved type gesta.deleted, or it lists too many versions in reads")
 	}
 	switch p := m.GetSnapshots().GetPolicy().(type) {
 	case *gestav1.SnapshotPolicy_Every:
-		if k.Every = uint64(p.Every); p.Every == 0 {
+		if k.SnapshotInterval = uint64(p.Every); p.Every == 0 {
 			return nil, invalidField(field+".snapshots.every", "is 0; use 1 or more, or set snapshots.never to store no snapshots")
 		}
 	case *gestav1.SnapshotPolicy_Never:
 		if p.Never {
-			k.Every = 0
+			k.SnapshotInterval = 0
 		}
 	}
 	if err := k.readNames(m, field); err != nil {

@@ -33,7 +33,7 @@ func (b *binding) encodePayload(call *Call, typ string) (*event.Payload, error) 
 
 // ConvertToJSON converts the reply and the state in a call's outcome to JSON, if they are Protobuf messages for which
 // the kind's newest handler has sent descriptors. It leaves other payloads unchanged.
-func (d *Dispatcher) InJSON(call *Call) {
+func (d *Dispatcher) ConvertToJSON(call *Call) {
 	conf, ok := d.configs.Load(call.Kind)
 	if !ok {
 		return
@@ -52,16 +52,16 @@ func (d *Dispatcher) InJSON(call *Call) {
 	}
 }
 
-// AllowsNewLife reports whether the newest handler of a kind allows deleted entities to be recreated (the new_life
+// AllowsRecreate reports whether the newest handler of a kind allows deleted entities to be recreated (the new_life
 // option).
-func (d *Dispatcher) AllowsNewLife(kind string) bool {
+func (d *Dispatcher) AllowsRecreate(kind string) bool {
 	conf, ok := d.configs.Load(kind)
 	return ok && conf.(*KindConfig).NewLife
 }
 
 // StateType returns the type and version of the states that the newest handler of a kind produces, or zero values if no
 // handler has attached for the kind.
-func (d *Dispatcher) Writes(kind string) (state string, version uint32) {
+func (d *Dispatcher) StateType(kind string) (state string, version uint32) {
 	if k, ok := d.configs.Load(kind); ok {
 		return k.(*KindConfig).State, k.(*KindConfig).Version
 	}
@@ -69,7 +69,7 @@ func (d *Dispatcher) Writes(kind string) (state string, version uint32) {
 }
 
 // DescribedEvents returns the Protobuf descriptors of a kind's event types, as sent by its newest handler.
-func (d *Dispatcher) Described(kind string) (all []*gestav1.DescribedEvent) {
+func (d *Dispatcher) DescribedEvents(kind string) (all []*gestav1.DescribedEvent) {
 	k, ok := d.configs.Load(kind)
 	if !ok {
 		return nil

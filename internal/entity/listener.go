@@ -9,7 +9,7 @@ type Listener struct {
 	// Loaded is called after an entity is loaded, with the number of events and the duration.
 	Loaded func(kind string, events int, took time.Duration)
 	// Evicted is called when an entity is evicted from memory, with the reason "idle" or "budget".
-	Forgotten func(kind, reason string)
+	Evicted func(kind, reason string)
 	// Reset is called when an entity must be reloaded from the log.
 	Reset func(kind string)
 	// Faulted is called for each handler fault: "result" for an invalid result, "failure" for a reported failure or a

@@ -37,7 +37,7 @@ func newStage(t *testing.T, kind *gestav1.EntityKind) *stage {
 	t.Helper()
 	s := &stage{T: t, now: time.Unix(1_700_000_000, 0), at: map[uint64]*Attachment{}, counts: map[string]int{}}
 	lim := limits.Default()
-	s.core = New(Config{Limits: lim, Logger: slog.New(slog.NewTextHandler(&s.log, nil)), IDs: "t", Listener: &Listener{
+	s.core = New(Config{Limits: lim, Logger: slog.New(slog.NewTextHandler(&s.log, nil)), IDPrefix: "t", Listener: &Listener{
 		Breaker: func(_ string, open bool) { s.breaker = append(s.breaker, open) }, Faulted: func(_, what string) { s.counts[what]++ }}})
 	s.core.At(s.now)
 	s.att = s.attach(kind)

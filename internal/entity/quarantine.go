@@ -103,7 +103,7 @@ func errCommandQuarantined(kind, key, command string, crashes int, until string)
 		what = "computing the state"
 	}
 	return errs.New(errs.Internal, "the handler failed: its process crashed or hung %d times while %s for %s/%s; nothing was written; check the handler's log; this request is quarantined until %s, or until a different handler build replaces this one", crashes, what, kind, key, until).
-		With("reason", "handler_failed").With(Losses, strconv.Itoa(crashes))
+		With("reason", "handler_failed").With(CrashesDetail, strconv.Itoa(crashes))
 }
 
 // admitSuspect reports whether an entity's next command may be sent, given recent handler crashes. It fails a
@@ -222,14 +222,14 @@ func (m *crashMonitor) recordLoadCrash(l *LoadRequest) {
 
 // CrashCount returns the number of handler processes that a call's command has crashed, including those reported by
 // other nodes. The gateway sends it along when it forwards the call.
-func (d *Dispatcher) Losses(call *Call) int {
+func (d *Dispatcher) CrashCount(call *Call) int {
 	contents := func() [32]byte { return event.RequestDigest(call.Command, &call.Payload) }
 	s := d.core.crashes.lookup(crashSubject{kind: call.Kind, key: call.Key}, "", contents, d.clock.Now())
 	return s.crashes
 }
 
 // RecordCrashes records that, according to another node, a call's command has crashed that many handler processes.
-func (d *Dispatcher) Lost(call *Call, crashes int) {
+func (d *Dispatcher) RecordCrashes(call *Call, crashes int) {
 	d.core.crashes.raise(crashSubject{kind: call.Kind, key: call.Key}, event.RequestDigest(call.Command, &call.Payload), crashes, d.clock.Now())
 }
 

@@ -82,7 +82,7 @@ func (w *world) checkIdle() {
 	w.t.Helper()
 	w.settle()
 	w.checkHandlers()
-	if st := w.core.Stats(); len(w.calls) > 0 || st.Pending != 0 || st.InHand != 0 {
+	if st := w.core.Stats(); len(w.calls) > 0 || st.Pending != 0 || st.InFlight != 0 {
 		w.t.Fatalf("%d calls have no answer; %+v", len(w.calls), st)
 	}
 	w.advance(time.Minute)

@@ -22,7 +22,9 @@ import (
 // earlyLimit returns the highest revision of the early snapshot: the newest snapshot within the first two snapshot
 // intervals of a stream. Recomputing that snapshot from the first event cheaply detects that the handler's fold logic
 // has changed.
-func (k *KindConfig) earlyLimit() uint64 { return 2 * cmp.Or(k.Every, defaultSnapshotInterval) }
+func (k *KindConfig) earlyLimit() uint64 {
+	return 2 * cmp.Or(k.SnapshotInterval, defaultSnapshotInterval)
+}
 
 // needsVerification reports whether the first load of a past-state read starts from a snapshot that must be recomputed
 // and compared before use. Snapshots of older state versions cannot be recomputed, and neither can those of a FoldsOnce

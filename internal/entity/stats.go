@@ -10,17 +10,17 @@ type Stats struct {
 	Entities int       // entities in memory
 	Bytes    int64     // their estimated size
 	Pending  int       // unfinished calls
-	InHand   int       // tasks and loads in flight
+	InFlight int       // tasks and loads in flight
 	Handlers int       // attached processes, including draining ones
 	Serving  []Serving // the kinds that have a handler
 }
 
 // Serving describes an entity kind that has handlers attached to this node, and the service that they belong to.
 type Serving struct {
-	Kind, Service string
-	Processes     int       // number of handler processes, excluding draining ones
-	Since         time.Time // when the service began serving the kind on this node
-	NewLife       bool      // deleted entities may be recreated
+	Kind, Service  string
+	Processes      int       // number of handler processes, excluding draining ones
+	Since          time.Time // when the service began serving the kind on this node
+	AllowsRecreate bool      // deleted entities may be recreated
 	// State and Version identify the states that the newest handler writes. Reads lists the versions that all handlers
 	// read.
 	State   string
@@ -33,10 +33,10 @@ func (c *Core) Stats() Stats {
 	s := Stats{Entities: c.entities.count, Bytes: c.entities.bytes, Handlers: len(c.attachments)}
 	for _, k := range c.entities.kinds {
 		s.Pending += k.queued
-		s.InHand += k.inFlight
+		s.InFlight += k.inFlight
 		if k.attached > 0 {
 			s.Serving = append(s.Serving, Serving{
-				Kind: k.name, Service: k.service, Processes: len(k.bindings), Since: k.servedSince, NewLife: k.conf.NewLife,
+				Kind: k.name, Service: k.service, Processes: len(k.bindings), Since: k.servedSince, AllowsRecreate: k.conf.NewLife,
 				State: k.conf.State, Version: k.conf.Version, Reads: k.commonStateVersions(),
 			})
 		}

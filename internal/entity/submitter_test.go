@@ -23,9 +23,9 @@ func (l *slowLog) Submit(calls []*event.Call, done func(*event.Call)) { l.submit
 func (l *slowLog) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
 	return event.Loaded{}, nil
 }
-func (l *slowLog) Shard(_, _ []byte) uint32                            { return 1 }
-func (l *slowLog) Look(context.Context, uint32, []*event.Lookup) error { return nil }
-func (l *slowLog) Prepare(context.Context, string) error               { return nil }
+func (l *slowLog) Shard(_, _ []byte) uint32                              { return 1 }
+func (l *slowLog) Lookup(context.Context, uint32, []*event.Lookup) error { return nil }
+func (l *slowLog) Prepare(context.Context, string) error                 { return nil }
 func (l *slowLog) Command(_, _, _ []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {
 	return o, digest, false, nil
 }
@@ -76,7 +76,7 @@ func TestSlowSubmitBlocksNoOtherEntity(t *testing.T) {
 			done(c)
 		}
 	}}
-	d := Open(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDs: "t"}, log, clock.System())
+	d := Open(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDPrefix: "t"}, log, clock.System())
 	defer d.Close()
 	defer find()
 	h := &acceptingHandler{asked: make(chan string, 2), in: make(chan *Attached, 1)}

@@ -82,9 +82,9 @@ func (x *executor) sendTask(e *entity, b *binding, t *Task) {
 	b.attachment.credit -= active.numCommands
 	b.kind.inFlight++
 	e.task = active
-	if b.conf.Every > 0 {
-		t.StateAt = e.snapshotAt + b.conf.Every
-		t.EveryState = b.conf.Every == 1
+	if b.conf.SnapshotInterval > 0 {
+		t.StateAt = e.snapshotAt + b.conf.SnapshotInterval
+		t.EveryState = b.conf.SnapshotInterval == 1
 	}
 	x.out.emit(b.attachment, t)
 	x.respond(e) // for commands that were decided without the handler
@@ -138,9 +138,9 @@ func (x *executor) handlerCommand(cmd *command, b *binding, payload *event.Paylo
 	call := cmd.call
 	if cmd.id == "" {
 		if cmd.id = call.ID; cmd.id == "" {
-			cmd.id = x.cfg.IDs + "-" + strconv.FormatUint(x.newID(), 36)
+			cmd.id = x.cfg.IDPrefix + "-" + strconv.FormatUint(x.newID(), 36)
 		}
 	}
 	return &Command{ID: cmd.id, Name: call.Command, Payload: payload, Metadata: call.Metadata, ReturnState: call.ReturnState || b.stateless, Received: call.Received.UnixNano(),
-		Deadline: call.deadlineNanos(), Aside: call.Aside}
+		Deadline: call.deadlineNanos(), Aside: call.RequestContext}
 }

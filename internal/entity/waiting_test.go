@@ -13,7 +13,7 @@ import (
 // When a handler detaches, its concurrency slots go to the entities that are waiting at other handlers, even if its own
 // commands have expired.
 func TestDetachFreesConcurrencySlots(t *testing.T) {
-	c := New(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDs: "x"})
+	c := New(Config{Limits: limits.Default(), Logger: slog.New(slog.DiscardHandler), IDPrefix: "x"})
 	now := time.Unix(1_700_000_000, 0)
 	c.At(now)
 	kind := KindConfig{Name: testKind, State: "s", Timeout: time.Hour, Idle: time.Hour, Concurrency: 1, Queue: 100, EntityQueue: 100}

@@ -145,9 +145,9 @@ func newWorld(t *testing.T, seed uint64) *world {
 	lim := limits.Default()
 	w := &world{t: t, rand: rand.New(rand.NewPCG(seed, 1)), now: time.Unix(1_700_000_000, 0), streams: map[string]*stream{}, heads: map[string]uint64{},
 		commands: map[string]*event.Outcome{}, calls: map[*Call]*request{}, counts: map[string]int{}}
-	w.core = New(Config{Limits: lim, Logger: slog.New(slog.DiscardHandler), IDs: "s", EveryState: func() bool { return seed%2 == 0 }, Listener: &Listener{
+	w.core = New(Config{Limits: lim, Logger: slog.New(slog.DiscardHandler), IDPrefix: "s", EveryState: func() bool { return seed%2 == 0 }, Listener: &Listener{
 		Reset: func(string) { w.counts["resets"]++ }, Faulted: func(_, what string) { w.counts[what]++ }, Breaker: func(string, bool) { w.counts["breakers"]++ },
-		Loaded: func(string, int, time.Duration) { w.counts["loads"]++ }, Forgotten: func(_, reason string) { w.counts[reason]++ },
+		Loaded: func(string, int, time.Duration) { w.counts["loads"]++ }, Evicted: func(_, reason string) { w.counts[reason]++ },
 	}})
 	w.core.At(w.now)
 	return w
@@ -213,7 +213,7 @@ func (w *world) validate(call *event.Call) {
 			return
 		}
 	}
-	if !c.Streams[0].Expect.Met(head) || c.RestsOn != nil && string(c.RestsOn) != w.newest(key) {
+	if !c.Streams[0].Expect.Met(head) || c.ExpectedID != nil && string(c.ExpectedID) != w.newest(key) {
 		call.Err = errs.New(errs.Conflict, "conflict")
 		w.waiting = append(w.waiting, answer{call, len(w.inFlight)})
 		return

@@ -48,5 +48,5 @@ func (c *Commit) allowsNewLife(topic []byte) bool {
 // state, which reflects the deletion. A stream without a key is not an entity: the first release accepted tombstones
 // there, and they do not end the stream.
 func (c *Commit) MayFollowDeletion(stream int) bool {
-	return len(c.Streams[stream].Key) == 0 || len(c.RestsOn) > 0 || c.Request != nil || c.allowsNewLife(c.Streams[stream].Topic)
+	return len(c.Streams[stream].Key) == 0 || len(c.ExpectedID) > 0 || c.Request != nil || c.allowsNewLife(c.Streams[stream].Topic)
 }

@@ -21,6 +21,6 @@ type Log interface {
 	Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error)
 	// Load loads an entity. It may read the disk.
 	Load(ctx context.Context, spec LoadSpec) (Loaded, error)
-	// Look fills in the results of each query.
-	Look(ctx context.Context, looks []*Lookup) error
+	// Lookup fills in the results of each query.
+	Lookup(ctx context.Context, looks []*Lookup) error
 }

@@ -27,7 +27,7 @@ type CommitSpec struct {
 	Reply *Payload
 	// State is the snapshot of the first stream after the commit.
 	State *State
-	// RestsOn is the ID of the event at the first stream's expected revision, if the decision depends on that exact
+	// ExpectedID is the ID of the event at the first stream's expected revision, if the decision depends on that exact
 	// event.
 	RestsOn string
 }
@@ -172,7 +172,7 @@ func (m *builder) takeDecision(spec *CommitSpec) error {
 		if c.Streams[0].Expect.Kind != Exact {
 			return m.reject("rests_on", invalid("requires an exact expected revision on the first stream"))
 		}
-		c.RestsOn = []byte(spec.RestsOn)
+		c.ExpectedID = []byte(spec.RestsOn)
 	}
 	if c.Reply != nil {
 		if spec.CommandID == "" {

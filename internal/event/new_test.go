@@ -196,7 +196,7 @@ func TestNewTakesDecisions(t *testing.T) {
 		t.Fatal(err)
 	}
 	size := len(c.Streams[0].Events[0].Bytes) + 110
-	if c.Digest() != digest || string(c.RestsOn) != "0" || c.Bytes != size || c.Reply == nil || c.State == nil {
+	if c.Digest() != digest || string(c.ExpectedID) != "0" || c.Bytes != size || c.Reply == nil || c.State == nil {
 		t.Errorf("%+v", c)
 	}
 	for name, r := range map[string]struct {

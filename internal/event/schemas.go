@@ -36,16 +36,16 @@ func NewSchemas(change uint64) *Commit {
 // maxLeadingZeros limits how often one change can be written within the deduplication window.
 const maxLeadingZeros = 64
 
-// SchemasAgain returns a commit that rewrites a schema change, given the ID of the event that recorded it. The ID is
+// RewriteSchemas returns a commit that rewrites a schema change, given the ID of the event that recorded it. The ID is
 // parsed as a number, so a leading zero gives a new event ID for the same version.
-func SchemasAgain(id string) *Commit {
+func RewriteSchemas(id string) *Commit {
 	if change := strings.TrimLeft(id, "0"); len(id)-len(change) < maxLeadingZeros {
 		id = "0" + id
 	} else {
 		id = change
 	}
 	c := NewSystem(Cursors, schemasKey, Expect{}, &eventwire.Event{ID: id, Type: "schemas.changed"}, nil)
-	c.Frees = true
+	c.FreesSpace = true
 	return c
 }
 

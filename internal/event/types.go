@@ -29,18 +29,18 @@ type Commit struct {
 	State *State
 	// EarlierStates is either empty or holds a snapshot after each event except the last, in order. It requires State.
 	EarlierStates []State
-	// RestsOn, if not nil, is the ID that the event at the first stream's expected revision must have. It is set when
+	// ExpectedID, if not nil, is the ID that the event at the first stream's expected revision must have. It is set when
 	// the decision depends on that exact event, because an event from another writer would also satisfy the revision.
-	RestsOn []byte
+	ExpectedID []byte
 	// NewLife lists the topics in which the commit may recreate deleted streams, because the entity kind allows it or
 	// the commit copies such streams.
 	NewLife [][]byte
-	// Stands means that the events are already stored in another system. They are written unconditionally, even if
+	// AlreadyStored means that the events are already stored in another system. They are written unconditionally, even if
 	// their IDs are duplicates.
-	Stands bool
-	// Frees means that the commit makes events deletable, so it is accepted even when the disk is too full for other
+	AlreadyStored bool
+	// FreesSpace means that the commit makes events deletable, so it is accepted even when the disk is too full for other
 	// commits.
-	Frees bool
+	FreesSpace bool
 	// NoCreate rejects the commit if a topic does not exist yet.
 	NoCreate bool
 	// Bytes is the total size of the canonical events, reply and snapshots. It counts toward queue and batch limits.

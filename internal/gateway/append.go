@@ -57,8 +57,8 @@ type appender struct {
 	forms     Forms                   // may be nil
 	tracer    Tracer                  // may be nil
 	reserved  func(topic []byte) bool // see Options.Reserved; may be nil
-	// allowsRecreate reports whether deleted entities of a kind may be recreated.
-	allowsRecreate func(kind string) bool
+	// mayRecreate reports whether deleted entities of a kind may be recreated.
+	mayRecreate func(kind string) bool
 	// histories holds Options.Histories. It becomes nil permanently once the cluster accepts imported history.
 	histories atomic.Pointer[func(ctx context.Context) error]
 	finish    func(*event.Call) // onCallDone, cached because a method value allocates

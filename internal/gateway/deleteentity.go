@@ -71,7 +71,7 @@ func (es *entityService) findPriorDeletion(ctx context.Context, d *Deletion) (o 
 		return o, false, nil
 	}
 	lookup := event.Lookup{Topic: []byte(d.Kind), Key: []byte(d.Key), IDs: []string{d.ID}}
-	if err := es.log.Look(ctx, es.log.ShardOf(lookup.Topic, lookup.Key), []*event.Lookup{&lookup}); err != nil || len(lookup.Known) == 0 {
+	if err := es.log.Lookup(ctx, es.log.ShardOf(lookup.Topic, lookup.Key), []*event.Lookup{&lookup}); err != nil || len(lookup.Known) == 0 {
 		return o, false, err
 	}
 	if lookup.Known[0].Digest != event.RequestDigest(event.Tombstone, &event.Payload{}) {

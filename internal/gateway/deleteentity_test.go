@@ -18,7 +18,7 @@ type racingShard struct {
 	looks int
 }
 
-func (o *racingShard) Look(_ context.Context, looks []*event.Lookup) error {
+func (o *racingShard) Lookup(_ context.Context, looks []*event.Lookup) error {
 	if o.looks++; o.looks > 1 {
 		looks[0].Known = []event.Known{{Outcome: event.Outcome{Repeated: true}, Digest: event.RequestDigest(event.Tombstone, &event.Payload{})}}
 	}

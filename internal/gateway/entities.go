@@ -21,8 +21,8 @@ type Placement interface {
 	// Service returns the service that serves a kind in the cluster and its node, as far as this node knows. The
 	// service is empty if there is none.
 	Service(kind string) (service string, node uint64)
-	// AllowsNewLife reports whether the kind's handlers allow deleted entities to be recreated.
-	AllowsNewLife(kind string) bool
+	// AllowsRecreate reports whether the kind's handlers allow deleted entities to be recreated.
+	AllowsRecreate(kind string) bool
 }
 
 // EntityOptions configures entity support in a Gateway.
@@ -34,7 +34,7 @@ type EntityOptions struct {
 
 	// The next three functions configure the dispatcher. See the fields of entity.Config with the same names.
 	EveryState func() bool
-	Kept       func(kind string) entity.Kept
+	Kept       func(kind string) entity.Compaction
 	Migrations func() entity.Migrations
 
 	// IDs is the prefix of generated command IDs. No other process may ever use the same prefix.
@@ -121,8 +121,8 @@ func (es *entityService) checkCall(caller Caller, c *entity.Call) error {
 	if err := event.CheckCommand(c.Key, c.Command, c.ID, &c.Payload, es.limits); err != nil {
 		return err
 	}
-	if len(c.Aside) > es.limits.MetadataBytes {
-		return errs.New(errs.TooLarge, "command attachment (forwarded request headers) has %d bytes, exceeding the metadata_bytes limit of %d", len(c.Aside), es.limits.MetadataBytes).With("limit", "metadata_bytes")
+	if len(c.RequestContext) > es.limits.MetadataBytes {
+		return errs.New(errs.TooLarge, "command attachment (forwarded request headers) has %d bytes, exceeding the metadata_bytes limit of %d", len(c.RequestContext), es.limits.MetadataBytes).With("limit", "metadata_bytes")
 	}
 	if len(c.Metadata) == 0 {
 		return nil
@@ -180,7 +180,7 @@ func (es *entityService) Writes(kind string) (state string, version uint32) {
 	if es.dispatcher == nil {
 		return "", 0
 	}
-	return es.dispatcher.Writes(kind)
+	return es.dispatcher.StateType(kind)
 }
 
 // Described returns the Protobuf message descriptions of a topic's events from the newest handler on this node.
@@ -188,7 +188,7 @@ func (es *entityService) Described(topic string) []*gestav1.DescribedEvent {
 	if es.dispatcher == nil {
 		return nil
 	}
-	return es.dispatcher.Described(topic)
+	return es.dispatcher.DescribedEvents(topic)
 }
 
 // StateInJSON returns a state as JSON. It succeeds if the state is already JSON, or is a Protobuf message that a

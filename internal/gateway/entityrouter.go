@@ -69,10 +69,10 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 	}
 	er.placement, er.nodes, er.ids.prefix = o.Placement, o.Nodes, o.IDs
 	c := entity.Config{
-		Limits: *l, Logger: o.Logger, Listener: o.Listener, IDs: o.IDs + "c", EveryState: o.EveryState, Kept: o.Kept, Migrations: o.Migrations,
+		Limits: *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Kept, Migrations: o.Migrations,
 	}
 	if er.clustered() {
-		c.Elsewhere, c.Redispatch = er.servedRemotely, er.redispatch
+		c.ServedElsewhere, c.Redispatch = er.servedRemotely, er.redispatch
 	}
 	er.dispatcher = entity.Open(c, log, er.clock)
 }
@@ -192,11 +192,11 @@ func (er *entityRouter) forwardCommand(node uint64, c *entity.Call) {
 		c.ID = er.ids.next()
 	}
 	if er.dispatcher != nil {
-		c.Losses = max(c.Losses, er.dispatcher.Losses(c))
+		c.Crashes = max(c.Crashes, er.dispatcher.CrashCount(c))
 	}
 	body, err := proto.Marshal(requestOf(c))
-	if err == nil && (c.Losses > 0 || len(c.Aside) > 0) {
-		body, err = proto.MarshalOptions{}.MarshalAppend(body, &peerv1.CommandLosses{Losses: uint32(c.Losses), Aside: c.Aside})
+	if err == nil && (c.Crashes > 0 || len(c.RequestContext) > 0) {
+		body, err = proto.MarshalOptions{}.MarshalAppend(body, &peerv1.CommandLosses{Losses: uint32(c.Crashes), Aside: c.RequestContext})
 	}
 	if err != nil {
 		c.Err = errs.New(errs.Invalid, "cannot forward command to the node that owns %s/%s: %w", c.Kind, c.Key, err)
@@ -214,9 +214,9 @@ func (er *entityRouter) onForwardedReply(c *entity.Call, response []byte, err er
 	if err == nil && proto.Unmarshal(response, r) != nil {
 		err = errs.New(errs.UnknownOutcome, "malformed response from the node that owns %s/%s; retry the command with the same ID", c.Kind, c.Key)
 	}
-	if n, _ := strconv.Atoi(r.GetError().GetDetails()[entity.Losses]); n > 0 {
-		c.Losses = n
-		er.dispatcher.Lost(c, n)
+	if n, _ := strconv.Atoi(r.GetError().GetDetails()[entity.CrashesDetail]); n > 0 {
+		c.Crashes = n
+		er.dispatcher.RecordCrashes(c, n)
 	}
 	if e := r.GetError(); isRedirect(e) {
 		err = errs.New(errs.Unavailable, "%s", e.GetMessage())
@@ -235,7 +235,7 @@ func (er *entityRouter) onForwardedReply(c *entity.Call, response []byte, err er
 // isRedirect reports whether a node declined a command because it no longer has a handler or is shutting down.
 func isRedirect(e *gestav1.Error) bool {
 	reason := e.GetDetails()["reason"]
-	return errs.Code(e.GetCode()) == errs.Unavailable && (reason == entity.Moved || reason == "draining")
+	return errs.Code(e.GetCode()) == errs.Unavailable && (reason == entity.ReasonMoved || reason == "draining")
 }
 
 // callPeer sends the request q to a node and decodes its response into r.
@@ -289,7 +289,7 @@ func (er *entityRouter) ExecuteForPeer(body []byte, deadline time.Time, done fun
 		return
 	}
 	c := callOf(q)
-	c.Losses, c.Aside = int(lost.GetLosses()), lost.GetAside()
+	c.Crashes, c.RequestContext = int(lost.GetLosses()), lost.GetAside()
 	c.Received, c.Deadline, c.Forwarded = er.clock.Now(), deadline, true
 	c.Done = func(c *entity.Call) {
 		response, err := proto.Marshal(replyOf(c))
@@ -336,7 +336,7 @@ func (er *entityRouter) executeLocal(calls []*entity.Call) {
 		if c.JSON {
 			done := c.Done
 			c.Done = func(c *entity.Call) {
-				er.dispatcher.InJSON(c)
+				er.dispatcher.ConvertToJSON(c)
 				done(c)
 			}
 		}
@@ -353,7 +353,7 @@ func (er *entityRouter) fold(ctx context.Context, q *StateQuery) (o entity.Outco
 		} else {
 			o, err = er.remoteState(ctx, node, q)
 		}
-		if err == nil || errs.As(err).Details["reason"] != entity.Moved {
+		if err == nil || errs.As(err).Details["reason"] != entity.ReasonMoved {
 			return o, err
 		}
 		if retry.Sleep(ctx, forwardRetryInterval) != nil {
@@ -383,7 +383,7 @@ func (er *entityRouter) foldLocal(ctx context.Context, q *StateQuery) (entity.Ou
 		<-done // completes soon after the deadline, with the cause of the delay
 	}
 	if c.JSON {
-		er.dispatcher.InJSON(c)
+		er.dispatcher.ConvertToJSON(c)
 	}
 	if errs.CodeOf(c.Err) == errs.UnknownOutcome { // a state query writes nothing
 		c.Err = errs.New(errs.Unavailable, "timed out waiting for the handler to compute the state; retry")

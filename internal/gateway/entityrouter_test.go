@@ -23,7 +23,7 @@ type remoteNodes struct {
 }
 
 func (o *remoteNodes) Owner(string, string) (bool, uint64)                          { return false, o.owner }
-func (o *remoteNodes) AllowsNewLife(string) bool                                    { return false }
+func (o *remoteNodes) AllowsRecreate(string) bool                                   { return false }
 func (o *remoteNodes) Service(string) (string, uint64)                              { return "", 0 }
 func (o *remoteNodes) Call(context.Context, uint64, string, []byte) ([]byte, error) { return nil, nil }
 
@@ -70,7 +70,7 @@ func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
 			}
 			switch q.GetCommand() {
 			case "1":
-				return refusal(errs.Unavailable, entity.Moved), nil
+				return refusal(errs.Unavailable, entity.ReasonMoved), nil
 			case "2":
 				return nil, errs.New(errs.Unavailable, "it did not get there")
 			}
@@ -96,7 +96,7 @@ func TestRemoteOutcomesAreNotRetried(t *testing.T) {
 				return nil, errs.New(errs.Busy, "too much")
 			}
 			// a handler's rejection that happens to use the same reason
-			return refusal(errs.Rejected, entity.Moved), nil
+			return refusal(errs.Rejected, entity.ReasonMoved), nil
 		}}
 		if codes := o.send("lost", "full", "refused"); fmt.Sprint(codes) != "[unknown_outcome busy rejected]" || times != 3 {
 			t.Error(codes, times)

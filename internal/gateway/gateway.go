@@ -91,7 +91,7 @@ func New(o Options) *Gateway {
 	g.appender = appender{
 		log: o.Log, topics: &g.topicManager, admission: &g.admission, auth: o.Authorizer, clock: o.Clock,
 		listener: *o.Listener, forms: o.Forms, tracer: o.Tracer, reserved: o.Reserved,
-		allowsRecreate: g.entityRouter.allowsRecreate, finish: g.appender.onCallDone,
+		mayRecreate: g.entityRouter.allowsRecreate, finish: g.appender.onCallDone,
 	}
 	if o.Histories != nil {
 		g.appender.histories.Store(&o.Histories)

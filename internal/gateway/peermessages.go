@@ -48,8 +48,8 @@ func callOf(q *gestav1.ExecuteRequest) *entity.Call {
 func replyOf(c *entity.Call) *gestav1.ExecuteReply {
 	if c.Err != nil {
 		e := errs.As(c.Err)
-		if e.Details["reason"] == entity.Moved && c.Losses > 0 {
-			e = e.With(entity.Losses, strconv.Itoa(c.Losses))
+		if e.Details["reason"] == entity.ReasonMoved && c.Crashes > 0 {
+			e = e.With(entity.CrashesDetail, strconv.Itoa(c.Crashes))
 		}
 		return &gestav1.ExecuteReply{Outcome: &gestav1.ExecuteReply_Error{Error: &gestav1.Error{Code: string(e.Code), Message: e.Message, Details: e.Details}}}
 	}

@@ -7,9 +7,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// allowsRecreate reports whether the kind's handlers, on this or another node, allow deleted entities to be recreated.
+// mayRecreate reports whether the kind's handlers, on this or another node, allow deleted entities to be recreated.
 func (er *entityRouter) allowsRecreate(kind string) bool {
-	return er.dispatcher != nil && er.dispatcher.AllowsNewLife(kind) || er.placement != nil && er.placement.AllowsNewLife(kind)
+	return er.dispatcher != nil && er.dispatcher.AllowsRecreate(kind) || er.placement != nil && er.placement.AllowsRecreate(kind)
 }
 
 // retryAsRecreate resubmits an append that the shard rejected because the entity was deleted, provided that its kind
@@ -17,7 +17,7 @@ func (er *entityRouter) allowsRecreate(kind string) bool {
 // advance would slow down every append.
 func (a *appender) retryAsRecreate(c *Call) bool {
 	kind := errs.As(c.inner.Err).Details["topic"]
-	if slices.ContainsFunc(c.inner.Commit.NewLife, func(k []byte) bool { return string(k) == kind }) || !a.allowsRecreate(kind) {
+	if slices.ContainsFunc(c.inner.Commit.NewLife, func(k []byte) bool { return string(k) == kind }) || !a.mayRecreate(kind) {
 		return false
 	}
 	commit := *c.inner.Commit

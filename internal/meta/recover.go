@@ -12,5 +12,5 @@ func Recover(fsys vfs.FS, dir string, id uint64) error {
 	if err := finishInstall(o); err != nil {
 		return err
 	}
-	return replica.Alone(o, id)
+	return replica.ForceSingleMember(o, id)
 }

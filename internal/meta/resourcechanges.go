@@ -88,5 +88,5 @@ func (m *Meta) HoldPolicy(ctx context.Context, name string, on bool) error {
 	if r.RetryForever == on {
 		return nil
 	}
-	return m.propose(ctx, command{Pause: &pause{Of: []ref{refOf(&r)}, Patient: &on}})
+	return m.propose(ctx, command{Pause: &pause{Of: []ref{refOf(&r)}, RetryForever: &on}})
 }

@@ -137,7 +137,7 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 	if action == resource.Changed || d.Now {
 		now.Keeps(&was, a.Time, d.Now)
 	}
-	if action == resource.Unchanged && now.Keeping != was.Keeping {
+	if action == resource.Unchanged && now.Retention != was.Retention {
 		action = resource.Changed
 	}
 	s.Resources[refOf(&now)] = now
@@ -315,15 +315,15 @@ type pause struct {
 	// Lane, if set, restricts the command to one of a subscription's Lanes.
 	Lane  *int `json:"lane,omitempty"`
 	Lanes int  `json:"lanes,omitempty"`
-	// Patient, if set, changes only Resource.RetryForever.
-	Patient *bool `json:"patient,omitempty"`
+	// RetryForever, if set, changes only Resource.RetryForever.
+	RetryForever *bool `json:"patient,omitempty"`
 }
 
 // apply applies the command to one resource.
 func (p *pause) apply(r *resource.Resource) {
 	switch {
-	case p.Patient != nil:
-		r.RetryForever = *p.Patient
+	case p.RetryForever != nil:
+		r.RetryForever = *p.RetryForever
 		return
 	case p.Lane == nil:
 		r.Paused, r.PausedLanes = p.On, nil

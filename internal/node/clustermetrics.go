@@ -132,7 +132,7 @@ var nodeStates = []string{gateway.NodeReady, gateway.NodeNotReady, gateway.NodeD
 
 // clusterGauges registers the gauges that describe the cluster as this node sees it.
 func (m *metrics) clusterGauges(host *cluster.Host, status *clusteradmin.Server) {
-	m.gaugeFunc("gesta_cluster_feature_level", "Active feature level of the cluster.", func() float64 { return float64(host.Level()) })
+	m.gaugeFunc("gesta_cluster_feature_level", "Active feature level of the cluster.", func() float64 { return float64(host.FeatureLevel()) })
 	m.group([]metricDoc{
 		{Name: "gesta_cluster_nodes", Help: "Cluster members by state, as seen by this node: ready, not_ready, draining, stopping or silent.", Labels: []string{"state"}},
 		{Name: "gesta_cluster_leads", Help: "Raft groups led by a node, including the meta group, as last reported by that node.", Labels: []string{"node"}},

@@ -6,7 +6,7 @@ import (
 )
 
 // compactionOf returns the compaction settings of an entity kind's topic.
-func (n *Node) compactionOf(kind string) (kept entity.Kept) {
+func (n *Node) compactionOf(kind string) (kept entity.Compaction) {
 	r, declared := n.engine.host.Meta().Resource(resource.KindTopic, kind)
 	if !declared {
 		return kept

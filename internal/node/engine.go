@@ -57,9 +57,9 @@ func openEngine(f *dataDir, c *Config, l listeners, m *metrics, with *options, r
 	}
 	e := &engine{}
 	o := cluster.Options{
-		FS: f.fs, Dir: f.path, Self: self, Forming: forming, Factor: int(c.Cluster.Replication), Limits: &c.Limits, Transport: cluster.Alone{},
-		Identity: cluster.Identity{Node: f.identity.NodeID, Replica: f.identity.Incarnation, Cluster: f.identity.ClusterID, Founders: f.identity.Founders, Groups: f.identity.Groups, Closed: f.identity.Closed},
-		Closed:   c.StartsEnforced(), Keep: f.setCluster, Hold: f.addGroup, Clock: with.clock, Logger: log, Listener: m.clusterListener(), Removed: removed,
+		FS: f.fs, Dir: f.path, Self: self, Forming: forming, Factor: int(c.Cluster.Replication), Limits: &c.Limits, Transport: cluster.NoPeers{},
+		Identity:      cluster.Identity{Node: f.identity.NodeID, Replica: f.identity.Incarnation, Cluster: f.identity.ClusterID, Founders: f.identity.Founders, Groups: f.identity.Groups, AccessEnforced: f.identity.Closed},
+		EnforceAccess: c.StartsEnforced(), SaveCluster: f.setCluster, SaveGroup: f.addGroup, Clock: with.clock, Logger: log, Listener: m.clusterListener(), Removed: removed,
 		Yield: func(shard uint32) bool { return e.router.Yield(shard) },
 		Shard: func(number uint32) shard.Options {
 			o := shardOptions(f, c, m, with, number)

@@ -101,7 +101,7 @@ func (m *metrics) entityListener() *entity.Listener {
 			e.loads.Observe(took.Seconds())
 			e.loaded.Add(float64(events))
 		},
-		Forgotten: func(_, why string) {
+		Evicted: func(_, why string) {
 			if why == "idle" {
 				e.idle.Inc()
 			} else {

@@ -45,7 +45,7 @@ func (m *metrics) gauges(s gaugeSources) {
 		emit(0, float64(e.Entities))
 		emit(1, float64(e.Bytes))
 		emit(2, float64(e.Pending))
-		emit(3, float64(e.InHand))
+		emit(3, float64(e.InFlight))
 	})
 	m.group([]metricDoc{
 		{Name: "gesta_disk_free_bytes", Help: "Free bytes on the data volume at the last check."},

@@ -206,7 +206,7 @@ func (n *Node) openGate(o *options) {
 		Entities: &gateway.EntityOptions{
 			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
 			Placement: n.engine.host, Nodes: n.engine.entityPeers(),
-			EveryState: func() bool { return n.engine.host.Level() >= meta.FeatureResources },
+			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Kept:       n.compactionOf,
 			Migrations: func() entity.Migrations { return n.engine.schemas.Reading() },
 		},
@@ -243,7 +243,7 @@ func (n *Node) localHealth() cluster.Health {
 		h.Serving = append(h.Serving, cluster.Serving(s))
 	}
 	d := n.disk.disk()
-	h.Disk = cluster.Disk{Free: d.Free, Floor: d.Floor}
+	h.Disk = cluster.Disk{Free: d.Free, MinFree: d.Floor}
 	return h
 }
 

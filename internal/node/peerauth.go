@@ -103,7 +103,7 @@ func (n *Node) peerAuthProblem(o *options) string {
 	host := n.engine.host
 	self := host.Identity().Replica
 	// this node may not have registered yet
-	absent := slices.DeleteFunc(host.Absent(), func(f cluster.Founder) bool { return f.Replica == self })
+	absent := slices.DeleteFunc(host.AbsentFounders(), func(f cluster.Founder) bool { return f.Replica == self })
 	if n.engine.peers == nil || len(host.Meta().Members()) < 2 && len(absent) == 0 {
 		return ""
 	}

@@ -48,10 +48,10 @@ func newPeers(c *Config, f *dataDir, with *options, m *metrics, find func(contex
 	p.transport, err = transport.New(transport.Options{
 		Self:     transport.Self{Cluster: i.ClusterID, Node: i.NodeID, Incarnation: i.Incarnation, Feature: with.feature, Version: with.version},
 		Resolver: func(id uint64) (string, bool) { return p.host.Addr(id) },
-		Agreed:   func(id uint64) (string, bool) { return p.host.Agreed(id) },
+		Agreed:   func(id uint64) (string, bool) { return p.host.ConfirmedAddr(id) },
 		Handler:  p, Listener: m.peerListener(p.name), TLS: with.certificates.peers(), Plain: c.prefersTLS(), Limits: &c.Limits, Logger: with.log.With("part", "peers"), Clock: with.clock, Dial: with.network.Dial,
-		Level: func() uint32 { return p.host.Level() },
-		Heard: func(from uint64, health []byte, at time.Time) { p.host.Heard(from, health, at) },
+		Level: func() uint32 { return p.host.FeatureLevel() },
+		Heard: func(from uint64, health []byte, at time.Time) { p.host.RecordReport(from, health, at) },
 		Admit: func(from transport.Peer) error { return p.host.Admit(from.Node, from.Incarnation) },
 		Where: p.where, Latest: p.latest, Prove: p.auth.check,
 	})
@@ -63,7 +63,7 @@ func (p *peers) name(replica uint64) string {
 	if p.host == nil {
 		return ""
 	}
-	return p.host.Known(replica)
+	return p.host.NameIfJoined(replica)
 }
 
 // healthSource holds the function that reports local health. It is set once the gateway exists.
@@ -109,7 +109,7 @@ func (p *peers) Unreachable(group uint32, to uint64) { p.host.Unreachable(group,
 func (p *peers) Health() []byte {
 	for _, s := range p.transport.Peers() {
 		if s.Addr != "" { // only peers that this node dials
-			p.host.Linked(s.Incarnation, cluster.Link{Connected: s.Connected, Addr: s.Addr, Reason: s.Reason, RoundTrip: s.RoundTrip, ClockOffset: s.ClockOffset})
+			p.host.RecordLink(s.Incarnation, cluster.Link{Connected: s.Connected, Addr: s.Addr, Reason: s.Reason, RoundTrip: s.RoundTrip, ClockOffset: s.ClockOffset})
 		}
 	}
 	return p.host.Health(p.health.load())

@@ -78,7 +78,7 @@ func (w resourceNodes) For(body any) ([]string, error) {
 	if s, is := body.(*resource.Subscription); is && s.To.SQLite != nil {
 		return ownerOf(s.To.SQLite.NodeID, all)
 	}
-	if b, is := body.(interface{ Outside() bool }); is && b.Outside() {
+	if b, is := body.(interface{ IsExternal() bool }); is && b.IsExternal() {
 		return all, nil
 	}
 	return all[:1], nil

@@ -35,8 +35,8 @@ func (n *Node) retentionOf(ctx context.Context, t *gateway.Topic, all bool) *ges
 		return nil
 	}
 	k := &gestav1.TopicKeep{RuleJson: rule}
-	if r.Keeping != nil {
-		k.From = timestamppb.New(r.Keeping.From)
+	if r.Retention != nil {
+		k.From = timestamppb.New(r.Retention.From)
 	}
 	server := n.retention.Load()
 	if !all || server == nil {

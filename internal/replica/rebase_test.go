@@ -20,7 +20,7 @@ func TestJoinRecoveredGroup(t *testing.T) {
 	if err := one.disk.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := Alone(seglog.Options{FS: one.fs, Dir: "log", Shard: 1, SegmentBytes: 4 << 10}, 1); err != nil {
+	if err := ForceSingleMember(seglog.Options{FS: one.fs, Dir: "log", Shard: 1, SegmentBytes: 4 << 10}, 1); err != nil {
 		t.Fatal(err)
 	}
 	one.open()

@@ -6,10 +6,10 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Alone makes a replica the only member of its group, with its current log. The directory must not be open. This
+// ForceSingleMember makes a replica the only member of its group, with its current log. The directory must not be open. This
 // bypasses Raft: entries that only other members had are lost even if they were acknowledged, and any members that are
 // still running become a separate group with a common prefix. It is the last resort after a permanent loss of quorum.
-func Alone(o seglog.Options, id uint64) error {
+func ForceSingleMember(o seglog.Options, id uint64) error {
 	d, err := OpenDisk(o, nil)
 	if err != nil {
 		return err

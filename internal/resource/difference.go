@@ -17,7 +17,7 @@ type Difference struct {
 // Hide, so both are equal if only a password has changed.
 func Differences(kind string, was, now json.RawMessage) []Difference {
 	found := differences(fields(was), fields(now))
-	before, after := fields(Hide(kind, was)), fields(Hide(kind, now))
+	before, after := fields(Redact(kind, was)), fields(Redact(kind, now))
 	for i := range found {
 		d := &found[i]
 		d.Was, d.Now = before[d.Field], after[d.Field]

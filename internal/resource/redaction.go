@@ -37,8 +37,8 @@ func hide(field string, t Text) Text {
 	return t
 }
 
-// Hide returns a spec for display, in which each inline password or other credential is replaced with Hidden.
-func Hide(kind string, spec json.RawMessage) json.RawMessage {
+// Redact returns a spec for display, in which each inline password or other credential is replaced with Hidden.
+func Redact(kind string, spec json.RawMessage) json.RawMessage {
 	shown, err := eachText(kind, spec, hide)
 	if err != nil {
 		return json.RawMessage(`{}`) // written by a newer version; show nothing rather than risk a leak

@@ -30,7 +30,7 @@ func TestPasswordsAreHidden(t *testing.T) {
 		"kind: source\nname: a\ntopic: b\npostgres: {url: 'postgresql://ann:wOnder@db/x', tables: [t]}",
 	} {
 		full := read(t, text)[0]
-		shown := Hide(full.Kind, full.Spec)
+		shown := Redact(full.Kind, full.Spec)
 		if strings.Contains(string(shown), "nder") || !strings.Contains(string(shown), Hidden) {
 			t.Errorf("%s", shown)
 		}

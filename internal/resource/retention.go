@@ -129,8 +129,8 @@ type RetentionState struct {
 	// From is when the current policy takes effect. Before is the policy until then, or nil if all events are retained.
 	From   time.Time `json:"from"`
 	Before *Keep     `json:"before,omitempty"`
-	// Said is when an operator last skipped the grace period.
-	Said time.Time `json:"said,omitzero"`
+	// ForcedAt is when an operator last skipped the grace period.
+	ForcedAt time.Time `json:"said,omitzero"`
 }
 
 // next returns the state after the retention policy changes, at the given time, from the old policy was to the new
@@ -141,13 +141,13 @@ func (g *RetentionState) next(was, is *Keep, at time.Time, now bool) *RetentionS
 	}
 	next := &RetentionState{From: at}
 	if g != nil {
-		if next.Said = g.Said; g.From.After(at) {
+		if next.ForcedAt = g.ForcedAt; g.From.After(at) {
 			was = g.Before
 		}
 	}
 	switch {
 	case now:
-		next.Said = at
+		next.ForcedAt = at
 	case is.stricter(was):
 		next.From, next.Before = at.Add(KeepGrace), was
 	}
@@ -170,12 +170,12 @@ func (r *Resource) Keeps(was *Resource, at time.Time, now bool) {
 		return
 	}
 	is := keepOf(r.Version().Spec)
-	if is == nil && r.Keeping == nil {
+	if is == nil && r.Retention == nil {
 		return
 	}
 	var before *Keep
 	if was != nil {
 		before = keepOf(was.Version().Spec)
 	}
-	r.Keeping = r.Keeping.next(before, is, at, now)
+	r.Retention = r.Retention.next(before, is, at, now)
 }

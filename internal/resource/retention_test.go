@@ -77,11 +77,11 @@ func TestGracePeriod(t *testing.T) {
 		}
 		next := Resource{Kind: KindTopic, Versions: []Version{{Spec: []byte(spec)}}}
 		if r != nil {
-			next.Keeping = r.Keeping
+			next.Retention = r.Retention
 		}
 		next.Keeps(r, begin.Add(time.Duration(minute)*time.Minute), now)
 		r = &next
-		return r.Keeping
+		return r.Retention
 	}
 	for _, step := range []struct {
 		minute int
@@ -108,8 +108,8 @@ func TestGracePeriod(t *testing.T) {
 		if g.From != begin.Add(time.Duration(step.from)*time.Minute) || before != step.before {
 			t.Errorf("at %d, %s: %+v", step.minute, step.keep, g)
 		}
-		if skippedAt := begin.Add(140 * time.Minute); step.minute >= 140 && g.Said != skippedAt {
-			t.Errorf("at minute %d, the grace period was last skipped at %s", step.minute, g.Said)
+		if skippedAt := begin.Add(140 * time.Minute); step.minute >= 140 && g.ForcedAt != skippedAt {
+			t.Errorf("at minute %d, the grace period was last skipped at %s", step.minute, g.ForcedAt)
 		}
 	}
 	if g := declare(170, "", false); g != nil {

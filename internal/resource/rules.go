@@ -134,11 +134,11 @@ func (s *Subscription) checkOrder(report reportFunc) {
 	}
 }
 
-// Outside reports whether events are delivered to an external system, using the nodes' network and secrets.
-func (s *Subscription) Outside() bool { return s.To.Outside() }
+// IsExternal reports whether events are delivered to an external system, using the nodes' network and secrets.
+func (s *Subscription) IsExternal() bool { return s.To.IsExternal() }
 
-// Outside reports whether the destination is an external system.
-func (t *To) Outside() bool {
+// IsExternal reports whether the destination is an external system.
+func (t *To) IsExternal() bool {
 	return t.Postgres != nil || t.MySQL != nil || t.Kafka != nil || t.HTTP != nil || t.ChiefOfState != nil
 }
 

@@ -49,8 +49,8 @@ func (s *Source) Kind() string {
 	return ""
 }
 
-// Outside reports whether the source reads an external system, using the nodes' network and secrets.
-func (s *Source) Outside() bool { return s.Events == nil }
+// IsExternal reports whether the source reads an external system, using the nodes' network and secrets.
+func (s *Source) IsExternal() bool { return s.Events == nil }
 
 // placeholder matches a placeholder in a source's topic name, such as {table}.
 var placeholder = regexp.MustCompile(`\{([^{}]*)\}`)

@@ -30,8 +30,8 @@ type Resource struct {
 	PausedLanes []int `json:"paused_lanes,omitempty"`
 	// RetryForever suspends a subscription's OnError policy, so that failures are retried indefinitely.
 	RetryForever bool `json:"patient,omitempty"`
-	// Keeping records when a topic's retention policy takes effect.
-	Keeping *RetentionState `json:"keeping,omitempty"`
+	// Retention records when a topic's retention policy takes effect.
+	Retention *RetentionState `json:"keeping,omitempty"`
 }
 
 // Version is one version of a resource's definition.

@@ -23,5 +23,5 @@ type Topic struct {
 	Keep *Keep `json:"keep,omitempty"`
 }
 
-// Outside reports whether the topic uses an external system, through the nodes' network and secrets.
-func (t *Topic) Outside() bool { return t.Kafka != nil }
+// IsExternal reports whether the topic uses an external system, through the nodes' network and secrets.
+func (t *Topic) IsExternal() bool { return t.Kafka != nil }

@@ -11,7 +11,7 @@ import (
 // carryForward re-appends the system state (cursors, checkpoints and similar) that is stored before a segment, so that
 // it survives the trim.
 func (f *trimmer) carryForward(ctx context.Context, segment uint64) error {
-	all, err := f.Shard.KeptBefore(segment)
+	all, err := f.Shard.StreamsBlockingTrim(segment)
 	if err != nil {
 		return err
 	}
@@ -25,7 +25,7 @@ func (f *trimmer) carryForward(ctx context.Context, segment uint64) error {
 		case s.Key == checkpointKey:
 			err = f.tracker.write(ctx, f.Log)
 		case s.Key == string(schemas):
-			err = f.reappend(ctx, s.Topic, s.Key, func(r *eventwire.Recorded) *event.Commit { return event.SchemasAgain(r.ID) })
+			err = f.reappend(ctx, s.Topic, s.Key, func(r *eventwire.Recorded) *event.Commit { return event.RewriteSchemas(r.ID) })
 		case !f.Forgets(s.Key):
 			err = f.Carry(ctx, f.Log, s.Key)
 		}
@@ -43,7 +43,7 @@ func (f *trimmer) reappend(ctx context.Context, topic, key string, build func(*e
 		return err
 	}
 	c := build(r)
-	c.Frees, c.Streams[0].Expect = true, event.Expect{Kind: event.Exact, Revision: r.Revision}
+	c.FreesSpace, c.Streams[0].Expect = true, event.Expect{Kind: event.Exact, Revision: r.Revision}
 	_, err = f.Log.Append(ctx, c)
 	return err
 }

@@ -36,9 +36,9 @@ type checkpoint struct {
 	Doubts []clockJump `json:"doubts,omitempty"`
 	// Trimmed is when segments were last deleted.
 	Trimmed time.Time `json:"trimmed,omitzero"`
-	// Looked holds each topic's compaction scan progress. All superseded events found up to that point have been
+	// Scans holds each topic's compaction scan progress. All superseded events found up to that point have been
 	// removed.
-	Looked map[string]scanCheckpoint `json:"looked,omitempty"`
+	Scans map[string]scanCheckpoint `json:"looked,omitempty"`
 }
 
 // clockJump is a jump of the wall clock. A long downtime looks the same, because no process measured the elapsed time.
@@ -149,7 +149,7 @@ func (k *clockTracker) write(ctx context.Context, log Log) error {
 	}
 	c := event.NewSystem(event.Cursors, checkpointKey, event.Expect{},
 		&event.Event{ID: rand.Text(), Type: "retention", ContentType: "application/json", Data: data}, nil)
-	c.Frees = true
+	c.FreesSpace = true
 	if _, err = log.Append(ctx, c); err == nil {
 		k.written = k.Time
 	}

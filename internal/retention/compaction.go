@@ -167,7 +167,7 @@ func (c *compactor) scan(ctx context.Context, e *shard.Portion, rules map[string
 		return err
 	}
 	for topic, mode := range due {
-		c.urgent = c.urgent || rules[topic].Said.UnixNano() > e.Begins
+		c.urgent = c.urgent || rules[topic].ForcedAt.UnixNano() > e.Begins
 		c.scanned[topic] = scanState{e.Segment, *rules[topic], mode}
 		if !event.IsSystem([]byte(topic)) {
 			c.selectedBy[topic] = *e
@@ -187,7 +187,7 @@ func (c *compactor) due(topic string, r *Rule, e *shard.Portion, waiting lagging
 		at.mode = r.mode()
 	}
 	age, ahead := c.Clock.Now().Sub(time.Unix(0, e.Ends)), c.tracker.maxAhead()
-	if r.Said.After(c.tracker.Doubt) { // an operator has confirmed the clock since the jump
+	if r.ForcedAt.After(c.tracker.Doubt) { // an operator has confirmed the clock since the jump
 		ahead = 0
 	}
 	if e.Segment <= at.segment || age < minAge || r.After > 0 && age-ahead < r.After || waiting.anyBlocks(topic, e) {
@@ -253,7 +253,7 @@ func (c *compactor) updateStatus(rules map[string]*Rule, waiting *laggingReaders
 		why[h.Replaced] = whyHeld + h.Kind + " " + h.Name
 	}
 	for topic, r := range rules {
-		if mode := c.scanned[topic].mode; r.State != (State{}) && mode != nil && mode.Looked > 0 && mode.Found == 0 {
+		if mode := c.scanned[topic].mode; r.State != (State{}) && mode != nil && mode.Examined > 0 && mode.Found == 0 {
 			why[topic] = fmt.Sprintf("no state %s/%d is written", r.State.Type, r.State.Version)
 		}
 	}

@@ -185,7 +185,7 @@ func TestKeepNewest(t *testing.T) {
 	}
 	x.put("other", "a", "1", 10, nil)
 	x.put("other", "a", "2", 10, nil)
-	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, Said: x.clock.Now().Add(time.Second)}
+	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
 	x.readers = []Waiting{{
 		// created after the events were older than the hold
 		Kind: "subscription", Name: "slow", Hold: time.Hour, Since: x.clock.Now().Add(5 * time.Hour),
@@ -246,8 +246,8 @@ func TestKeepState(t *testing.T) {
 		x.put(event.Cursors, "schemas", fmt.Sprint(i), 100, nil)
 		x.put(event.Decisions, "", fmt.Sprint(i), 100, nil)
 	}
-	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, Said: x.clock.Now().Add(time.Second)}
-	x.w.Rules["misspelt"] = Rule{State: State{Type: "ordre", Version: 3}, Spares: 1, Said: x.clock.Now().Add(time.Second)}
+	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
+	x.w.Rules["misspelt"] = Rule{State: State{Type: "ordre", Version: 3}, Spares: 1, ForcedAt: x.clock.Now().Add(time.Second)}
 	x.put("misspelt", "a", "1", 100, state(3))
 	for range 5 {
 		x.round(time.Hour)
@@ -287,7 +287,7 @@ func TestKeepStateOfBusyEntity(t *testing.T) {
 			x.put("orders", "a", fmt.Sprint(i), 300, &event.State{Version: 3, Payload: event.Payload{Type: "order", Data: []byte("{}")}})
 		}
 	}
-	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 300, After: time.Hour, Said: x.clock.Now().Add(time.Second)}
+	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 300, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
 	put(0, 300)
 	x.settle()
 	x.clock.Advance(2 * time.Hour)
@@ -311,7 +311,7 @@ func TestKeepStateAfterErasure(t *testing.T) {
 	}
 	x.put("orders", "a", "last", 10, nil)
 	x.mustErase(eraseRequest{Topic: "orders", Key: "a", Event: "60", Reads: &reads})
-	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, Said: x.clock.Now().Add(time.Second)}
+	x.w.Rules["orders"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
 	for range 5 {
 		x.round(time.Hour)
 	}
@@ -365,7 +365,7 @@ func TestNextLeaderResumesScan(t *testing.T) {
 		}
 	}
 	put(0)
-	rule := Rule{Newest: true, After: time.Hour, Said: x.clock.Now().Add(time.Second)}
+	rule := Rule{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
 	x.w.Rules["beats"] = rule
 	for range 3 {
 		x.round(2 * time.Hour)
@@ -417,7 +417,7 @@ func TestReadersAreQueriedOnlyWhenNeeded(t *testing.T) {
 		asked++
 		return nil, nil
 	}
-	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, Said: x.clock.Now().Add(time.Second)}
+	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(time.Second)}
 	for i := range 100 {
 		x.put("beats", "a", fmt.Sprint(i), 800, nil)
 	}

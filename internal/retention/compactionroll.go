@@ -72,5 +72,5 @@ func (c *compactor) shouldRoll(open *shard.Portion, has *openUsage, r *Rule, thr
 	if has.Bytes >= threshold {
 		return quiet || age >= max(r.After, smallCompactDelay)
 	}
-	return quiet && r.Said.UnixNano() > open.Begins || age >= max(r.After, maxOpenAge)
+	return quiet && r.ForcedAt.UnixNano() > open.Begins || age >= max(r.After, maxOpenAge)
 }

@@ -23,7 +23,7 @@ func TestParkedStreamHoldsLaterEvents(t *testing.T) {
 		r.append("beats", 1000)
 		r.settle()
 		r.clock.Advance(20 * time.Minute)
-		r.rules["beats"] = Rule{Events: 100, Said: noon.Add(365 * day)}
+		r.rules["beats"] = Rule{Events: 100, ForcedAt: noon.Add(365 * day)}
 		r.readers = []Waiting{{
 			Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: func(string) bool { return true }, Position: 2000,
 			Held: []Held{{Offset: 1, Recorded: noon.UnixNano(), Topic: "beats", Key: "0", Alone: alone}},
@@ -62,7 +62,7 @@ func TestLaggingReaderBlocksCompaction(t *testing.T) {
 	testkit.Slow(t, "writes and rewrites many segments")
 	x, log := newFixture(t), &bytes.Buffer{}
 	x.w.Logger = slog.New(slog.NewTextHandler(log, nil))
-	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, Said: x.clock.Now().Add(365 * day)}
+	x.w.Rules["beats"] = Rule{Newest: true, After: time.Hour, ForcedAt: x.clock.Now().Add(365 * day)}
 	x.readers = []Waiting{{Kind: "subscription", Name: "slow", Hold: day, Reads: func(topic string) bool { return topic == "beats" }}}
 	began := x.clock.Now()
 	write := func(from int) {
@@ -119,7 +119,7 @@ func TestRuleWithdrawnDuringTrim(t *testing.T) {
 		}
 		return nil
 	}
-	x.w.Rules["beats"] = Rule{Events: 10, Said: x.clock.Now().Add(365 * day)}
+	x.w.Rules["beats"] = Rule{Events: 10, ForcedAt: x.clock.Now().Add(365 * day)}
 	x.round(2 * time.Minute)
 	if got := x.revisions("beats", "a"); len(got) != 200 || carried == 0 {
 		t.Errorf("%d events are left, after %d cursors", len(got), carried)

@@ -252,8 +252,8 @@ func TestModel(t *testing.T) {
 			}
 		}
 		at := m.clock.Now().Add(10_000 * time.Hour)
-		m.w.Rules["newest"] = Rule{Newest: true, After: time.Hour, Said: at}
-		m.w.Rules["states"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, Said: at}
+		m.w.Rules["newest"] = Rule{Newest: true, After: time.Hour, ForcedAt: at}
+		m.w.Rules["states"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, ForcedAt: at}
 		for range 300 {
 			s := m.streams[m.r.IntN(len(m.streams))]
 			switch n := m.r.IntN(100); {

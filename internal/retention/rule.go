@@ -26,8 +26,8 @@ type Rule struct {
 	// it too. A nil Before keeps everything.
 	From   time.Time
 	Before *Rule
-	// Said is when an operator last requested immediate deletion, which overrides any doubt about the clock.
-	Said time.Time
+	// ForcedAt is when an operator last requested immediate deletion, which overrides any doubt about the clock.
+	ForcedAt time.Time
 }
 
 // State identifies the type and version of an entity snapshot. The zero value means none.
@@ -44,8 +44,8 @@ func RuleOf(r *resource.Resource, shards int) *Rule {
 		return nil
 	}
 	rule := ruleOf(t.Keep, shards)
-	if g := r.Keeping; g != nil {
-		rule.From, rule.Said = g.From, g.Said
+	if g := r.Retention; g != nil {
+		rule.From, rule.ForcedAt = g.From, g.ForcedAt
 		if g.Before != nil {
 			rule.Before = ruleOf(g.Before, shards)
 		}

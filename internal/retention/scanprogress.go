@@ -19,7 +19,7 @@ const maxScanCheckpoints = 1000
 // must have read the checkpoint already.
 func (c *compactor) restoreProgress(rules map[string]*Rule) {
 	c.restored = true
-	for topic, s := range c.tracker.Looked {
+	for topic, s := range c.tracker.Scans {
 		by := Rule{Newest: s.Newest, State: s.State, Spares: s.Spares, After: s.After}
 		if r := rules[topic]; r != nil && r.sameCompaction(&by) && c.scanned[topic].segment < s.Segment {
 			c.scanned[topic] = scanState{s.Segment, by, r.mode()}
@@ -32,11 +32,11 @@ func (c *compactor) saveProgress() {
 	if !c.restored || c.selected.Len() > 0 {
 		return
 	}
-	c.tracker.Looked = map[string]scanCheckpoint{}
+	c.tracker.Scans = map[string]scanCheckpoint{}
 	for topic, at := range c.scanned {
-		if len(c.tracker.Looked) == maxScanCheckpoints {
+		if len(c.tracker.Scans) == maxScanCheckpoints {
 			return
 		}
-		c.tracker.Looked[topic] = scanCheckpoint{at.segment, at.rule.Newest, at.rule.State, at.rule.Spares, at.rule.After}
+		c.tracker.Scans[topic] = scanCheckpoint{at.segment, at.rule.Newest, at.rule.State, at.rule.Spares, at.rule.After}
 	}
 }

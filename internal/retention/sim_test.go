@@ -225,7 +225,7 @@ func (w *simulation) declare(topic string) {
 	}
 	switch now := w.clock.Now(); {
 	case w.IntN(2) == 0:
-		r.Said = now
+		r.ForcedAt = now
 	default:
 		r.From = now.Add(time.Hour)
 		if before.Before = nil; ruled && w.IntN(2) == 0 {

@@ -61,7 +61,7 @@ func (w *simulation) take(f simEvent) {
 func (w *simulation) sure() time.Time {
 	now := w.clock.Now()
 	for _, r := range w.w.Rules {
-		if !r.Said.Before(w.jumped) {
+		if !r.ForcedAt.Before(w.jumped) {
 			return now
 		}
 	}

@@ -151,7 +151,7 @@ func (f *trimmer) excludeHidden(ctx context.Context, s *segmentInfo) error {
 // clock jump has confirmed that the clock is right.
 func (f *trimmer) safeNow() time.Time {
 	for _, r := range f.Rules {
-		if !r.Said.Before(f.tracker.Doubt) {
+		if !r.ForcedAt.Before(f.tracker.Doubt) {
 			return f.tracker.Time
 		}
 	}
@@ -255,7 +255,7 @@ func (f *trimmer) countUpTo(ctx context.Context, topic string, s *segmentInfo, l
 	}
 	w := by[s.Segment]
 	if w == nil || w.generation != s.Generation || w.hides != s.Hides || w.Next > s.LastOffset+1 {
-		w = &cachedWeight{generation: s.Generation, hides: s.Hides, TopicSize: shard.TopicSize{Next: s.FirstOffset, Kept: s.Hides > 0}}
+		w = &cachedWeight{generation: s.Generation, hides: s.Hides, TopicSize: shard.TopicSize{Next: s.FirstOffset, RetainedOnly: s.Hides > 0}}
 		by[s.Segment] = w
 	}
 	more := !w.whole && w.Next <= s.LastOffset

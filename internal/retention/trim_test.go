@@ -164,7 +164,7 @@ func TestReadersBlockTrimming(t *testing.T) {
 	r.append("beats", 2000)
 	r.settle()
 	r.clock.Advance(2 * time.Minute)
-	r.rules["beats"] = Rule{Events: 100, Said: noon.Add(365 * 24 * time.Hour)}
+	r.rules["beats"] = Rule{Events: 100, ForcedAt: noon.Add(365 * 24 * time.Hour)}
 	all := func(topic string) bool { return topic == "beats" }
 	r.readers = []Waiting{{Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: all}}
 	if s := r.round(); r.events("beats") != 2000 || len(s.Holders) != 1 || s.Holders[0].Bytes == 0 {
@@ -194,7 +194,7 @@ func TestReadersBlockTrimmingWithEmptySegments(t *testing.T) {
 	r.append("beats", 200)
 	r.settle()
 	r.clock.Advance(2 * time.Minute)
-	r.rules["beats"] = Rule{Events: 100, Said: noon.Add(365 * 24 * time.Hour)}
+	r.rules["beats"] = Rule{Events: 100, ForcedAt: noon.Add(365 * 24 * time.Hour)}
 	r.f.Readers = func(_ context.Context, _ uint32, _ Log, upTo uint64) (all []Waiting, err error) {
 		if upTo > 7 {
 			all = []Waiting{{Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: func(string) bool { return true }, Position: 7}}
@@ -232,7 +232,7 @@ func TestHoldersReportExpiry(t *testing.T) {
 	r.append("beats", 1900)
 	r.settle()
 	r.clock.Advance(2 * time.Minute)
-	r.rules["beats"] = Rule{Events: 100, Said: noon.Add(365 * 24 * time.Hour)}
+	r.rules["beats"] = Rule{Events: 100, ForcedAt: noon.Add(365 * 24 * time.Hour)}
 	r.readers = []Waiting{{Kind: "subscription", Name: "slow", Hold: time.Hour, Reads: func(string) bool { return true }}}
 	s := r.round()
 	if len(s.Holders) != 1 || !s.Holders[0].Since.Equal(noon) {

@@ -83,14 +83,14 @@ func (r *Router) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, e
 	return s.Load(ctx, spec)
 }
 
-// Look looks up stream heads and command outcomes in one shard. The results include every write acknowledged before the
+// Lookup looks up stream heads and command outcomes in one shard. The results include every write acknowledged before the
 // call.
-func (r *Router) Look(ctx context.Context, shard uint32, looks []*event.Lookup) error {
+func (r *Router) Lookup(ctx context.Context, shard uint32, looks []*event.Lookup) error {
 	s, err := r.Shard(shard)
 	if err != nil {
 		return err
 	}
-	return s.Look(ctx, looks)
+	return s.Lookup(ctx, looks)
 }
 
 // Command returns the newest outcome of a command ID and the digest of that request, as far as this node knows.

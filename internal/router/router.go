@@ -19,15 +19,15 @@ const FirstShard = 1
 
 // Cluster is the router's view of the cluster. Every append consults it, so it must answer from memory.
 type Cluster interface {
-	// Alone reports whether this is the only node, in which case every leader is local.
-	Alone() bool
+	// IsSingleNode reports whether this is the only node, in which case every leader is local.
+	IsSingleNode() bool
 	// Shards returns the shards in ascending order. The caller may retain the slice but must not modify it.
 	Shards() []uint32
 	// Replica returns this node's replica of a shard, or nil if it has none.
 	Replica(shard uint32) Replica
-	// Leader returns the leader known to this node, or 0. OthersOf returns the replicas on other nodes.
+	// Leader returns the leader known to this node, or 0. OtherReplicas returns the replicas on other nodes.
 	Leader(shard uint32) uint64
-	OthersOf(shard uint32) []uint64
+	OtherReplicas(shard uint32) []uint64
 	// Status returns this node's view of a shard.
 	Status(shard uint32) *gestav1.ShardStatus
 }

@@ -70,7 +70,7 @@ func (s *Shard) remoteTarget() (uint64, bool) {
 	if leader != 0 && way.Connected(leader) {
 		return leader, true
 	}
-	for _, id := range s.r.o.Cluster.OthersOf(s.number) {
+	for _, id := range s.r.o.Cluster.OtherReplicas(s.number) {
 		if way.Connected(id) {
 			return id, true
 		}
@@ -138,9 +138,9 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (loaded event.Loa
 	return loaded, err
 }
 
-// Look looks up stream heads and command outcomes.
-func (s *Shard) Look(ctx context.Context, looks []*event.Lookup) error {
-	return s.query(ctx, func(ctx context.Context, l event.Log) error { return l.Look(ctx, looks) })
+// Lookup looks up stream heads and command outcomes.
+func (s *Shard) Lookup(ctx context.Context, looks []*event.Lookup) error {
+	return s.query(ctx, func(ctx context.Context, l event.Log) error { return l.Lookup(ctx, looks) })
 }
 
 // Command returns the newest outcome of a command ID from the local replica. Without one, it finds nothing.

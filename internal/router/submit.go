@@ -51,7 +51,7 @@ type forwardedCall struct {
 
 // Submit sends calls to the leader in order.
 func (s *Shard) Submit(calls []*event.Call) {
-	if l := s.r.o.Cluster.Replica(s.number); l != nil && s.r.o.Cluster.Alone() {
+	if l := s.r.o.Cluster.Replica(s.number); l != nil && s.r.o.Cluster.IsSingleNode() {
 		l.Submit(calls) // no other node can lead
 		return
 	}

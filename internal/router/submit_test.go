@@ -62,12 +62,12 @@ type remoteCluster struct {
 	reached []uint64
 }
 
-func (remoteCluster) Alone() bool                { return false }
-func (remoteCluster) Shards() []uint32           { return []uint32{FirstShard} }
-func (remoteCluster) Replica(uint32) Replica     { return nil }
-func (e remoteCluster) Leader(uint32) uint64     { return e.leader }
-func (remoteCluster) OthersOf(uint32) []uint64   { return []uint64{2, 3} }
-func (e remoteCluster) Connected(to uint64) bool { return slices.Contains(e.reached, to) }
+func (remoteCluster) IsSingleNode() bool            { return false }
+func (remoteCluster) Shards() []uint32              { return []uint32{FirstShard} }
+func (remoteCluster) Replica(uint32) Replica        { return nil }
+func (e remoteCluster) Leader(uint32) uint64        { return e.leader }
+func (remoteCluster) OtherReplicas(uint32) []uint64 { return []uint64{2, 3} }
+func (e remoteCluster) Connected(to uint64) bool    { return slices.Contains(e.reached, to) }
 
 func (remoteCluster) RemoteShard(uint32, func() (uint64, bool)) event.Log { return nil }
 

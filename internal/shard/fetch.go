@@ -357,7 +357,7 @@ func pieces(segs []seglog.Segment) (all []Piece) {
 }
 
 // FirstRetainedEntry returns the index of the first untrimmed entry, or 0 if nothing was trimmed.
-func (s *store) StoredReason() uint64 { return s.removed.load().Entry }
+func (s *store) FirstRetainedEntry() uint64 { return s.removed.load().Entry }
 
 // OpenSegment opens a sealed segment or its index table by file name, for a peer to fetch. The file stays readable
 // after the shard is closed.

@@ -72,5 +72,5 @@ func Recover(cfg Config, fsys vfs.FS, dir string) error {
 	if err := finishInstall(cfg, fsys, dir); err != nil {
 		return err
 	}
-	return replica.Alone(logOptions(cfg, fsys, dir, nil), cfg.Replica)
+	return replica.ForceSingleMember(logOptions(cfg, fsys, dir, nil), cfg.Replica)
 }

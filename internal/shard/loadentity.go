@@ -72,9 +72,9 @@ func (s *store) Revision(topic, key []byte) (uint64, error) {
 	return h.Revision, s.reportCorruption(err)
 }
 
-// Look fills in each lookup with its stream's newest revision and the outcomes of its command IDs. It is linearizable,
+// Lookup fills in each lookup with its stream's newest revision and the outcomes of its command IDs. It is linearizable,
 // and uses a single read barrier for all of them.
-func (s *Shard) Look(ctx context.Context, lookups []*event.Lookup) error {
+func (s *Shard) Lookup(ctx context.Context, lookups []*event.Lookup) error {
 	if err := s.Barrier(ctx); err != nil {
 		return err
 	}

@@ -234,7 +234,7 @@ func TestRestsOn(t *testing.T) {
 	defer r.close()
 	next := func(key, id, on string) *event.Commit {
 		c := one("bank", key, event.Expect{Kind: event.Exact, Revision: 1}, id)
-		c.RestsOn = []byte(on)
+		c.ExpectedID = []byte(on)
 		return c
 	}
 	both := func(key string) {

@@ -288,7 +288,7 @@ func TestOfferCoversLogStart(t *testing.T) {
 	}
 	m.lazy = true
 	g.remove(3, 1)
-	if err := deleteTrimmed(m.s.disk.Log, m.s.ix, "data", m.s.StoredReason(), runDirectly); err != nil {
+	if err := deleteTrimmed(m.s.disk.Log, m.s.ix, "data", m.s.FirstRetainedEntry(), runDirectly); err != nil {
 		t.Fatal(err)
 	}
 	_, err := m.s.Sealed()

@@ -48,7 +48,7 @@ func (r *resolver) resolve(t *task) error {
 			return err
 		}
 		t.heads = append(t.heads, h)
-		if commit.Stands {
+		if commit.AlreadyStored {
 			continue
 		}
 		for j := range s.Events {
@@ -79,7 +79,7 @@ func (r *resolver) head(t *task, i int) (index.Head, error) {
 		return h, nil
 	}
 	h, _, err := r.ix.SealedHead(s.Topic, s.Key)
-	if err != nil || i > 0 || len(t.call.Commit.RestsOn) == 0 {
+	if err != nil || i > 0 || len(t.call.Commit.ExpectedID) == 0 {
 		return h, err
 	}
 	var room [4]uint64

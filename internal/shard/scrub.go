@@ -54,7 +54,7 @@ type ScrubOptions struct {
 type scrubTarget interface {
 	Segments() []seglog.Segment
 	// FirstRetainedEntry returns the index of the first untrimmed entry, or 0 if nothing was trimmed.
-	StoredReason() uint64
+	FirstRetainedEntry() uint64
 	Replace(first uint64, from string) error
 }
 
@@ -149,7 +149,7 @@ func (b *Scrubber) Round(ctx context.Context) {
 
 // isNeeded reports whether the log still needs a segment's file, which may have been trimmed meanwhile.
 func (b *Scrubber) isNeeded(s seglog.Segment) bool {
-	return s.First >= b.s.StoredReason() && slices.ContainsFunc(b.s.Segments(), func(is seglog.Segment) bool { return is.Name == s.Name })
+	return s.First >= b.s.FirstRetainedEntry() && slices.ContainsFunc(b.s.Segments(), func(is seglog.Segment) bool { return is.Name == s.Name })
 }
 
 // verify verifies a segment and replaces it if it is corrupt.

@@ -146,7 +146,7 @@ func (l *trimming) Segments() []seglog.Segment {
 	return had
 }
 
-func (*trimming) StoredReason() uint64 { return 1 }
+func (*trimming) FirstRetainedEntry() uint64 { return 1 }
 
 func (*trimming) Replace(uint64, string) error { return errors.New("nothing is to be replaced") }
 

@@ -106,7 +106,7 @@ type TopicSize struct {
 	Next uint64
 	// RetainedOnly is an input. If it is set, events that were removed but are still in the segment files are not
 	// counted.
-	Kept bool
+	RetainedOnly bool
 }
 
 // measureBatchSize is the number of events that one call of MeasureTopic examines, which bounds how long it holds the
@@ -133,7 +133,7 @@ func (s *store) MeasureTopic(topic []byte, to uint64, w *TopicSize) (more bool, 
 				n = 0
 				break
 			}
-			if w.Next = p.Offset + 1; !w.Kept || !removals.gone(p.Offset) {
+			if w.Next = p.Offset + 1; !w.RetainedOnly || !removals.gone(p.Offset) {
 				w.Events, w.Bytes = w.Events+1, w.Bytes+int64(p.Loc.Size)+seglog.RecordHeader
 			}
 		}
@@ -197,7 +197,7 @@ type StreamOf struct{ Topic, Key string }
 
 // StreamsBlockingTrim lists the system streams whose latest state precedes a segment. TrimBefore fails for that segment
 // until they are appended again.
-func (s *store) KeptBefore(segment uint64) (all []StreamOf, err error) {
+func (s *store) StreamsBlockingTrim(segment uint64) (all []StreamOf, err error) {
 	if err := s.acquire(); err != nil {
 		return nil, err
 	}

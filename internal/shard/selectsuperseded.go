@@ -19,7 +19,7 @@ type CompactionMode struct {
 	States event.States
 	Spares int
 	// Examined and Found are outputs: the number of streams searched for such a snapshot, and of those that have one.
-	Looked, Found uint64
+	Examined, Found uint64
 }
 
 const (
@@ -120,7 +120,7 @@ func (c *supersededScan) selectInStream(r *streamInSegment) (err error) {
 		if first, err = c.baseSnapshot(r); err != nil {
 			return err
 		}
-		r.mode.Looked++
+		r.mode.Examined++
 	}
 	return c.selectBefore(r, first)
 }

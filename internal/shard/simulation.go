@@ -238,7 +238,7 @@ func (s *Stepped) Segments() []seglog.Segment { return s.disk.Log.Segments() }
 func (s *Stepped) Pieces() []Piece { return pieces(s.disk.Log.Segments()) }
 
 // FirstRetainedEntry returns the index of the first untrimmed entry, or 0 if nothing was trimmed.
-func (s *Stepped) StoredReason() uint64 { return s.core.removed.load().Entry }
+func (s *Stepped) FirstRetainedEntry() uint64 { return s.core.removed.load().Entry }
 
 // Sealed returns a manifest of this replica's sealed segments, like Shard.Offer.
 func (s *Stepped) Sealed() (Manifest, error) {

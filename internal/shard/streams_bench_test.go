@@ -15,7 +15,7 @@ func BenchmarkManyStreams(b *testing.B) {
 	got, n := make(chan *event.Call, 2), 0
 	b.ReportAllocs()
 	for b.Loop() {
-		c := &event.Commit{Stands: true, Streams: make([]event.Append, events)}
+		c := &event.Commit{AlreadyStored: true, Streams: make([]event.Append, events)}
 		for i := range c.Streams {
 			n++
 			id := fmt.Sprintf("%016x", n)

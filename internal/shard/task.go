@@ -115,8 +115,8 @@ func hashIDs(t *task) {
 			t.ids = append(t.ids, index.IDHash(s.Topic, s.Key, s.Events[j].ID))
 		}
 	}
-	if len(c.RestsOn) > 0 {
-		t.baseID = index.IDHash(c.Streams[0].Topic, c.Streams[0].Key, c.RestsOn)
+	if len(c.ExpectedID) > 0 {
+		t.baseID = index.IDHash(c.Streams[0].Topic, c.Streams[0].Key, c.ExpectedID)
 	}
 	for i := range c.Streams {
 		for j := range c.Streams[i].Decisions {

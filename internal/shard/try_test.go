@@ -65,7 +65,7 @@ func TestAttachmentsFollowTheirEvent(t *testing.T) {
 		return &event.State{Payload: event.Payload{Type: "S", Data: []byte(text)}, Version: 1}
 	}
 	c := one("a", "1", event.Expect{}, "x", "y", "z")
-	c.Stands = true
+	c.AlreadyStored = true
 	c.Streams[0].Decisions = []event.DecisionData{
 		{At: 1, CommandID: []byte("Y"), Digest: [32]byte{1}, Reply: &event.Payload{Data: []byte("yes")}, State: state("after y"), Revision: 2},
 		{At: 2, CommandID: []byte("Z"), State: state("another"), Revision: 2},
@@ -98,7 +98,7 @@ func TestExternalEventsSkipDeduplication(t *testing.T) {
 	defer r.close()
 	r.mustAppend(one("a", "1", event.Expect{}, "x"))
 	again := one("a", "1", event.Expect{}, "x", "z")
-	again.Stands = true
+	again.AlreadyStored = true
 	o := r.mustAppend(again)
 	if o.Repeated || o.Streams[0].FirstRevision != 2 || o.Streams[0].LastRevision != 3 {
 		t.Errorf("%+v", o)

@@ -66,7 +66,7 @@ func (c *Core) validateQueue() {
 // checkRefusal returns the error with which appends are currently rejected. A commit that helps to free space is
 // allowed while disk space is low.
 func (c *Core) checkRefusal(t *task) error {
-	if t.call.Commit.Frees && errs.CodeOf(c.refusal) == errs.NoSpace {
+	if t.call.Commit.FreesSpace && errs.CodeOf(c.refusal) == errs.NoSpace {
 		return nil
 	}
 	return c.refusal
@@ -114,7 +114,7 @@ func (c *Core) validate(t *task) verdict {
 	if t.generation != c.ix.Generation() || c.hasNewerSchemas(t) {
 		return lookUp
 	}
-	if t.call.Commit.Stands {
+	if t.call.Commit.AlreadyStored {
 		c.readEnds(t)
 		if t.generation != c.ix.Generation() {
 			return lookUp
@@ -252,7 +252,7 @@ func (c *Core) validateHeads(t *task) verdict {
 	switch {
 	case unmet >= 0:
 		t.call.Err = conflict(&commit.Streams[unmet], t.ends[unmet].revision, permanent)
-	case len(commit.RestsOn) > 0 && !t.baseMatches:
+	case len(commit.ExpectedID) > 0 && !t.baseMatches:
 		t.call.Err = errBaseChanged(&commit.Streams[0], t.ends[0].revision)
 	case t.schemas.Refusal != nil:
 		t.call.Err = t.schemas.Refusal
@@ -304,7 +304,7 @@ func (c *Core) readEnds(t *task) {
 		if h.Revision == 0 {
 			t.ends[i].floor = c.removed.load().forTopic(s.Topic).Floor
 		}
-		if i == 0 && len(t.call.Commit.RestsOn) > 0 {
+		if i == 0 && len(t.call.Commit.ExpectedID) > 0 {
 			t.baseMatches = c.isBaseAt(t, h.Offset, ok)
 		}
 	}

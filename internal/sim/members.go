@@ -65,7 +65,7 @@ func (w *world) manageMembership(n *node) error {
 func (n *node) observe() {
 	n.view = cluster.Group{}
 	if n.shard != nil {
-		n.view = cluster.Group{Self: n.id, Due: n.shard.Status().Commit, Members: n.shard.Members()}
+		n.view = cluster.Group{Self: n.id, CatchUpIndex: n.shard.Status().Commit, Members: n.shard.Members()}
 	}
 }
 

@@ -30,7 +30,7 @@ func RewriteCheckpoint(ctx context.Context, log interface {
 	state.Type, state.ContentType, state.Data = checkpointFullType, contentTypeJSON, whole
 	c := event.NewSystem(event.Cursors, key, event.Expect{Kind: event.Exact, Revision: s.revision},
 		&event.Event{ID: name, Type: checkpointPatchType, ContentType: contentTypeJSON, Data: whole}, state)
-	c.Frees = true
+	c.FreesSpace = true
 	_, err = log.Append(ctx, c)
 	return err
 }

@@ -84,7 +84,7 @@ func (b *builder) build(w *Write) (*event.Commit, error) {
 			return nil, err
 		}
 	}
-	c.Stands = b.verbatim
+	c.AlreadyStored = b.verbatim
 	return b.addErasures(w, events, c.With(events)), nil
 }
 

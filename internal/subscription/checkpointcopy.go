@@ -24,7 +24,7 @@ func (w *worker) startWithoutRow(ctx context.Context) (at Cursor, err error) {
 	}
 	var lost error
 	if found && w.src.Copied && !w.src.Refill { // a deleted SQLite file is recreated
-		lost = &Failure{Fault: FaultStop, Words: "the sink has no checkpoint for this subscription, which was at " +
+		lost = &Failure{Fault: FaultStop, Message: "the sink has no checkpoint for this subscription, which was at " +
 			copied.Position.String() + "; the database may have been replaced or restored. Resuming restarts it from its configured starting point"}
 	}
 	if at.Position, err = startPosition(ctx, w.log, &w.src); err != nil {

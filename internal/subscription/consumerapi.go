@@ -120,9 +120,9 @@ func readVerdicts(all []*gestav1.Verdict) ([]verdict, error) {
 		case v.GetPark():
 			read[i].Failure = &Failure{Fault: FaultPark, Reason: v.GetReason()}
 		case after > 0:
-			read[i].Failure = &Failure{Fault: FaultEvent, Words: v.GetReason(), RetryAfter: after}
+			read[i].Failure = &Failure{Fault: FaultEvent, Message: v.GetReason(), RetryAfter: after}
 		case v.GetRetry():
-			read[i].Failure = &Failure{Words: v.GetReason()}
+			read[i].Failure = &Failure{Message: v.GetReason()}
 		}
 	}
 	return read, nil

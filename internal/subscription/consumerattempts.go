@@ -137,12 +137,12 @@ func (a *attempts) reclaim(which func(*attempt) bool, lost bool) {
 		alone[t.consumer] = a.perConsumer[t.consumer] == 1
 	}
 	for _, t := range back {
-		f := &Failure{Fault: FaultTransient, Lost: true, Words: "the consumer disconnected"}
+		f := &Failure{Fault: FaultTransient, Lost: true, Message: "the consumer disconnected"}
 		if lost && !alone[t.consumer] {
 			a.isolation.add(t)
 		}
 		if lost && alone[t.consumer] {
-			f = &Failure{Lost: true, Code: "no answer", Words: "the consumer's connection was lost, or it did not acknowledge in time"}
+			f = &Failure{Lost: true, Code: "no answer", Message: "the consumer's connection was lost, or it did not acknowledge in time"}
 		}
 		a.end(t, f)
 	}

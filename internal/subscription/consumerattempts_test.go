@@ -57,7 +57,7 @@ func (c *simConsumers) finish(a *attempts, t *attempt) {
 			}
 		})
 	case c.poison[t.event.View.Offset]:
-		a.settle(t.name, &Failure{Words: "the handler failed"})
+		a.settle(t.name, &Failure{Message: "the handler failed"})
 	default:
 		c.effect(&t.event)
 		a.settle(t.name, nil)
@@ -129,7 +129,7 @@ func TestManyConsumers(t *testing.T) {
 					}
 					v := verdict{Attempt: got[0].GetAttempt()}
 					if k := got[0].GetEvent().GetKey(); len(k) == 3 && k[1:] == "00" {
-						v.Failure = &Failure{Words: "the handler failed"}
+						v.Failure = &Failure{Message: "the handler failed"}
 					} else {
 						handled.Add(1)
 					}

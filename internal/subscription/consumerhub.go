@@ -54,7 +54,7 @@ func (h *hub) deliver(ctx context.Context, e Event, lane *groupSink) error {
 		return err
 	case <-lane.ending:
 		if h.withdrawIfQueued(t) {
-			return &Failure{Fault: FaultTransient, Words: "the worker stopped before a consumer received the event"}
+			return &Failure{Fault: FaultTransient, Message: "the worker stopped before a consumer received the event"}
 		}
 	case <-ctx.Done():
 	}

@@ -89,7 +89,7 @@ func (c *Core) unparkDeleted(stream HoldKey) {
 func (h *health) redactLast() {
 	if h.last != nil {
 		kept := *h.last
-		kept.Words, h.last = "", &kept
+		kept.Message, h.last = "", &kept
 	}
 }
 
@@ -98,7 +98,7 @@ func existenceUnknown(err error) error {
 	if err == nil {
 		return nil
 	}
-	return &Failure{Fault: FaultTransient, Words: "cannot check whether the events still exist: " + err.Error()}
+	return &Failure{Fault: FaultTransient, Message: "cannot check whether the events still exist: " + err.Error()}
 }
 
 // firstLocalOffset returns the offset of a read's first event, or 0 if there is none. The result may be stale.

@@ -38,7 +38,7 @@ func TestRemovedWhileParked(t *testing.T) {
 			var got []string
 			sink := funcSink(func(e *Event) error {
 				if string(e.View.Type) == "Bad" {
-					return &Failure{Fault: FaultEvent, Words: "Ann Example is no number"}
+					return &Failure{Fault: FaultEvent, Message: "Ann Example is no number"}
 				}
 				got = append(got, fmt.Sprintf("%s/%d", e.View.Key, e.View.Revision))
 				return nil
@@ -73,7 +73,7 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		var got []string
 		sink := funcSink(func(e *Event) error {
 			if !open.Load() {
-				return &Failure{Fault: FaultSink, Words: "nobody is there"}
+				return &Failure{Fault: FaultSink, Message: "nobody is there"}
 			}
 			got = append(got, string(e.View.Key))
 			return nil

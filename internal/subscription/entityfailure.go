@@ -10,7 +10,7 @@ import (
 // EntityFailure classifies the error of a call to an entity.
 func EntityFailure(err error) *Failure {
 	e := errs.As(err)
-	f := &Failure{Code: string(e.Code), Words: e.Message}
+	f := &Failure{Code: string(e.Code), Message: e.Message}
 	switch e.Code {
 	case errs.Rejected:
 		f.Fault, f.Code = FaultEvent, e.Details["rejection_code"]

@@ -51,7 +51,7 @@ func (w *worker) addStates(ctx context.Context, events []Event) error {
 	size := 0
 	for chunk := range slices.Chunk(events, stateConcurrency) {
 		if size > maxStateBytes {
-			return &Failure{Fault: FaultSize, Words: "the entity states are too large for one delivery"}
+			return &Failure{Fault: FaultSize, Message: "the entity states are too large for one delivery"}
 		}
 		if len(chunk) == 1 {
 			var err error
@@ -101,7 +101,7 @@ func (w *worker) stateAfter(ctx context.Context, v *eventwire.View) (*event.Stat
 		return nil, nil
 	case err != nil:
 		f := EntityFailure(err)
-		f.Words = "cannot compute the entity state after the event: " + f.Words
+		f.Message = "cannot compute the entity state after the event: " + f.Message
 		return nil, f
 	}
 	return state, nil

@@ -17,7 +17,7 @@ var (
 
 // EventFailure returns the failure of an event that cannot be converted for its sink because of err.
 func EventFailure(err error) *Failure {
-	return (&Failure{Fault: FaultEvent, Words: err.Error()}).causedBy(err)
+	return (&Failure{Fault: FaultEvent, Message: err.Error()}).causedBy(err)
 }
 
 // Classified reports whether a sink must return err unchanged, because the worker already knows how to handle it.
@@ -41,16 +41,16 @@ func (f *Failure) Unwrap() error { return f.panicked }
 // Error returns the failure including the sink's own message, which may quote user data.
 func (f *Failure) Error() string {
 	switch {
-	case f.Words == "":
-		return f.StoredReason()
+	case f.Message == "":
+		return f.FirstRetainedEntry()
 	case f.Code+f.Table+f.Column == "":
-		return f.Words
+		return f.Message
 	}
-	return f.StoredReason() + ": " + f.Words
+	return f.FirstRetainedEntry() + ": " + f.Message
 }
 
-// StoredReason returns the part of the failure that is safe to store: Reason, or else the code, table and column.
-func (f *Failure) StoredReason() string {
+// FirstRetainedEntry returns the part of the failure that is safe to store: Reason, or else the code, table and column.
+func (f *Failure) FirstRetainedEntry() string {
 	if f.Reason != "" {
 		return f.Reason
 	}

@@ -49,7 +49,7 @@ func (f *follower) run(ctx context.Context) {
 			continue
 		}
 		if code := errs.CodeOf(err); code == errs.Invalid || code == errs.Trimmed {
-			why := &Failure{Fault: FaultStop, Words: err.Error() + thenResume}
+			why := &Failure{Fault: FaultStop, Message: err.Error() + thenResume}
 			if code == errs.Trimmed {
 				why = trimmedFailure(f.at.Offset, err, f.w.src.TxSink != nil)
 			}

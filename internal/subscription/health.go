@@ -69,7 +69,7 @@ func asFailure(err error) *Failure {
 	if errors.As(err, &f) {
 		return f
 	}
-	return &Failure{Words: err.Error()}
+	return &Failure{Message: err.Error()}
 }
 
 // stuck reports whether transient failures have persisted, for example because another session holds a lock.
@@ -191,7 +191,7 @@ func (c *Core) holdAt(p HoldKey, it *item, f *Failure) bool {
 	if h.Tries++; h.Tries == 1 {
 		h.Since = c.now.UnixMilli()
 	}
-	h.Reason = truncateReason(f.StoredReason())
+	h.Reason = truncateReason(f.FirstRetainedEntry())
 	c.cursor.Holds[p] = h
 	if c.writes.changed(c.now); p.Alone == 0 {
 		it.stream.held = true
@@ -208,7 +208,7 @@ func (c *Core) holdAt(p HoldKey, it *item, f *Failure) bool {
 // events.
 func (h *health) tooManyHolds(now time.Time, f *Failure, holds map[HoldKey]Hold) {
 	h.sinkFailed(now, &Failure{Fault: FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
-		Words: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(holds))}, holds)
+		Message: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(holds))}, holds)
 }
 
 // retryDelay returns the delay after the given number of failures. Unless Every is set, it doubles each time, so that

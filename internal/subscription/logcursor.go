@@ -87,7 +87,7 @@ func (k *logCursor) write(ctx context.Context, c Cursor) error {
 		whole.Type, whole.ContentType, whole.Data = cursorWhole, "application/json", c.Encode()
 	}
 	commit := event.NewSystem(event.Cursors, k.key, expect, &e, whole)
-	commit.Frees = true // the write releases delivered events for deletion
+	commit.FreesSpace = true // the write releases delivered events for deletion
 	began, inDoubt := time.Now(), false
 	for wait := shortWait; ; wait = min(2*wait, time.Second) {
 		_, err := k.log.Append(ctx, commit)
@@ -146,7 +146,7 @@ func Carry(ctx context.Context, log Log, key string) error {
 	whole := &event.State{Version: 1}
 	whole.Type, whole.ContentType, whole.Data = cursorWhole, e.ContentType, data
 	c := event.NewSystem(event.Cursors, key, event.Expect{Kind: event.Exact, Revision: k.revision}, &e, whole)
-	c.Frees = true
+	c.FreesSpace = true
 	_, err = log.Append(ctx, c)
 	return err
 }

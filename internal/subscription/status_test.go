@@ -118,7 +118,7 @@ type fragileTable struct {
 
 func (f *fragileTable) Load(ctx context.Context, lane Lane) (Row, error) {
 	if f.unreachable.Load() {
-		return Row{}, &Failure{Fault: FaultSink, Words: "connection refused"}
+		return Row{}, &Failure{Fault: FaultSink, Message: "connection refused"}
 	}
 	return f.memTable.Load(ctx, lane)
 }
@@ -466,9 +466,9 @@ func TestStopReasonHasRemedy(t *testing.T) {
 			m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: funcSink(func(e *Event) error {
 				switch {
 				case policy == "":
-					return &Failure{Fault: FaultStop, Words: gone}
+					return &Failure{Fault: FaultStop, Message: gone}
 				case string(e.View.Key) == "bad":
-					return &Failure{Fault: FaultEvent, Words: "no number"}
+					return &Failure{Fault: FaultEvent, Message: "no number"}
 				}
 				return nil
 			})}})

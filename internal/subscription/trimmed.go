@@ -63,6 +63,6 @@ func trimmedFailure(after uint64, err error, table bool) *Failure {
 	if table {
 		how = "`gesta subscriptions rebuild NAME` rebuilds the table from the retained events, and " + how + " and keeps the existing rows"
 	}
-	return &Failure{Fault: FaultStop, Words: fmt.Sprintf(
+	return &Failure{Fault: FaultStop, Message: fmt.Sprintf(
 		"%s, from offset %d up to %s, because the subscription lagged for longer than its retention hold; %s", trimmedPrefix, after+1, first, how)}
 }

@@ -30,7 +30,7 @@ func (m *memTable) Load(context.Context, Lane) (Row, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.replaced && !m.row.Paused {
-		return m.row, &Failure{Fault: FaultStop, Words: "another table"}
+		return m.row, &Failure{Fault: FaultStop, Message: "another table"}
 	}
 	return m.row, nil
 }

@@ -55,7 +55,7 @@ func (t *Transport) Recall(to uint64, shard uint32) {
 // fill implements callPayload.
 func (c *commit) fill(w *forwardCall) {
 	m := c.call.Commit
-	w.shard, w.commit, w.reply, w.restsOn, w.newLife = c.shard, m, m.Reply, m.RestsOn, m.NewLife
+	w.shard, w.commit, w.reply, w.restsOn, w.newLife = c.shard, m, m.Reply, m.ExpectedID, m.NewLife
 	w.state, w.states = m.State, m.EarlierStates
 	if m.Request != nil {
 		w.digest = m.Request[:]

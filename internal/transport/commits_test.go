@@ -79,7 +79,7 @@ func TestCommitFieldsAreForwarded(t *testing.T) {
 	a, b := pair(t)
 	c := commitOf("1", event.Expect{}, 300)
 	c.Streams = append(c.Streams, event.Append{Topic: []byte("b"), Expect: event.Expect{Kind: event.None}, FirstRevision: 57, Events: c.Streams[0].Events})
-	c.CommandID, c.NoCreate, c.Request, c.RestsOn = []byte("cmd"), true, &[32]byte{1, 2, 3}, []byte("before")
+	c.CommandID, c.NoCreate, c.Request, c.ExpectedID = []byte("cmd"), true, &[32]byte{1, 2, 3}, []byte("before")
 	c.NewLife = [][]byte{[]byte("a")}
 	c.Reply = &event.Payload{ContentType: "text/plain", Type: "R", Data: []byte("yes")}
 	c.State = &event.State{Version: 7, Payload: event.Payload{Type: "S", Data: make([]byte, 1000)}}
@@ -91,7 +91,7 @@ func TestCommitFieldsAreForwarded(t *testing.T) {
 		if from.Node != "n1" || shard != 7 || len(calls) != 1 || calls[0].Deadline.IsZero() {
 			t.Errorf("from %+v for shard %d", from, shard)
 		}
-		if string(got.CommandID) != "cmd" || string(got.RestsOn) != "before" || !got.NoCreate || *got.Request != *c.Request || got.Bytes != c.Bytes || len(got.Streams) != 2 || got.Digest() != c.Digest() {
+		if string(got.CommandID) != "cmd" || string(got.ExpectedID) != "before" || !got.NoCreate || *got.Request != *c.Request || got.Bytes != c.Bytes || len(got.Streams) != 2 || got.Digest() != c.Digest() {
 			t.Errorf("got %+v", got)
 		}
 		if len(got.NewLife) != 1 || !got.MayFollowDeletion(0) {

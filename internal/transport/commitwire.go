@@ -153,7 +153,7 @@ func (w *forwardCall) attachExtras(c *event.Commit, lim *limits.Limits) error {
 		digest := [32]byte(w.digest)
 		c.Request = &digest
 	}
-	c.RestsOn, c.NewLife, c.Reply, c.State = w.restsOn, append(c.NewLife, w.newLife...), w.reply, w.state
+	c.ExpectedID, c.NewLife, c.Reply, c.State = w.restsOn, append(c.NewLife, w.newLife...), w.reply, w.state
 	if c.Reply != nil {
 		if n := len(c.Reply.Data); n > lim.ReplyBytes {
 			return errTooLarge("reply", n, "reply_bytes", lim.ReplyBytes)

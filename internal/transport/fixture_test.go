@@ -111,8 +111,8 @@ func (s countedShard) Load(ctx context.Context, spec event.LoadSpec) (event.Load
 	}, nil
 }
 
-// Look finds every second command.
-func (s countedShard) Look(ctx context.Context, lookups []*event.Lookup) error {
+// Lookup finds every second command.
+func (s countedShard) Lookup(ctx context.Context, lookups []*event.Lookup) error {
 	for _, l := range lookups {
 		h, at, err := s.Head(ctx, l.Topic, l.Key)
 		if err != nil {

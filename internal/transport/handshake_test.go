@@ -111,13 +111,13 @@ func TestAMemberSecedes(t *testing.T) {
 	made := start(t, known, 2, "", func(o *Options) { o.Self.Cluster = event.RecoveredCluster("c", "1") })
 	old.SetPeers([]uint64{2})
 	made.SetPeers([]uint64{1})
-	testkit.Eventually(t, "the old node detects the secession", func() bool { return old.Seceded(2) })
+	testkit.Eventually(t, "the old node detects the secession", func() bool { return old.LeftByRecovery(2) })
 	testkit.Eventually(t, "the recovered node has been rejected too", func() bool { return made.logs.count("retrying") > 0 })
-	if made.Seceded(1) || old.Seceded(3) {
+	if made.LeftByRecovery(1) || old.LeftByRecovery(3) {
 		t.Error("the wrong node seceded")
 	}
 	made.SetCluster("c")
-	testkit.Eventually(t, "both nodes are in one cluster again", func() bool { return old.Connected(2) && !old.Seceded(2) })
+	testkit.Eventually(t, "both nodes are in one cluster again", func() bool { return old.Connected(2) && !old.LeftByRecovery(2) })
 	if n := old.logs.count("level=ERROR"); n != 1 {
 		t.Errorf("logged %d times", n)
 	}

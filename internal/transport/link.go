@@ -36,7 +36,7 @@ type link struct {
 	since     time.Time // when connected last changed
 	reason    string    // why the control lane is down
 	clock     clockEstimate
-	seceded   bool   // gesta recover has made the peer a separate cluster; see Transport.Seceded
+	seceded   bool   // gesta recover has made the peer a separate cluster; see Transport.LeftByRecovery
 	process   string // the peer's process ID from its latest handshake; see processHeader
 }
 

@@ -53,9 +53,9 @@ func serveLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peerv
 	return a, nil
 }
 
-// Look fills in each lookup with the current revision of its stream and the outcomes of those of its command IDs that
+// Lookup fills in each lookup with the current revision of its stream and the outcomes of those of its command IDs that
 // have already been committed; see event.Log.
-func (r *RemoteShard) Look(ctx context.Context, lookups []*event.Lookup) error {
+func (r *RemoteShard) Lookup(ctx context.Context, lookups []*event.Lookup) error {
 	q, a := &peerv1.LookQuestion{Shard: r.number, Looks: make([]*peerv1.Look, len(lookups))}, new(peerv1.LookAnswer)
 	for i, l := range lookups {
 		q.Looks[i] = &peerv1.Look{Topic: l.Topic, Key: l.Key, Ids: l.IDs}
@@ -87,13 +87,13 @@ func applyLookupResult(l *event.Lookup, got *peerv1.Looked) error {
 	return nil
 }
 
-// serveLookup is the server side of RemoteShard.Look.
+// serveLookup is the server side of RemoteShard.Lookup.
 func serveLookup(ctx context.Context, s event.Log, q *peerv1.LookQuestion) (*peerv1.LookAnswer, error) {
 	lookups := make([]*event.Lookup, len(q.GetLooks()))
 	for i, l := range q.GetLooks() {
 		lookups[i] = &event.Lookup{Topic: l.GetTopic(), Key: l.GetKey(), IDs: l.GetIds()}
 	}
-	if err := s.Look(ctx, lookups); err != nil {
+	if err := s.Lookup(ctx, lookups); err != nil {
 		return nil, err
 	}
 	a := &peerv1.LookAnswer{Looked: make([]*peerv1.Looked, len(lookups))}

@@ -87,14 +87,14 @@ func TestRemoteEntities(t *testing.T) {
 		return []*event.Lookup{{Topic: []byte("a"), Key: []byte("k"), IDs: []string{"", "c1", "c2", "c3"}}, {Topic: []byte("a"), Key: []byte("none")}}
 	}
 	want, got := ask(), ask()
-	_ = found.Look(t.Context(), want)
-	if err := s.Look(within(t), got); err != nil || !reflect.DeepEqual(got, want) {
+	_ = found.Lookup(t.Context(), want)
+	if err := s.Lookup(within(t), got); err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v %v, want %+v", got[0], err, want[0])
 	}
 	b.h.shard.Fail(errs.New(errs.NoSpace, "full"))
 	_, err := s.Load(within(t), event.LoadSpec{Topic: []byte("a")})
 	wantCode(t, err, errs.NoSpace)
-	wantCode(t, s.Look(within(t), ask()), errs.NoSpace)
+	wantCode(t, s.Lookup(within(t), ask()), errs.NoSpace)
 }
 
 func TestShardRequests(t *testing.T) {

@@ -49,7 +49,7 @@ func TestLostInitialMemberIsReplaced(t *testing.T) {
 	}
 	c.start("n3") // with an empty data directory
 	c.voters(1, "n1", "n2", "n3")
-	c.until("the cluster reaches the latest feature level", func() bool { return c.host("n1").Level() == meta.FeatureAutomatic })
+	c.until("the cluster reaches the latest feature level", func() bool { return c.host("n1").FeatureLevel() == meta.FeatureAutomatic })
 	c.puts("n3", "a", 1)
 	c.heads("a", 1)
 }

@@ -18,7 +18,7 @@ import (
 func TestTopicDeletionRacesWithAppend(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.until("the feature level is raised", func() bool { return c.host("n1").Level() == meta.FeatureAutomatic })
+	c.until("the feature level is raised", func() bool { return c.host("n1").FeatureLevel() == meta.FeatureAutomatic })
 	deleted, kept := 0, 0
 	for i := range 20 {
 		name := fmt.Sprintf("topic-%d", i)

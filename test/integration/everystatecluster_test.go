@@ -75,7 +75,7 @@ func TestEveryStateInACluster(t *testing.T) {
 	c.start("n3")
 	c.until("n3 is upgraded", func() bool { return c.host("n1").Meta().Lowest() == meta.Feature })
 	applySubscription(t, c.nodes["n1"], "stocks", subscription)
-	c.until("the handler's node has the new feature level", func() bool { return c.host(decider).Level() == meta.FeatureResources })
+	c.until("the handler's node has the new feature level", func() bool { return c.host(decider).FeatureLevel() == meta.FeatureResources })
 	want := moves("new", 1, 2, 3, 4, 5, 6, 7)
 
 	stop()

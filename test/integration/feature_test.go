@@ -26,7 +26,7 @@ func TestMixedReleases(t *testing.T) {
 		t.Helper()
 		c.until(fmt.Sprint("level ", want), func() bool {
 			for name := range c.nodes {
-				if c.host(name).Level() != want {
+				if c.host(name).FeatureLevel() != want {
 					return false
 				}
 			}

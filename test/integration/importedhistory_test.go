@@ -40,7 +40,7 @@ func importedHistory(t *testing.T, key string, events int) client.Append {
 func TestEntitiesContinueFromImportedHistory(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	c := clientOf(t, n)
-	if level := n.Internals().Host.Level(); level >= meta.FeatureResources {
+	if level := n.Internals().Host.FeatureLevel(); level >= meta.FeatureResources {
 		t.Fatalf("the feature level is %d before anything needs it", level)
 	}
 	for key, states := range map[string]int{"every": 3, "first": 1} {
@@ -55,7 +55,7 @@ func TestEntitiesContinueFromImportedHistory(t *testing.T) {
 			}
 		}
 	}
-	if level := n.Internals().Host.Level(); level != meta.FeatureResources {
+	if level := n.Internals().Host.FeatureLevel(); level != meta.FeatureResources {
 		t.Errorf("the feature level is %d", level)
 	}
 	handler := stocks("stock", 0)

@@ -61,7 +61,7 @@ func TestANodeIsAdded(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 3)
-	c.until("the level", func() bool { return c.host("n1").Level() > 1 })
+	c.until("the level", func() bool { return c.host("n1").FeatureLevel() > 1 })
 
 	conf := c.config("n4")
 	conf.Cluster.Join, conf.Cluster.JoinWait = c.conf["n1"].Cluster.PeerListen, true
@@ -143,7 +143,7 @@ func TestJoinMustMatchAddedNode(t *testing.T) {
 	c := newTestCluster(t)
 	c.config("n1")
 	c.start("n1")
-	c.until("the level", func() bool { return c.host("n1").Level() > 1 })
+	c.until("the level", func() bool { return c.host("n1").FeatureLevel() > 1 })
 	refused := func(conf node.Config, want errs.Code, wantText string) {
 		t.Helper()
 		n, err := node.Start(testContext(t), conf, c.logger("x"))

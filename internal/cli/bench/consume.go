@@ -25,7 +25,7 @@ type ConsumeConfig struct {
 // ConsumeResult holds the results of the consumer group benchmark.
 type ConsumeResult struct {
 	Consumers       int     `json:"consumers"`
-	InHand          int     `json:"in_hand"`
+	InFlight        int     `json:"in_hand"`
 	Events          uint64  `json:"events"`
 	Seconds         float64 `json:"seconds"`
 	EventsPerSecond float64 `json:"events_per_second"`
@@ -64,7 +64,7 @@ func Consume(ctx context.Context, cfg ConsumeConfig) (ConsumeResult, error) {
 	if _, err := load.write(ctx, c); err != nil {
 		return ConsumeResult{}, err
 	}
-	res := ConsumeResult{Consumers: cfg.Consumers, InHand: cfg.InFlight}
+	res := ConsumeResult{Consumers: cfg.Consumers, InFlight: cfg.InFlight}
 	if err := cfg.drain(ctx, c, load.topic(), &res); err != nil {
 		return res, err
 	}

@@ -40,7 +40,7 @@ type Replica interface {
 // singleNode is a single-node cluster, represented by its replicas.
 type singleNode []Replica
 
-func (singleNode) Alone() bool { return true }
+func (singleNode) IsSingleNode() bool { return true }
 
 func (a singleNode) Shards() (numbers []uint32) {
 	for i := range a {
@@ -51,7 +51,7 @@ func (a singleNode) Shards() (numbers []uint32) {
 
 func (a singleNode) Replica(shard uint32) router.Replica      { return a[shard-1] }
 func (singleNode) Leader(uint32) uint64                       { return 0 }
-func (singleNode) OthersOf(uint32) []uint64                   { return nil }
+func (singleNode) OtherReplicas(uint32) []uint64              { return nil }
 func (a singleNode) Status(shard uint32) *gestav1.ShardStatus { return a[shard-1].Status() }
 
 // Shard is an in-memory log. It does not deduplicate by ID.
@@ -232,8 +232,8 @@ func (*Shard) Load(context.Context, event.LoadSpec) (event.Loaded, error) {
 	return event.Loaded{}, errs.New(errs.Unsupported, "in-memory shard does not support entities")
 }
 
-// Look finds no commands.
-func (*Shard) Look(context.Context, []*event.Lookup) error { return nil }
+// Lookup finds no commands.
+func (*Shard) Lookup(context.Context, []*event.Lookup) error { return nil }
 
 // Command finds no command.
 func (*Shard) Command(_, _, _ []byte) (o event.Outcome, digest [32]byte, ok bool, err error) {

@@ -30,7 +30,7 @@ type remoteNode struct {
 
 func (*remoteNode) Owner(string, string) (bool, uint64)                          { return false, 2 }
 func (*remoteNode) Service(string) (string, uint64)                              { return "", 0 }
-func (*remoteNode) AllowsNewLife(string) bool                                    { return false }
+func (*remoteNode) AllowsRecreate(string) bool                                   { return false }
 func (*remoteNode) Call(context.Context, uint64, string, []byte) ([]byte, error) { return nil, nil }
 
 func (e *remoteNode) Execute(_ uint64, body []byte, _ time.Time, done func([]byte, error)) {

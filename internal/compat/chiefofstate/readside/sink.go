@@ -77,7 +77,7 @@ func (o *sink) Deliver(ctx context.Context, events []subscription.Event) error {
 func (o *sink) deliverOne(ctx context.Context, e *subscription.Event) error {
 	q, trace, err := o.request(e)
 	if err != nil {
-		return &subscription.Failure{Fault: subscription.FaultEvent, Code: "unreadable", Words: err.Error()}
+		return &subscription.Failure{Fault: subscription.FaultEvent, Code: "unreadable", Message: err.Error()}
 	}
 	key := e.View.Key
 	headers := append([]header{
@@ -111,7 +111,7 @@ func (o *sink) timeoutFailure(ctx context.Context) error {
 
 // eventFailure returns a failure caused by the event, to which the failure policy applies.
 func eventFailure(code, message string) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultEvent, Code: code, Words: message}
+	return &subscription.Failure{Fault: subscription.FaultEvent, Code: code, Message: message}
 }
 
 // unreachablePrefix starts the message of every transient failure.
@@ -119,7 +119,7 @@ const unreachablePrefix = "the handler cannot be reached: "
 
 // transientFailure returns a failure to reach the handler, which is retried indefinitely.
 func transientFailure(code string, err error) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultTransient, Code: code, Words: unreachablePrefix + err.Error()}
+	return &subscription.Failure{Fault: subscription.FaultTransient, Code: code, Message: unreachablePrefix + err.Error()}
 }
 
 // request builds the handler request for an event. Its metadata comes from the stored state.

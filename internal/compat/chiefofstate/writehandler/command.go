@@ -21,7 +21,7 @@ func NewCall(id string, command *anypb.Any, headers *Headers) (*entity.Call, err
 	}
 	encoded, err := headers.encode()
 	return &entity.Call{
-		Kind: chiefofstate.Topic, Key: id, Command: codec.EventType(command), ReturnState: true, Aside: encoded,
+		Kind: chiefofstate.Topic, Key: id, Command: codec.EventType(command), ReturnState: true, RequestContext: encoded,
 		Payload: event.Payload{ContentType: codec.Protobuf, Type: commandType, Data: data},
 	}, err
 }

@@ -44,7 +44,7 @@ func (e *WriteSide) process(
 	return e.withRetry(ctx, id, func(until time.Time) (entity.Outcome, string, error) {
 		call := &entity.Call{
 			Kind: first.Kind, Key: id, Command: first.Command, Payload: first.Payload, ID: first.ID, Metadata: first.Metadata,
-			Aside: first.Aside, ReturnState: true, Deadline: until,
+			RequestContext: first.RequestContext, ReturnState: true, Deadline: until,
 		}
 		o, err := e.execute(ctx, caller, call)
 		first.ID = cmp.Or(first.ID, o.id) // a forwarded command has been assigned an ID

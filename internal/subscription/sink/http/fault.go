@@ -43,9 +43,9 @@ func (o *Sink) statusFailure(resp *http.Response, body []byte, events int) error
 	if text := strings.TrimSpace(string(body)); text != "" && utf8.ValidString(text) {
 		words += ": " + text
 	}
-	f.Words = o.secrets.Redact(words)
-	if len(f.Words) > maxMessageBytes {
-		f.Words = strings.ToValidUTF8(f.Words[:maxMessageBytes], "") + "…"
+	f.Message = o.secrets.Redact(words)
+	if len(f.Message) > maxMessageBytes {
+		f.Message = strings.ToValidUTF8(f.Message[:maxMessageBytes], "") + "…"
 	}
 	return f
 }
@@ -68,7 +68,7 @@ func retryAfter(header string, now time.Time) time.Duration {
 
 // requestFailure classifies a request that got no response. A request that was never sent is not the event's fault.
 func (o *Sink) requestFailure(err error, events int) error {
-	f := &subscription.Failure{Words: o.secrets.Redact(err.Error())}
+	f := &subscription.Failure{Message: o.secrets.Redact(err.Error())}
 	var dial *net.OpError
 	var name *net.DNSError
 	var certificate *tls.CertificateVerificationError

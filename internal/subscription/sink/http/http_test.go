@@ -116,7 +116,7 @@ func TestBodies(t *testing.T) {
 		}
 	}
 	var f *subscription.Failure
-	if err := open(t, r.URL, `{"body": "data.none"}`, false).Deliver(t.Context(), []subscription.Event{one}); !errors.As(err, &f) || f.Fault != subscription.FaultEvent || !strings.Contains(f.Words, "to.http.body") {
+	if err := open(t, r.URL, `{"body": "data.none"}`, false).Deliver(t.Context(), []subscription.Event{one}); !errors.As(err, &f) || f.Fault != subscription.FaultEvent || !strings.Contains(f.Message, "to.http.body") {
 		t.Error(err)
 	}
 }

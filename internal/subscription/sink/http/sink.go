@@ -177,7 +177,7 @@ func (o *Sink) post(ctx context.Context, events []subscription.Event) error {
 func (o *Sink) request(ctx context.Context, method string, m *message) (*http.Request, error) {
 	request, err := http.NewRequestWithContext(ctx, method, o.url, bytes.NewReader(m.body))
 	if err != nil {
-		return nil, &subscription.Failure{Fault: subscription.FaultStop, Words: o.secrets.Redact(err.Error()) + ": change the URL, then resume the subscription"}
+		return nil, &subscription.Failure{Fault: subscription.FaultStop, Message: o.secrets.Redact(err.Error()) + ": change the URL, then resume the subscription"}
 	}
 	request.Host = o.host
 	request.Header.Set("User-Agent", "gesta")

@@ -88,7 +88,7 @@ func checkTopic(ctx context.Context, at configuredCluster, name string, partitio
 		return at.MayCreate(ctx, name, partitions, settings)
 	}
 	if missing := found.Lacks(permissions...); len(missing) > 0 {
-		return &subscription.Failure{Fault: subscription.FaultSink, Words: fmt.Sprintf("the Kafka user lacks permissions on topic %s: %s", name, strings.Join(missing, ", "))}
+		return &subscription.Failure{Fault: subscription.FaultSink, Message: fmt.Sprintf("the Kafka user lacks permissions on topic %s: %s", name, strings.Join(missing, ", "))}
 	}
 	if settings != nil {
 		return checkCheckpointTopic(name, found)
@@ -104,7 +104,7 @@ func (m *recordBuilder) validateTopic(t *kafka.Topic) (notes []string, err error
 	if strings.Contains(t.Settings["cleanup.policy"], "compact") {
 		if m.key != nil {
 			if kind, _ := m.key.Kind(); kind == filter.None || kind == filter.Null {
-				return nil, &subscription.Failure{Fault: subscription.FaultSink, Words: fmt.Sprintf("topic %s is compacted and requires a key, "+
+				return nil, &subscription.Failure{Fault: subscription.FaultSink, Message: fmt.Sprintf("topic %s is compacted and requires a key, "+
 					"but to.kafka.key may return null; use string(%s)", m.topic, m.key)}
 			}
 		}

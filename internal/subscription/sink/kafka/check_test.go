@@ -87,7 +87,7 @@ func TestPermissions(t *testing.T) {
 				t.Fatalf("the password is shown: %v", err)
 			}
 			var f *subscription.Failure
-			if want == "" && err == nil || want != "" && errors.As(err, &f) && f.Fault == subscription.FaultSink && strings.Contains(f.Words, want) {
+			if want == "" && err == nil || want != "" && errors.As(err, &f) && f.Fault == subscription.FaultSink && strings.Contains(f.Message, want) {
 				return
 			}
 			if time.Since(begun) > time.Minute {

@@ -45,15 +45,15 @@ func checkCheckpointTopic(name string, t *kafka.Topic) error {
 	f := &subscription.Failure{Fault: subscription.FaultSink}
 	switch {
 	case t == nil:
-		f.Fault, f.Words = subscription.FaultTransient, fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)
+		f.Fault, f.Message = subscription.FaultTransient, fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)
 	case t.Settings == nil:
-		f.Words = fmt.Sprintf("cannot verify the cleanup policy of checkpoint topic %s: "+
+		f.Message = fmt.Sprintf("cannot verify the cleanup policy of checkpoint topic %s: "+
 			"the Kafka user lacks the DESCRIBE_CONFIGS permission on it", name)
 	case t.Settings["cleanup.policy"] != "compact":
-		f.Words = fmt.Sprintf("checkpoint topic %s has cleanup.policy=%s and would lose checkpoints; set it to compact, or specify another "+
+		f.Message = fmt.Sprintf("checkpoint topic %s has cleanup.policy=%s and would lose checkpoints; set it to compact, or specify another "+
 			"topic in to.kafka.cursors", name, t.Settings["cleanup.policy"])
 	case t.Partitions < partitions:
-		f.Words = fmt.Sprintf("checkpoint topic %s has %d partitions, but %d are required; delete it so that Gesta recreates it, or specify another topic in to.kafka.cursors",
+		f.Message = fmt.Sprintf("checkpoint topic %s has %d partitions, but %d are required; delete it so that Gesta recreates it, or specify another topic in to.kafka.cursors",
 			name, t.Partitions, partitions)
 	default:
 		return nil
@@ -97,7 +97,7 @@ func (l *TxSink) readTo(ctx context.Context, at kafka.Partition, mark kafka.Mark
 	for {
 		records, err := r.Next(ctx)
 		if errors.Is(err, context.DeadlineExceeded) {
-			return nil, &subscription.Failure{Fault: subscription.FaultSink, Words: fmt.Sprintf("an open transaction blocks partition %d of topic %s "+
+			return nil, &subscription.Failure{Fault: subscription.FaultSink, Message: fmt.Sprintf("an open transaction blocks partition %d of topic %s "+
 				"after offset %d; find it with `kafka-transactions.sh find-hanging` and end it with `abort`", at.Number, at.Topic, last)}
 		} else if err != nil {
 			return nil, err

@@ -45,19 +45,19 @@ func (c *common) failure(err error) error {
 	if subscription.Classified(err) {
 		return err
 	}
-	f := &subscription.Failure{Fault: subscription.FaultSink, Words: err.Error()}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Message: err.Error()}
 	var kafkaErr *kerr.Error
 	if errors.As(err, &kafkaErr) {
 		f.Code = strconv.Itoa(int(kafkaErr.Code))
 		if means, is := errorClasses[kafkaErr.Code]; is {
 			f.Fault = means.fault
-			f.Words += "; " + means.hint
+			f.Message += "; " + means.hint
 		}
 		if kafkaErr.Code == kerr.InvalidTimestamp.Code && c.builder.timestamp != nil {
 			f.Fault = subscription.FaultEvent
 		}
 	}
-	f.Words = c.secrets.Redact(f.Words)
+	f.Message = c.secrets.Redact(f.Message)
 	return f
 }
 

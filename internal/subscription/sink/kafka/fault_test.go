@@ -39,7 +39,7 @@ func TestFaults(t *testing.T) {
 		}
 		common.secrets = redact.Of("pa55word")
 		var f *subscription.Failure
-		if err := common.failure(fmt.Errorf("produced: %w", c.err)); !errors.As(err, &f) || f.Fault != c.fault || !strings.Contains(f.Words, c.words) {
+		if err := common.failure(fmt.Errorf("produced: %w", c.err)); !errors.As(err, &f) || f.Fault != c.fault || !strings.Contains(f.Message, c.words) {
 			t.Errorf("%v%s: %+v, want fault %d and %q", c.err, c.declared, f, c.fault, c.words)
 		}
 	}

@@ -49,7 +49,7 @@ func (r *fencing) check(id string, foreign bool) error {
 		return nil
 	}
 	*r = fencing{}
-	return &subscription.Failure{Fault: subscription.FaultStop, Words: fmt.Sprintf("another producer is using transactional ID %s, such as a copy "+
+	return &subscription.Failure{Fault: subscription.FaultStop, Message: fmt.Sprintf("another producer is using transactional ID %s, such as a copy "+
 		"of this cluster or a stale process; stop it, then resume the subscription", id)}
 }
 

@@ -164,7 +164,7 @@ func TestExpressions(t *testing.T) {
 		r, err := record(t, declared, e)
 		if err != nil {
 			f := err.(*subscription.Failure)
-			if !strings.HasPrefix(f.Words, want) || f.Fault != subscription.FaultEvent {
+			if !strings.HasPrefix(f.Message, want) || f.Fault != subscription.FaultEvent {
 				t.Errorf("%s: %v, want %s", declared, f, want)
 			}
 			continue

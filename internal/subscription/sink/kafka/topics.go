@@ -61,7 +61,7 @@ func (t *topics) describe(ctx context.Context, name string) (*kafka.Topic, error
 		return nil, err
 	}
 	if found == nil {
-		return nil, &subscription.Failure{Fault: subscription.FaultTransient, Words: fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)}
+		return nil, &subscription.Failure{Fault: subscription.FaultTransient, Message: fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()

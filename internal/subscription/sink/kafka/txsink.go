@@ -114,7 +114,7 @@ func (l *TxSink) checkTopicID(p *checkpoint, now *kafka.Topic) error {
 		return nil
 	}
 	p.topic = now.ID // stored by the next transaction, once an operator resumes
-	return &subscription.Failure{Fault: subscription.FaultStop, Words: fmt.Sprintf("Kafka topic %s was deleted and recreated, so it lacks the events delivered "+
+	return &subscription.Failure{Fault: subscription.FaultStop, Message: fmt.Sprintf("Kafka topic %s was deleted and recreated, so it lacks the events delivered "+
 		"so far; restart the subscription to write them again, or resume it to continue with the next event", l.builder.topic)}
 }
 
@@ -188,7 +188,7 @@ func (l *TxSink) commitFailure(h *laneState, err error, took time.Duration, even
 	case !over:
 		return err
 	case took > slowTransaction && events > 1:
-		return &subscription.Failure{Fault: subscription.FaultSize, Words: "the Kafka transaction failed after " + took.Round(time.Second).String() + ": " + err.Error()}
+		return &subscription.Failure{Fault: subscription.FaultSize, Message: "the Kafka transaction failed after " + took.Round(time.Second).String() + ": " + err.Error()}
 	case fenced(err):
 		h.fencing.fenced = true
 		return subscription.ErrMoved

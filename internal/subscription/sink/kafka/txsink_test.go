@@ -86,8 +86,8 @@ func TestTopicDeleted(t *testing.T) {
 	}
 	row, err := s.Load(t.Context(), s.lane)
 	f := stopped(t, err)
-	if !strings.Contains(f.Words, "topic "+topic+" was deleted and recreated") || string(row.Cursor) != "1" {
-		t.Errorf("%s; %s", f.Words, row.Cursor)
+	if !strings.Contains(f.Message, "topic "+topic+" was deleted and recreated") || string(row.Cursor) != "1" {
+		t.Errorf("%s; %s", f.Message, row.Cursor)
 	}
 	s.row = row
 	if err := s.try(fact{"A", "a", "2"}); !errors.Is(err, subscription.ErrMoved) {
@@ -169,8 +169,8 @@ func TestFencing(t *testing.T) {
 		}
 	}
 	_, err := s.Load(t.Context(), s.lane)
-	if f := stopped(t, err); !strings.Contains(f.Words, "another producer is using transactional ID "+idOf(s.lane)) {
-		t.Error(f.Words)
+	if f := stopped(t, err); !strings.Contains(f.Message, "another producer is using transactional ID "+idOf(s.lane)) {
+		t.Error(f.Message)
 	}
 }
 
@@ -242,7 +242,7 @@ func TestCheckpointTopicSettings(t *testing.T) {
 		}
 		_, err := k.txSink("topic: "+fresh()+", cursors: "+name).Load(t.Context(), subscription.Lane{Subscription: "a"})
 		var f *subscription.Failure
-		if !errors.As(err, &f) || f.Fault != subscription.FaultSink || !strings.Contains(f.Words, want) {
+		if !errors.As(err, &f) || f.Fault != subscription.FaultSink || !strings.Contains(f.Message, want) {
 			t.Errorf("%v, want %s", err, want)
 		}
 	}
@@ -317,7 +317,7 @@ func TestTooLarge(t *testing.T) {
 	for _, events := range [][]fact{{{"A", "a", "1"}, large}, {large}} {
 		err := s.try(events...)
 		var f *subscription.Failure
-		if !errors.As(err, &f) || f.Fault != subscription.FaultSize || f.Code != "10" || !strings.Contains(f.Words, "max.message.bytes") {
+		if !errors.As(err, &f) || f.Fault != subscription.FaultSize || f.Code != "10" || !strings.Contains(f.Message, "max.message.bytes") {
 			t.Errorf("%v", err)
 		}
 	}
@@ -356,7 +356,7 @@ func TestCompacted(t *testing.T) {
 	events := []subscription.Event{made(t, 1, eventwire.Event{Type: "KafkaRecord"}, `\N0`)}
 	err := s.Commit(t.Context(), s.lane, s.row, []byte("1"), events)
 	var f *subscription.Failure
-	if !errors.As(err, &f) || f.Fault != subscription.FaultEvent || !strings.Contains(f.Words, "requires a record key") {
+	if !errors.As(err, &f) || f.Fault != subscription.FaultEvent || !strings.Contains(f.Message, "requires a record key") {
 		t.Errorf("%v", err)
 	}
 	s.commit(fact{"A", "a", "1"})

@@ -112,7 +112,7 @@ func (s session) parameters(ctx context.Context, statement string) (n int, err e
 func (l *TxSink) inStatement(s *sqlsink.Statement, err error) error {
 	var f *subscription.Failure
 	if err = l.failure(err); errors.As(err, &f) {
-		f.Words = s.Field + ": " + f.Words
+		f.Message = s.Field + ": " + f.Message
 	}
 	return err
 }
@@ -182,7 +182,7 @@ func (e *effects) checkImplicitCommit(ctx context.Context, s session, err error)
 	if !errors.As(s.run(ctx, release), &dbErr) || dbErr.Number != errNoSavepoint {
 		return err
 	}
-	return &subscription.Failure{Fault: subscription.FaultStop, Words: "a statement ended the transaction, " +
+	return &subscription.Failure{Fault: subscription.FaultStop, Message: "a statement ended the transaction, " +
 		"as COMMIT and DDL do, so its changes are committed and may be applied again; " +
 		"fix the statement, check the tables, then resume the subscription"}
 }

@@ -52,7 +52,7 @@ func (l *TxSink) failure(err error) error {
 		return err
 	}
 	oneLine := strings.ReplaceAll(err.Error(), "\n", "; ")
-	f := &subscription.Failure{Fault: subscription.FaultSink, Words: l.pool.secrets.Redact(oneLine)}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Message: l.pool.secrets.Redact(oneLine)}
 	var dbErr *driver.MySQLError
 	if !errors.As(err, &dbErr) {
 		if errors.Is(err, driver.ErrPktTooLarge) {
@@ -61,7 +61,7 @@ func (l *TxSink) failure(err error) error {
 		return f
 	}
 	f.Fault, f.Code = faultOf[dbErr.Number], strconv.Itoa(int(dbErr.Number))
-	f.Words = l.pool.secrets.Redact(dbErr.Message + l.hint(dbErr.Number))
+	f.Message = l.pool.secrets.Redact(dbErr.Message + l.hint(dbErr.Number))
 	if dbErr.Number == 1054 && l.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
 	}

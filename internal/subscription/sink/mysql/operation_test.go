@@ -82,7 +82,7 @@ func TestATableThatIsLost(t *testing.T) {
 				t.Fatal(err)
 			}
 			row, err := s.Load(t.Context(), s.lane)
-			if f := failure(t, err, subscription.FaultStop, ""); !strings.Contains(f.Words, "restart") || string(row.Cursor) != "at 2" {
+			if f := failure(t, err, subscription.FaultStop, ""); !strings.Contains(f.Message, "restart") || string(row.Cursor) != "at 2" {
 				t.Errorf("%v %s", f, row.Cursor)
 			}
 			s.row = row
@@ -261,8 +261,8 @@ func TestAProcedureThatCommits(t *testing.T) {
 			cursor        string
 		}{{"", "ended the transaction", 2, "at 2"}, {"Bad", "ended the transaction", 3, "at 2"}} {
 			f := failure(t, s.try(event{"", "a", `{}`}, event{of.second, "a", `{}`}), subscription.FaultStop, "")
-			if !strings.Contains(f.Words, of.words) || !strings.Contains(f.Words, "ended the transaction") {
-				t.Error(f.Words)
+			if !strings.Contains(f.Message, of.words) || !strings.Contains(f.Message, "ended the transaction") {
+				t.Error(f.Message)
 			}
 			s.load()
 			// committed statements are not repeated, where possible
@@ -335,8 +335,8 @@ func TestSettingsOfTheServer(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, err = l.Load(t.Context(), s.lane)
-		if f := failure(t, err, subscription.FaultSink, "1665"); !strings.Contains(f.Words, "set the server's binlog_format") {
-			t.Error(f.Words)
+		if f := failure(t, err, subscription.FaultSink, "1665"); !strings.Contains(f.Message, "set the server's binlog_format") {
+			t.Error(f.Message)
 		}
 	})
 }

@@ -160,7 +160,7 @@ func (p *pool) detectServer(ctx context.Context, s session) (*serverInfo, error)
 	}
 	if least := minVersion[info.maria]; older(versionString, least) {
 		return nil, &subscription.Failure{Fault: subscription.FaultSink,
-			Words: "unsupported server version " + versionString + "; MySQL 8.0.17 or MariaDB 10.5 or later is required"}
+			Message: "unsupported server version " + versionString + "; MySQL 8.0.17 or MariaDB 10.5 or later is required"}
 	}
 	p.info = info
 	return info, nil

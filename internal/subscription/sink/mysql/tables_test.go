@@ -132,7 +132,7 @@ func TestKeysThatAreTheSameRow(t *testing.T) {
 			c := openAs(t, db.url, `{"table": "`+table+`", "upsert": {"id": "key"}, "columns": {"v": "data.v"}, "delete": "type == \"Gone\""}`, subscription.Lane{Subscription: table})
 			same := map[string]string{"utf8mb4_general_ci": "A", "utf8mb4_bin": "a "}[collation]
 			f := failure(t, c.try(event{"", "a", `{"v": 1}`}, event{"", same, `{"v": 2}`}), subscription.FaultEvent, "")
-			if f.Column != "id" || !strings.Contains(f.Words, "_bin") {
+			if f.Column != "id" || !strings.Contains(f.Message, "_bin") {
 				t.Errorf("%+v", f)
 			}
 			c.commit(event{"", "a", `{"v": 1}`}, event{"", "b", `{"v": 2}`})
@@ -318,8 +318,8 @@ func TestStatements(t *testing.T) {
 			event{"Placed", "b", `{"info": {"n": 1}, "paid": false}`}, event{"Added", "a", `{"n": -1}`})
 		db.expect("select id, total, info, json_extract(tags, '$[1]'), at, paid from totals order by id",
 			`a | 1.12345678901234567890 | null | "a\"b" | 2026-01-02 03:04:05.123456 | 1; b | null | {"n": 1} | "a\"b" | 2026-01-02 03:04:05.123456 | 0`)
-		if f := failure(t, s.try(event{"Placed", "a", `{}`}), subscription.FaultEvent, "1062"); !strings.Contains(f.Words, "to.mysql.statements.Placed") {
-			t.Error(f.Words)
+		if f := failure(t, s.try(event{"Placed", "a", `{}`}), subscription.FaultEvent, "1062"); !strings.Contains(f.Message, "to.mysql.statements.Placed") {
+			t.Error(f.Message)
 		}
 		failure(t, s.try(event{"Added", "a", `{"n": 1}`}, event{"Placed", "a", `{}`}), subscription.FaultEvent, "1062")
 		s.commit(event{"Added", "a", `{"n": 1}`}) // the failed batch was rolled back
@@ -362,8 +362,8 @@ func TestReach(t *testing.T) {
 				if err != nil {
 					t.Errorf("%s: %v", c.declared, err)
 				}
-			} else if f := failure(t, err, subscription.FaultSink, c.code); !strings.Contains(f.Words, c.words) {
-				t.Errorf("%s: %s", c.declared, f.Words)
+			} else if f := failure(t, err, subscription.FaultSink, c.code); !strings.Contains(f.Message, c.words) {
+				t.Errorf("%s: %s", c.declared, f.Message)
 			}
 		}
 		// a check creates nothing
@@ -373,8 +373,8 @@ func TestReach(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f := failure(t, l.Reach(t.Context()), subscription.FaultSink, "1142"); !strings.Contains(f.Words, "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON `"+db.name+"`.* TO 'guest'") {
-			t.Error(f.Words)
+		if f := failure(t, l.Reach(t.Context()), subscription.FaultSink, "1142"); !strings.Contains(f.Message, "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON `"+db.name+"`.* TO 'guest'") {
+			t.Error(f.Message)
 		}
 	})
 }

@@ -49,7 +49,7 @@ func (l *TxSink) validateTable(ctx context.Context, s session, t *table) error {
 
 // configFailure returns a failure that an operator must fix in the definition or on the server.
 func (l *TxSink) configFailure(format string, args ...any) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultSink, Table: l.plan.Table, Words: fmt.Sprintf(format, args...)}
+	return &subscription.Failure{Fault: subscription.FaultSink, Table: l.plan.Table, Message: fmt.Sprintf(format, args...)}
 }
 
 // engine is the storage engine that supports rollback. With any other, a failed batch would be partially applied.

@@ -131,7 +131,7 @@ func (w *writer) fits(bytes int) error {
 	if bytes+others < w.info.packet {
 		return nil
 	}
-	return &subscription.Failure{Fault: subscription.FaultEvent, Code: "1153", Words: fmt.Sprintf(
+	return &subscription.Failure{Fault: subscription.FaultEvent, Code: "1153", Message: fmt.Sprintf(
 		"the row has %d bytes, but the server's max_allowed_packet is %d", bytes, w.info.packet)}
 }
 

@@ -41,11 +41,11 @@ func (l *TxSink) failure(err error) error {
 	if subscription.Classified(err) {
 		return err
 	}
-	f := &subscription.Failure{Fault: subscription.FaultSink, Words: l.pool.secrets.Redact(reason(err))}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Message: l.pool.secrets.Redact(reason(err))}
 	var dbErr *pgconn.PgError
 	if errors.As(err, &dbErr) {
 		f.Fault, f.Code, f.Table, f.Column = faultOf(dbErr), dbErr.Code, dbErr.TableName, dbErr.ColumnName
-		f.Words = l.pool.secrets.Redact(errorText(dbErr))
+		f.Message = l.pool.secrets.Redact(errorText(dbErr))
 	}
 	if f.Code == "42703" && l.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
@@ -55,7 +55,7 @@ func (l *TxSink) failure(err error) error {
 	}
 	var at *failedQuery
 	if errors.As(err, &at) && at.custom > 0 {
-		f.Words = l.plan.Statements()[at.custom-1].Field + ": " + f.Words
+		f.Message = l.plan.Statements()[at.custom-1].Field + ": " + f.Message
 	}
 	return f
 }

@@ -69,7 +69,7 @@ func TestATableThatIsLost(t *testing.T) {
 			t.Fatal(err)
 		}
 		row, err := s.Load(t.Context(), s.lane)
-		if f := failure(t, err, subscription.FaultStop, ""); !strings.Contains(f.Words, "restart") || string(row.Cursor) != "at 1" {
+		if f := failure(t, err, subscription.FaultStop, ""); !strings.Contains(f.Message, "restart") || string(row.Cursor) != "at 1" {
 			t.Errorf("%v %s", f, row.Cursor)
 		}
 		s.row = row
@@ -151,7 +151,7 @@ func TestReadOnlyServer(t *testing.T) {
 	for f == nil { // until the server has reloaded its settings
 		f = fault()
 	}
-	if f.Fault != subscription.FaultSink || !strings.Contains(f.Words, "read only") {
+	if f.Fault != subscription.FaultSink || !strings.Contains(f.Message, "read only") {
 		t.Errorf("%+v", f)
 	}
 }

@@ -214,8 +214,8 @@ func TestStatements(t *testing.T) {
 	if got := db.rows("select id, total, info, tags, at at time zone 'UTC' as at from totals order by id"); got != want {
 		t.Errorf("%s, want\n%s", got, want)
 	}
-	if f := failure(t, s.try(event{"Placed", "a", `{}`}), subscription.FaultEvent, "23505"); !strings.Contains(f.Words, "to.postgres.statements.Placed") {
-		t.Error(f.Words)
+	if f := failure(t, s.try(event{"Placed", "a", `{}`}), subscription.FaultEvent, "23505"); !strings.Contains(f.Message, "to.postgres.statements.Placed") {
+		t.Error(f.Message)
 	}
 	s.commit(event{"Added", "a", `{"n": 1}`}) // the failed batch was rolled back
 }
@@ -247,8 +247,8 @@ func TestReach(t *testing.T) {
 			if err != nil {
 				t.Errorf("%s: %v", c.declared, err)
 			}
-		} else if f := failure(t, err, subscription.FaultSink, c.code); !strings.Contains(f.Words, c.words) {
-			t.Errorf("%s: %s", c.declared, f.Words)
+		} else if f := failure(t, err, subscription.FaultSink, c.code); !strings.Contains(f.Message, c.words) {
+			t.Errorf("%s: %s", c.declared, f.Message)
 		}
 	}
 	if got := db.rows("select relname from pg_class where relname ~ 'gesta|orders|log2|made'"); got != "[]" {
@@ -259,8 +259,8 @@ func TestReach(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f := failure(t, l.Reach(t.Context()), subscription.FaultSink, "42501"); !strings.Contains(f.Words, `GRANT USAGE, CREATE ON SCHEMA "public" TO`) {
-		t.Error(f.Words)
+	if f := failure(t, l.Reach(t.Context()), subscription.FaultSink, "42501"); !strings.Contains(f.Message, `GRANT USAGE, CREATE ON SCHEMA "public" TO`) {
+		t.Error(f.Message)
 	}
 }
 

@@ -52,7 +52,7 @@ func (w *writer) tryCalls() error {
 
 func inStatement(s *sqlsink.Statement, err error) error {
 	if f, ok := err.(*subscription.Failure); ok {
-		f.Words = s.Field + ": " + f.Words
+		f.Message = s.Field + ": " + f.Message
 	}
 	return err
 }

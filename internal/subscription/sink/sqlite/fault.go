@@ -26,7 +26,7 @@ func failure(err error, running bool) error {
 	if subscription.Classified(err) {
 		return err
 	}
-	f := &subscription.Failure{Fault: subscription.FaultSink, Words: err.Error()}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Message: err.Error()}
 	var dbErr *driver.Error
 	if !errors.As(err, &dbErr) {
 		return f

@@ -34,7 +34,7 @@ func (l *TxSink) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 		return nil, err
 	}
 	if !live.exists {
-		return nil, &subscription.Failure{Fault: subscription.FaultSink, Table: l.live, Words: "no such table: " + quote(l.live)}
+		return nil, &subscription.Failure{Fault: subscription.FaultSink, Table: l.live, Message: "no such table: " + quote(l.live)}
 	}
 	var strict bool
 	const ofTable = "select strict from pragma_table_list where schema = 'main' and name = ? collate nocase"

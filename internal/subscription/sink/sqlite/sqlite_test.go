@@ -273,8 +273,8 @@ func TestStatements(t *testing.T) {
 	open(t, files, `{"table": "log"}`, "x").exec("create table totals (id text primary key, total any) strict")
 	s := open(t, files, `{"statements": {"Placed": {"sql": "insert into totals values ($1, $2)", "args": ["key", "data.total"]}, "Added": {"sql": "update totals set total = total + ?2 where id = ?1", "args": ["key", "data.n"]}}}`, "s")
 	s.commit(event{"Placed", "a", `{"total": 1.5}`}, event{"Added", "a", `{"n": 2}`}, event{"Other", "a", `{}`})
-	if f := failure1(t, s.try(event{"Added", "a", `{"n": 2}`}, event{"Placed", "a", `{}`}), subscription.FaultEvent, "id"); !strings.Contains(f.Words, "to.sqlite.statements.Placed") {
-		t.Error(f.Words)
+	if f := failure1(t, s.try(event{"Added", "a", `{"n": 2}`}, event{"Placed", "a", `{}`}), subscription.FaultEvent, "id"); !strings.Contains(f.Message, "to.sqlite.statements.Placed") {
+		t.Error(f.Message)
 	}
 	if got := s.rows("select * from totals"); got != `{"a", 3.5}` {
 		t.Error(got)

@@ -187,7 +187,7 @@ func (l *TxSink) checkKeys(t *table) error {
 		if c == nil || t.mark != "" || c.affinity == text || c.affinity == blob || c.affinity == integer && (k.Whole || k.Type != "") {
 			continue
 		}
-		return &subscription.Failure{Fault: subscription.FaultSink, Table: l.plan.Table, Column: k.Name, Words: fmt.Sprintf(
+		return &subscription.Failure{Fault: subscription.FaultSink, Table: l.plan.Table, Column: k.Name, Message: fmt.Sprintf(
 			"key column %s is not a text column, so SQLite would treat 007 as 7; change it to text, or specify an integer key with {value: …, type: integer}", quote(k.Name))}
 	}
 	return nil

@@ -79,11 +79,11 @@ func Lost(table, target string, gone bool) *subscription.Failure {
 	}
 	const words = "the table that the checkpoint belongs to %s; restart the subscription to populate %s from the start, " +
 		"or resume it to continue with the next event"
-	return &subscription.Failure{Fault: subscription.FaultStop, Table: table, Words: fmt.Sprintf(words, what, target)}
+	return &subscription.Failure{Fault: subscription.FaultStop, Table: table, Message: fmt.Sprintf(words, what, target)}
 }
 
 // Missing returns the failure for a table that does not exist and may not be created.
 func Missing(table, target string) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultSink, Table: table,
-		Words: "table " + target + " does not exist; create it, or remove no_create"}
+		Message: "table " + target + " does not exist; create it, or remove no_create"}
 }
