@@ -63,7 +63,7 @@ func (s *Server) identifyBearer(ctx context.Context, c authz.Credential) (*authz
 	}
 	if t == nil && s.Enforcer.Policy().Closed { // another node may have just created the token
 		if err := s.lookup.do(ctx, s.refresh); err != nil {
-			return nil, errs.New(errs.Unavailable, "token not found on this node, which cannot check whether it was just created on another node: %w", err)
+			return nil, errs.New(errs.Unavailable, "token not found on this node, which cannot check whether it was just created on another node: %w; retry, or use another node", err)
 		}
 		t = s.Enforcer.Policy().Token(hash)
 	}

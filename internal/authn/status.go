@@ -148,13 +148,13 @@ func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*g
 func (s *Server) obstacles(caller admin.Caller, all *report, unreachable []string) (reasons []string) {
 	p := s.Enforcer.Policy()
 	if n := len(all.Refusals); n > 0 {
-		reasons = append(reasons, fmt.Sprintf("callers would be denied (%d); create rules and credentials for them, or shorten --since", n))
+		reasons = append(reasons, fmt.Sprintf("callers would be denied (%d); create rules and credentials for them, or shorten --since to consider only more recent requests", n))
 	}
 	if all.Others > 0 {
 		reasons = append(reasons, "more callers would be denied than the nodes can track; create rules for those listed, then check again later with --since")
 	}
 	if !slices.ContainsFunc(p.Admins(), s.canAuthenticate) {
-		reasons = append(reasons, "no subject has the admin permission except through a node's admin.token; create a token and a rule that grants it admin")
+		reasons = append(reasons, "no subject has the admin permission except through a node's admin.token file; create a token and a rule that grants it admin")
 	}
 	if len(unreachable) > 0 {
 		reasons = append(reasons, "unreachable nodes: "+strings.Join(unreachable, ", "))

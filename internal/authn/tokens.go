@@ -77,7 +77,7 @@ func (s *Server) checkNotLastAdmin(caller admin.Caller, subject string) error {
 	if !p.Closed || caller.Identity == nil || caller.Identity.Subject != subject || slices.ContainsFunc(p.Admins(), another) {
 		return nil
 	}
-	return errs.New(errs.Conflict, "cannot revoke %s: it is your own token and there is no other admin; first create another token and a rule that grants it admin, or revoke it with a node's admin.token", subject)
+	return errs.New(errs.Conflict, "cannot revoke %s: it is your own token and there is no other admin; first create another token and a rule that grants it admin, or revoke it with a node's admin.token file", subject)
 }
 
 func (s *Server) tokenMessage(t *authz.Issued) *gestav1.AccessToken {

@@ -39,7 +39,7 @@ func guardComparison(i interpreter.InterpretableV2) (interpreter.InterpretableV2
 	}
 	return interpreter.NewCall(call.ID(), function, call.OverloadID(), call.Args(), func(args ...ref.Val) ref.Val {
 		if callSteps(function, args) > maxSteps {
-			abort("the operands of a comparison are too large")
+			abort("the operands of a comparison are too large for the fixed limit on evaluation steps")
 		}
 		return compare(args[0], args[1])
 	}), nil

@@ -34,7 +34,7 @@ func (literalRegex) Validate(_ *cel.Env, _ cel.ValidatorConfig, a *ast.AST, issu
 			issues.ReportErrorAtID(pattern.ID(), "a regular expression must be a string literal")
 		} else if text, ok := pattern.AsLiteral().Value().(string); ok {
 			if parseSteps += cost.RegexpParseSteps(text); parseSteps > maxRegexParseSteps {
-				issues.ReportErrorAtID(pattern.ID(), "the regular expressions exceed the limit on Unicode classes and ranges")
+				issues.ReportErrorAtID(pattern.ID(), "the regular expressions exceed the limit on Unicode classes and ranges; use fewer or narrower character classes")
 				return
 			}
 			if err := checkRegex(text); err != nil {
@@ -53,7 +53,7 @@ func checkRegex(pattern string) error {
 		n = instructions(pattern)
 	}
 	if n > maxRegex {
-		return fmt.Errorf("the regular expression exceeds the limit: its program has %d instructions, it may have %d", n, maxRegex)
+		return fmt.Errorf("the regular expression exceeds the limit: its program has %d instructions, it may have %d; simplify the pattern", n, maxRegex)
 	}
 	return nil
 }
@@ -74,7 +74,7 @@ var regexFirst = &interpreter.RegexOptimization{
 				return types.NoSuchOverloadErr()
 			}
 			if regexSteps(len(text), size) > maxSteps {
-				abort("a string is too long for its regular expression")
+				abort("a string is too long for its regular expression to be matched within the fixed limit on evaluation steps")
 			}
 			return types.Bool(compiled.MatchString(string(text)))
 		}), nil

@@ -79,7 +79,7 @@ func checkTypeCost(root ast.Expr) (ast.Expr, error) {
 	case t.tooDeep != nil:
 		return t.tooDeep, fmt.Errorf("comprehension exceeds nesting limit of %d", maxLoops)
 	case t.work*t.growth > maxTypeWork:
-		return root, fmt.Errorf("the types of its lists and maps exceed the complexity limit of %d", maxTypeWork)
+		return root, fmt.Errorf("the types of its lists and maps exceed the complexity limit of %d; use fewer nested lists and maps", maxTypeWork)
 	}
 	return nil, nil
 }

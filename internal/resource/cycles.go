@@ -56,7 +56,7 @@ func (c *CycleDetector) Check(name string) error {
 	}
 	topics = append(topics, first.Topic)
 	return errs.New(errs.Invalid,
-		"source %s would create a cycle from topic %s; change the input topics of one of the sources %s",
+		"source %s would create a cycle from topic %s; change the input topics of one of these sources: %s",
 		name, strings.Join(topics, " to "), strings.Join(path, ", ")).With("source", name).With("field", "events")
 }
 

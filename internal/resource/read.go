@@ -229,7 +229,7 @@ func (r *reader) accept(d *Declaration) {
 		report("", "the resource has %d bytes; it can have at most %d, which is a fixed limit", len(d.Spec), MaxBytes)
 	}
 	if d.Was == d.Name {
-		report("was", "equals name; specify the previous name of the %s, or omit it", d.Kind)
+		report("was", "is the same as name; specify the previous name of the %s, or omit it", d.Kind)
 	}
 	if first := r.first[d.Kind+"/"+d.Name]; first != nil {
 		report("name", "is already used by another %s (%s)", d.Kind, Problem{File: first.file, Line: first.lines.of("name"), What: "here"})

@@ -175,7 +175,7 @@ func TestReadRefuses(t *testing.T) {
 		{begin + "to: {sqlite: {file: a.db-WAL, table: t}}", "reserves the suffix"},
 		{begin + "to: {http: {url: 'ftp://a'}}", "to.http.url is not a valid URL"},
 		{begin + "concurrency: 300\nto: {http: {url: 'http://a'}}", "f.yaml:4: concurrency is 300; the maximum for a sink is 256"},
-		{begin + "to: {entity: {kind: b, key: key, command: C}}", "types is missing; the subscription sends commands to a kind that it reads"},
+		{begin + "to: {entity: {kind: b, key: key, command: C}}", "types is missing; the subscription sends commands to an entity kind that it also reads"},
 		{"kind: topic\n\tname: a\n  was: b", "f.yaml:2: invalid YAML"},
 		{begin + "where: data.x == \"a: b\" : c", "quote values that contain"},
 		{"kind: topic\nname: a\x00b", "f.yaml:2: contains a NUL byte"},

@@ -105,7 +105,7 @@ func (k *Keep) check(report reportFunc) {
 	case k.Newest && k.State != "":
 		report("keep.newest", "cannot be combined with state; remove newest")
 	case k.States > 0 && k.State == "":
-		report("keep.states", "requires state, for example order/3")
+		report("keep.states", "requires state, the snapshot type and version to compact by, for example order/3")
 	case k.After != nil && !k.Newest && k.State == "":
 		report("keep.after", "requires newest or state")
 	}

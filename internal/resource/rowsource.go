@@ -71,7 +71,7 @@ func (r *rowSource) check(s *Source, report reportFunc) {
 	case !outbox && len(r.tables) == 0:
 		report(r.system+".tables", "is missing; list the tables to capture, or set outbox")
 	case outbox && r.onGap == Resync:
-		report(r.system+".on_gap", "cannot be resync for an outbox, whose earlier rows are deleted; remove on_gap")
+		report(r.system+".on_gap", "cannot be resync for an outbox, because its earlier rows are deleted and cannot be read again; remove on_gap")
 	case outbox && len(r.excluded) > 0:
 		report(r.system+".exclude_columns", "is not supported with outbox")
 	case !outbox && r.orderBy != "":

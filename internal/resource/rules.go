@@ -234,7 +234,7 @@ func (t *Table) check(at string, report reportFunc) {
 	case mapped && len(t.Upsert) == 0:
 		report(at+"upsert", "is missing; specify the key columns, for example {id: key}")
 	case t.OnLoss == "refill" && len(t.Upsert) == 0:
-		report(at+"on_loss", "can be refill only with upsert; other tables could get duplicate rows")
+		report(at+"on_loss", "can be refill only with upsert, because refilling could otherwise write duplicate rows; set upsert, or remove on_loss")
 	}
 	for name := range t.Columns.Each {
 		if _, twice := t.Upsert[name]; twice {
@@ -291,7 +291,7 @@ func (e *Entity) check(s *Subscription, report reportFunc) {
 		checkTopic(report, "to.entity.kind", e.Kind)
 	}
 	if len(s.Types) == 0 && (s.Reads(e.Kind) || strings.Contains(e.Kind, "{")) {
-		report("types", "is missing; the subscription sends commands to a kind that it reads, and would loop on its own events")
+		report("types", "is missing; the subscription sends commands to an entity kind that it also reads, and would loop on its own events; list the event types that trigger a command")
 	}
 }
 

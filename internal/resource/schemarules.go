@@ -40,7 +40,7 @@ func (s *EventSchema) check(report reportFunc) {
 		v := s.Versions[name]
 		v.check(field, report)
 		if v.Migrate != nil && len(first) > 0 && name == strconv.FormatUint(uint64(first[0]), 10) {
-			report(join(field, "migrate"), "is not allowed on the lowest version, %s", name)
+			report(join(field, "migrate"), "is not allowed on the lowest version, %s, because there is no earlier version to migrate from", name)
 		}
 	}
 }

@@ -56,7 +56,7 @@ func (c *Complexity) add(v any, depth, location int) error {
 	case depth > maxDocumentDepth:
 		return tooComplex(maxDocumentDepth, "levels of nesting", "move subschemas to $defs")
 	case c.locationBytes > maxLocationBytes:
-		return tooComplex(maxLocationBytes, "bytes of keyword locations", "move subschemas to $defs")
+		return tooComplex(maxLocationBytes, "bytes of keyword locations (the JSON Pointer paths within the schema)", "move subschemas to $defs")
 	}
 	switch v := v.(type) {
 	case []any:
@@ -88,7 +88,7 @@ func (c *Complexity) addPatterns(object map[string]any) error {
 		c.addPattern(text)
 	}
 	if c.patternCost > maxPatternCost {
-		return tooComplex(maxPatternCost, "instructions in its patterns", "use maxLength instead of counted repetitions")
+		return tooComplex(maxPatternCost, "instructions in its patterns (compiled regular expressions)", "use maxLength instead of counted repetitions")
 	}
 	return nil
 }
@@ -133,7 +133,7 @@ func (c *sourceComplexity) add(text string) error {
 		}
 		switch {
 		case c.codeBytes > maxCodeBytes:
-			return tooComplex(maxCodeBytes, "bytes of code with its imports", remedy)
+			return tooComplex(maxCodeBytes, "bytes of code with its imports, excluding comments and whitespace", remedy)
 		case len(scopes) > maxSourceDepth:
 			return tooComplex(maxSourceDepth, "levels of nesting", "flatten the definitions")
 		case scopes[len(scopes)-1]+name > maxNameBytes:

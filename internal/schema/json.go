@@ -121,7 +121,7 @@ func document(path string, text []byte) (any, *Violation) {
 func (s *JSON) findCycle() *Violation {
 	for _, v := range []any{nil, true, "", []any{}, map[string]any{}} {
 		if o, ok := s.graph.validate(v, 0, true); ok && o.cyclic {
-			return &Violation{Rule: "has a reference cycle that does not descend into the data"}
+			return &Violation{Rule: "has a reference cycle that does not descend into the data, so validation would never end"}
 		}
 	}
 	return nil

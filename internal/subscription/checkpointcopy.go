@@ -71,7 +71,7 @@ func (w *worker) finalCopy(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, shutdownWait)
 	defer cancel()
 	if err := w.writeCopy(ctx, w.core.cursor.clone()); err != nil {
-		w.logger.Info("failed to write the checkpoint copy at shutdown; the copy is slightly out of date", "error", err)
+		w.logger.Info("failed to write Gesta's copy of the sink's checkpoint at shutdown; the copy is slightly out of date", "error", err)
 	}
 }
 

@@ -107,11 +107,11 @@ func readVerdicts(all []*gestav1.Verdict) ([]verdict, error) {
 		}
 		switch {
 		case v.GetAttempt() == "":
-			return nil, refuse("attempt", "attempt is required; pass the value received with the event")
+			return nil, refuse("attempt", "attempt is required; pass the attempt token that was received with the event")
 		case v.GetRetry() && v.GetPark():
 			return nil, refuse("park", "retry and park are mutually exclusive")
 		case v.GetAfter() != nil && (!v.GetRetry() || after < 0):
-			return nil, refuse("after", "after requires retry and must not be negative")
+			return nil, refuse("after", "after (the retry delay) requires retry and must not be negative")
 		case v.GetReason() != "" && !v.GetRetry() && !v.GetPark():
 			return nil, refuse("reason", "reason requires retry or park; without them, the event is acknowledged")
 		}

@@ -130,7 +130,7 @@ func (c *Core) Loaded(now time.Time, at Cursor, row Row, history uint64) {
 	}
 	inDoubt := c.inDoubt
 	if c.load, c.inDoubt = ioDone, nil; row.Paused {
-		c.health.stop("paused by an operator in the sink; resume it with `gesta subscriptions resume`")
+		c.health.stop("paused by an operator, according to the checkpoint stored in the sink; resume it with `gesta subscriptions resume`")
 	}
 	if inDoubt != nil && c.known.same(&row) {
 		c.settle(inDoubt.delivery, inDoubt.failure())

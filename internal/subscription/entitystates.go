@@ -20,7 +20,7 @@ type StateOf func(ctx context.Context, kind, key string, revision uint64, carrie
 // storedSnapshot is the StateOf for sinks that accept snapshots exactly as stored.
 func storedSnapshot(_ context.Context, kind, key string, revision uint64, carried *event.State) (*event.State, error) {
 	if carried == nil {
-		return nil, errs.New(errs.Invalid, "revision %d of %s/%s was appended without a snapshot", revision, kind, key)
+		return nil, errs.New(errs.Invalid, "revision %d of %s/%s was appended without a snapshot, but this sink requires the entity state", revision, kind, key)
 	}
 	return carried, nil
 }

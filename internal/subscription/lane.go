@@ -81,7 +81,7 @@ func (r *laneRunner) errNoWorker(why string) error {
 	if why == "" {
 		return supervisor.ErrWorkerStopped
 	}
-	return errs.New(errs.Unavailable, "subscription %s is not running on shard %d (%s); fix that first", r.name(), r.lane.Shard, why)
+	return errs.New(errs.Unavailable, "subscription %s is not running on shard %d (%s); fix the cause, then retry", r.name(), r.lane.Shard, why)
 }
 
 // flushCheckpoint writes the lane's checkpoint if that is possible quickly. A new definition must not see events that

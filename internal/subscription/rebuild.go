@@ -134,7 +134,7 @@ func validateRebuild(live *resource.Resource, all []resource.Resource) error {
 	of := subscription{spec: spec}
 	switch _, is := rebuildTarget(live.Name); {
 	case is:
-		return refuse("is itself a rebuild")
+		return refuse("is itself a rebuild of another subscription; specify that subscription instead")
 	case !of.exact():
 		return refuse("does not write to a table; use `gesta subscriptions restart` to redeliver events")
 	case of.hasStatements():
@@ -232,7 +232,7 @@ func (m *Subscriptions) tryReplace(ctx context.Context, r *laneRunner, w *worker
 	case !declared || len(rebuild.Versions) > 1 || !bytes.Equal(rebuild.Version().Spec, live.Version().Spec) || r.sub.outdated(&rebuild):
 		return m.restartRebuild(context.WithoutCancel(ctx), table, &rebuild, &live, declared)
 	case live.Paused || len(live.PausedLanes) > 0:
-		return errs.New(errs.Conflict, "subscription %s is paused: resume it", name)
+		return errs.New(errs.Conflict, "subscription %s is paused: resume it so that the rebuild can finish", name)
 	}
 	// Flush the checkpoint, because progress over filtered events is otherwise only in memory.
 	asked, cancel := context.WithTimeout(ctx, flushTimeout)

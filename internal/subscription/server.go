@@ -158,7 +158,7 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 	}
 	live, ok := s.store.Resource(resource.KindSubscription, q.GetName())
 	if !ok {
-		return nil, errs.New(errs.NotFound, "subscription %s not found", q.GetName())
+		return nil, errs.New(errs.NotFound, "subscription %s not found; see `gesta get subscription`", q.GetName())
 	}
 	declared, _, _ := s.store.Declared(resource.KindSubscription)
 	if err := validateRebuild(&live, declared); err != nil {

@@ -48,7 +48,7 @@ const maxNameLen = 512
 func (i *issuer) resolveUser(claims []byte, p *Proof) error {
 	claims, unverified, err := dropUnverifiedEmail(claims)
 	if err != nil {
-		return errInvalidToken("malformed", "cannot parse the token's claims")
+		return errInvalidToken("malformed", "cannot parse the token's claims; get a new token from the issuer")
 	}
 	scope := filter.Claims(claims)
 	user, err := i.user.Eval(scope)

@@ -130,7 +130,7 @@ func (w *providerClient) discover(ctx context.Context, name string) (string, err
 		return "", errs.New(errs.Unavailable, "%s is not an OpenID Connect discovery document; set keys.url to the JWKS URL", at)
 	}
 	if doc.Issuer != name {
-		return "", errs.New(errs.Invalid, "the provider identifies itself as %q; set issuer: %[1]s", doc.Issuer)
+		return "", errs.New(errs.Invalid, "the provider identifies itself as %q; set issuer: %[1]s in the issuer resource", doc.Issuer)
 	}
 	keys, err := url.Parse(doc.Keys)
 	if err != nil || keys.Host == "" || keys.User != nil || keys.Scheme != "https" && keys.Scheme != w.origin.Scheme {

@@ -305,7 +305,7 @@ func (i *issuer) verifySignature(ctx context.Context, t *parsedToken, wait bool)
 	case named:
 		return wrong
 	case asked && i.problem() == "":
-		return errInvalidToken("signature", "the token is signed with key %.80q, which issuer %.200q does not have", t.key, t.Issuer)
+		return errInvalidToken("signature", "the token is signed with key %.80q, which issuer %.200q does not have; get a new token, or check the issuer's keys", t.key, t.Issuer)
 	}
 	return errs.New(errs.Unavailable, "the token is signed with unknown key %.80q; keys are refreshed at most once a minute, retry later", t.key)
 }

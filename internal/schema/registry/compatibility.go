@@ -69,7 +69,7 @@ func (e *Edit) refuseGap(from, next, was uint32, example string) error {
 	if v, _ := e.Was.Spec.Version(was); next == was {
 		text, _ = json.Marshal(v.Migrate)
 	}
-	return errs.New(errs.Invalid, "schema %s: version %d has no migrate, so older events would stay at version %d, for example %s\n"+
+	return errs.New(errs.Invalid, "schema %s: version %d defines no migration (migrate), so older events would stay at version %d, for example %s\n"+
 		"  add migrate: %s\npass --force to apply anyway; readers then receive both versions", e.Now.Name, next, from,
 		example, text).With("schema", e.Now.Name).With("field", join(versionPath(next), "migrate"))
 }

@@ -210,6 +210,6 @@ func (c *Schema) Costs() (notes []string) {
 
 func (f *Finding) note(c *Schema) string {
 	what := strings.TrimSpace(f.Field + " " + f.Rule)
-	return fmt.Sprintf("version %d: %s (%d, for example %s/%s revision %d)", f.Version, what, f.Count, c.Spec.Topic, f.Key,
+	return fmt.Sprintf("version %d: %s (events: %d, for example %s/%s revision %d)", f.Version, what, f.Count, c.Spec.Topic, f.Key,
 		f.Revision)
 }

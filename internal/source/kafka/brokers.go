@@ -90,7 +90,7 @@ func (b brokers) startPositions(ctx context.Context, from resource.KafkaFrom, x 
 		case from.End:
 			next = has.end
 		case given && (offset < has.first || offset > has.end):
-			return nil, stop("start offset out of range: partition %d of topic %s has offsets %d to %d, but from specifies %d", n, b.topic, has.first, has.end, offset)
+			return nil, stop("start offset out of range: partition %d of topic %s has offsets %d to %d, but the from field specifies %d", n, b.topic, has.first, has.end, offset)
 		case given:
 			next = offset
 		}
@@ -98,7 +98,7 @@ func (b brokers) startPositions(ctx context.Context, from resource.KafkaFrom, x 
 	}
 	for n := range from.Offsets {
 		if at[n] == nil {
-			return nil, stop("topic %s has no partition %d, which from specifies", b.topic, n)
+			return nil, stop("topic %s has no partition %d, but the from field specifies an offset for it", b.topic, n)
 		}
 	}
 	since := from.Time

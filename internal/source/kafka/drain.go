@@ -25,7 +25,7 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 		select {
 		case <-changed:
 		case <-f.ended:
-			return 0, errors.New("the feed was closed")
+			return 0, errors.New("the connection to Kafka was closed before the source was drained")
 		case <-ctx.Done():
 			return 0, ctx.Err()
 		}

@@ -83,7 +83,7 @@ func (l *listener) decode(e *replication.RowsEvent, data []byte) error {
 		return nil
 	}
 	if layout == nil || layout.table != e.Table {
-		err = errors.New("the rows do not belong to the latest table map")
+		err = errors.New("a rows event does not match the preceding table map event")
 	} else if err = validateRows(e, l.kind, data[at:]); err == nil && e.DecodeData(at, data) != nil {
 		err = errors.New("a row has an invalid value") // the library's error quotes the row, excluded columns included
 	}

@@ -149,7 +149,7 @@ func (f *feed) checkFilters(ctx context.Context) (notes []string, err error) {
 	for _, row := range all {
 		if only, without := row[2], row[3]; only != "" || without != "" {
 			return nil, stop("the server filters its binlog (binlog_do_db %q, binlog_ignore_db %q); remove these settings, "+
-				"because they can apply to the session's default database instead of the table's", only, without)
+				"because they can apply to the session's default database instead of the table's, which would omit changes", only, without)
 		}
 	}
 	return nil, nil

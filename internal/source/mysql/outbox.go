@@ -116,11 +116,11 @@ func (t *table) canOrder(column string) error {
 	at := slices.IndexFunc(t.columns, func(c catalogColumn) bool { return strings.EqualFold(c.name, column) })
 	switch {
 	case at < 0:
-		return stop("%s has no column %s, which order_by specifies", t, column)
+		return stop("%s has no column %s, which order_by specifies; set order_by to an existing column", t, column)
 	case t.columns[at].nullable:
 		return stop("order_by column %s of %s is nullable; make it NOT NULL", column, t)
 	case len(t.key) == 0:
-		return stop("%s has no primary key, which is required to distinguish existing rows from new ones", t)
+		return stop("%s has no primary key, which is required to distinguish existing rows from new ones; add a primary key", t)
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func (n *newRows) tooMany() error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if len(n.keys) > maxNewRows {
-		return stop("%d rows were inserted into the outbox during its initial snapshot, which is too many; empty the outbox, or start from the end", len(n.keys))
+		return stop("%d rows were inserted into the outbox during its initial snapshot, which is too many to track; empty the outbox, or set from: end to skip the existing rows", len(n.keys))
 	}
 	return nil
 }

@@ -157,7 +157,7 @@ func (f *feed) settingNotes(ctx context.Context) (notes []string, err error) {
 		notes = append(notes, "synchronous_standby_names is "+row[0]+", so application commits would wait for the source. List the standbys by name")
 	}
 	if row[1] != "0" {
-		notes = append(notes, "idle_replication_slot_timeout is "+row[1]+", so the source loses its replication slot if it is paused for longer")
+		notes = append(notes, "idle_replication_slot_timeout is "+row[1]+", so the source loses its replication slot if it is paused for longer than that")
 	}
 	if row[2] == "t" {
 		notes = append(notes, "synchronized_standby_slots is empty, so the source can capture changes that are lost in a failover. "+

@@ -79,7 +79,7 @@ func (s *slot) free(ctx context.Context, sql session) error {
 			return err
 		}
 	}
-	return fmt.Errorf("replication slot %s is in use by session %s, which did not terminate", s.name, s.pid)
+	return fmt.Errorf("replication slot %s is in use by session %s, which did not terminate when the source asked it to", s.name, s.pid)
 }
 
 // dropSlot drops a slot, terminating any session that holds it.

@@ -192,7 +192,7 @@ func (s *stream) due() (bool, error) {
 		s.awaited = 0
 		return true, nil
 	case time.Since(s.since) > confirmTimeout:
-		return false, errors.New("the database is waiting for confirmation, possibly to shut down, but its changes have not been committed to the log")
+		return false, errors.New("the database is waiting for the source to confirm its WAL position, possibly to shut down, but the changes have not been committed to Gesta's log")
 	}
 	return s.confirmed > s.reported, nil
 }

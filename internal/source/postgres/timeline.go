@@ -34,7 +34,7 @@ func (s *server) checkHistory(ctx context.Context, replication session, p positi
 		return err
 	}
 	if p.At > fork {
-		return gap("a standby was promoted at %s, but changes up to %s were already captured: the database has lost them", fork, p.At)
+		return gap("a standby was promoted at %s, but changes up to %s were already captured: the promoted server does not have them", fork, p.At)
 	}
 	return nil
 }

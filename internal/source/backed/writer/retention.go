@@ -24,7 +24,7 @@ func CheckRetention(name string, t *kafka.Topic) error {
 	}
 	for _, limit := range []string{"retention.ms", "retention.bytes"} {
 		if value := t.Settings[limit]; value != unlimitedRetention[limit] {
-			return errs.New(errs.Conflict, "Kafka topic %s has limited retention (%s=%s), which would change revisions; run kafka-configs.sh --bootstrap-server BROKER --alter --entity-type topics --entity-name %[1]s --add-config retention.ms=-1,retention.bytes=-1", name, limit, value).
+			return errs.New(errs.Conflict, "Kafka topic %s has limited retention (%s=%s), so Kafka would delete events and change revisions; run kafka-configs.sh --bootstrap-server BROKER --alter --entity-type topics --entity-name %[1]s --add-config retention.ms=-1,retention.bytes=-1", name, limit, value).
 				With("setting", limit)
 		}
 	}

@@ -163,7 +163,7 @@ func newSigner(key string) (signer, error) {
 	bytes, err := base64.StdEncoding.DecodeString(text)
 	switch {
 	case key == "":
-		return nil, invalidField("to.http.sign", "is an empty secret")
+		return nil, invalidField("to.http.sign", "is an empty secret; specify the signing key")
 	case err != nil && marked:
 		return nil, invalidField("to.http.sign", "starts with whsec_, but the rest is not valid base64")
 	case err != nil:

@@ -111,7 +111,7 @@ func (m *recordBuilder) validateTopic(t *kafka.Topic) (notes []string, err error
 		notes = append(notes, fmt.Sprintf("topic %s is compacted and retains only the latest event of each key", m.topic))
 	}
 	if limit, err := strconv.Atoi(t.Settings["max.message.bytes"]); err == nil && limit < defaultMaxEventSize {
-		notes = append(notes, fmt.Sprintf("topic %s limits records to %d bytes; a larger event parks its stream", m.topic, limit))
+		notes = append(notes, fmt.Sprintf("topic %s limits records to %d bytes; a larger event cannot be delivered and parks its stream", m.topic, limit))
 	}
 	if ms, err := strconv.ParseInt(t.Settings["retention.ms"], 10, 64); err == nil && ms > 0 && m.timestamp != nil && strings.Contains(t.Settings["cleanup.policy"], "delete") {
 		notes = append(notes, fmt.Sprintf("topic %s deletes records %s after their to.kafka.timestamp; old events may be deleted immediately",

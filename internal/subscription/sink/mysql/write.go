@@ -132,7 +132,7 @@ func (w *writer) fits(bytes int) error {
 		return nil
 	}
 	return &subscription.Failure{Fault: subscription.FaultEvent, Code: "1153", Message: fmt.Sprintf(
-		"the row has %d bytes, but the server's max_allowed_packet is %d", bytes, w.info.packet)}
+		"the row has %d bytes, but the server's max_allowed_packet is %d; raise that setting", bytes, w.info.packet)}
 }
 
 // upsert writes rows with multi-row INSERT ... ON DUPLICATE KEY UPDATE statements.

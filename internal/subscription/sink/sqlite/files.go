@@ -75,7 +75,7 @@ func (f *Files) acquire(name string) (*file, error) {
 		return of, nil
 	}
 	if f.Dir == "" {
-		return nil, errs.New(errs.Invalid, "no directory is configured for SQLite files; use the sqlite setting").With("field", "to.sqlite.file")
+		return nil, errs.New(errs.Invalid, "no directory is configured for SQLite files; set one with the node's sqlite setting").With("field", "to.sqlite.file")
 	}
 	if name == "" || name != filepath.Base(name) || name == "." || name == ".." {
 		return nil, errs.New(errs.Invalid, "to.sqlite.file is %.80q; it must be a file name without a directory", name).With("field", "to.sqlite.file")
