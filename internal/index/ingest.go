@@ -97,7 +97,7 @@ func readSummary(number uint64, f vfs.File) (*segment, error) {
 	defer it.Close()
 	kv := it.First()
 	if kv == nil || string(kv.K.UserKey) != string(appendKey(nil, number, kindSummary)) {
-		return nil, fmt.Errorf("table does not belong to segment %d", number)
+		return nil, fmt.Errorf("index file does not belong to segment %d", number)
 	}
 	v, _, err := kv.Value(nil)
 	if err != nil {

@@ -194,7 +194,7 @@ func recoverFault(err *error) {
 	switch r := recover().(type) {
 	case nil:
 	case interface{ Addr() uintptr }:
-		*err = fmt.Errorf("cannot read a page of a merged table: %v", r)
+		*err = fmt.Errorf("cannot read a memory-mapped page of a merged index file: %v", r)
 	default:
 		panic(r)
 	}

@@ -76,7 +76,7 @@ func (m *mergedFooter) decode(b []byte, magic string) error {
 }
 
 // errNotMerged means that a file is not a usable merged table. Open removes such a file, and a later merge rebuilds it.
-var errNotMerged = errors.New("merged table is incomplete or has an unsupported version")
+var errNotMerged = errors.New("merged index file is incomplete or has an unsupported version")
 
 // openMerged opens a merged table and reads its metadata. The rest of the file is verified on access.
 func openMerged(fs vfs.FS, path string) (*mergedTable, error) {

@@ -198,7 +198,7 @@ func (w *mergeWriter) lines() error {
 			return err
 		}
 		if len(bucket) >= 1<<(64-bucketAt) || at >= 1<<bucketAt {
-			return errors.New("merged table would be too large")
+			return errors.New("merged index file would exceed the size limit of its format")
 		}
 		binary.LittleEndian.PutUint64(line[:], uint64(at)|uint64(len(bucket))<<bucketAt)
 		binary.LittleEndian.PutUint32(line[8:], crc32.Checksum(bucket, castagnoli))

@@ -64,7 +64,7 @@ func decodeInstallation(name string, b []byte) (*installation, error) {
 func (n *raftNode) install(offer replica.Snapshot) error {
 	in, err := decodeInstallation("the leader's snapshot", offer.Data)
 	if err == nil && (in.State.Index == 0 || in.State.Index != offer.Index || in.Term != offer.Term) {
-		err = errs.New(errs.Invalid, "snapshot ends at entry %d of term %d", in.State.Index, in.Term)
+		err = errs.New(errs.Invalid, "snapshot ends at entry %d of term %d, which is empty or differs from what the leader announced", in.State.Index, in.Term)
 	}
 	if err != nil {
 		n.o.Logger.Error("rejected a meta group snapshot from the leader", "replica", offer.From, "error", err)

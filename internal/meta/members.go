@@ -170,7 +170,7 @@ func (s *state) putShard(sh *Shard, limit int, expected []uint64) error {
 	case s.Feature >= FeatureLayouts && slices.ContainsFunc(sh.Replicas, func(id uint64) bool { return s.Gone[id] != "" && !slices.Contains(was.Replicas, id) }):
 		return errs.New(errs.Conflict, "a node chosen for shard %d was removed concurrently; retry", sh.Number)
 	case known && limit > 0:
-		return errs.New(errs.Conflict, "shard %d already exists; retry", sh.Number)
+		return errs.New(errs.Conflict, "shard %d was created concurrently; retry to add another shard", sh.Number)
 	case !known && limit > 0 && len(s.Shards) >= limit:
 		return errs.New(errs.TooLarge, "cluster has reached the limit of %d shards", len(s.Shards)).With("limit", "shards")
 	case known:

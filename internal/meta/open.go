@@ -133,6 +133,6 @@ func (n *raftNode) load() error {
 // errMissingEntries returns the error for a gap between the snapshot's last index and the log's first.
 func errMissingEntries(dir string, first, snapshot uint64) error {
 	name := filepath.Join(dir, snapshotName)
-	return errs.New(errs.Corrupt, "meta log is missing entries: it starts at entry %d, but its snapshot ends at %d", first, snapshot).
+	return errs.New(errs.Corrupt, "meta log is missing entries: it starts at entry %d, but its snapshot covers only the entries up to %d", first, snapshot).
 		With("file", name).With("offset", "0")
 }

@@ -192,7 +192,7 @@ func (s *state) addTopic(t *Topic, l *Layout, limit int) error {
 		return err
 	}
 	if limit > 0 && len(s.Topics) >= limit {
-		return errs.New(errs.TooLarge, "cluster has reached the limit of %d topics; delete empty topics, or use keys within one topic", len(s.Topics)).With("limit", "topics")
+		return errs.New(errs.TooLarge, "cluster has reached the limit of %d topics; delete empty topics, or use one topic with many keys instead of many topics", len(s.Topics)).With("limit", "topics")
 	}
 	laid := *t
 	if l != nil {

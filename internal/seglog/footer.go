@@ -247,7 +247,7 @@ func readBlock(s *segment, block uint64) ([]byte, error) {
 		return nil, err
 	}
 	if uint64(len(b)) < n+4 || le.Uint32(b[n:]) != blockSum(&s.head, int(block), b[:n]) {
-		return nil, s.corrupt(at, "checksum mismatch in a position table block")
+		return nil, s.corrupt(at, "checksum mismatch in a position table block of the segment footer")
 	}
 	return b[:n], nil
 }

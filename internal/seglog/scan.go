@@ -228,7 +228,7 @@ func (s *scan) classifyRest() {
 	case s.length < s.recordedSize:
 		s.stopAt(true, s.length, "file has %d bytes, but %d were synced", s.length, s.recordedSize)
 	case t.end < t.head.durableEnd:
-		s.wrapStop(true, "corrupt batch that was synced before the file was renamed")
+		s.wrapStop(true, "corrupt batch that was synced before the file was renamed, so it is not a torn write")
 	case s.rest > t.end:
 		at := s.later()
 		if at > 0 {

@@ -111,9 +111,9 @@ func splitCalls(b []byte, calls []forwardCall) ([]forwardCall, error) {
 			return calls, malformed("a message")
 		case !f.Is(1, wire.Bytes):
 			return calls, errs.New(errs.Unsupported,
-				"commit frame has a field that this version does not support; upgrade this node")
+				"a message with forwarded commits has a field that this version does not support; upgrade this node")
 		case len(calls) == maxCallsPerFrame:
-			return calls, errs.New(errs.TooLarge, "frame exceeds the limit of %d commits", maxCallsPerFrame)
+			return calls, errs.New(errs.TooLarge, "a peer forwarded more than %d commits in one message, which exceeds the limit", maxCallsPerFrame)
 		}
 		calls = append(calls, splitCall(f.Bytes))
 		b = rest

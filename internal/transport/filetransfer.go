@@ -194,7 +194,7 @@ func checkFetchRequest(q *peerv1.FetchRequest, src Source) error {
 	case q.GetOffset() > uint64(src.Size()):
 		return errs.New(errs.Invalid, "%s has %d bytes, so offset %d is out of range", q.GetName(), src.Size(), q.GetOffset()).With("field", "offset")
 	case len(src.Identity()) > maxIdentityBytes:
-		return errs.New(errs.Internal, "%s has an identity of %d bytes, exceeding the limit of %d", q.GetName(), len(src.Identity()), maxIdentityBytes)
+		return errs.New(errs.Internal, "cannot transfer %s: its content identifier has %d bytes, exceeding the limit of %d", q.GetName(), len(src.Identity()), maxIdentityBytes)
 	case len(q.GetIdentity()) > 0 && !bytes.Equal(q.GetIdentity(), src.Identity()):
 		return errs.New(errs.Gone, "%s has changed; restart the transfer", q.GetName()).With("file", q.GetName())
 	}

@@ -111,7 +111,7 @@ func (f *forwarder) admit(size int) error {
 	case f.closed:
 		return f.notSent(errClosed)
 	case f.bytes > 0 && f.bytes+int64(size) > limit:
-		return errs.New(errs.Busy, "%d bytes are in flight to %s (in_flight_bytes is %d); nothing was written, retry later", f.bytes, f.peerDesc, limit).With("limit", "in_flight_bytes")
+		return errs.New(errs.Busy, "%d bytes are in flight to %s (limits.in_flight_bytes is %d); nothing was written, retry later", f.bytes, f.peerDesc, limit).With("limit", "in_flight_bytes")
 	}
 	return nil
 }

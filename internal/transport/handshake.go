@@ -148,7 +148,7 @@ func successorOf(a, b string) string {
 func (s *handshaker) checkAddressee(h *peerv1.Hello, unary bool) error {
 	self := s.self.Load()
 	if to := h.GetAddressee(); to != self.Incarnation && !(unary && to == 0) {
-		return refusal(errs.Gone, "addressee", "request is addressed to incarnation %s, but this is node %s, incarnation %s", hex(to), self.Node, hex(self.Incarnation)).With("incarnation", hex(self.Incarnation))
+		return refusal(errs.Gone, "addressee", "request is addressed to incarnation (data directory ID) %s, but this is node %s, incarnation %s", hex(to), self.Node, hex(self.Incarnation)).With("incarnation", hex(self.Incarnation))
 	}
 	return nil
 }
@@ -178,7 +178,7 @@ func (s *handshaker) checkResponder(md metadata.MD, to uint64) (*peerv1.Hello, e
 		return nil, err
 	}
 	if h.GetIncarnation() != to {
-		return nil, refusal(errs.Gone, "addressee", "expected incarnation %s, but found node %s, incarnation %s", hex(to), h.GetNode(), hex(h.GetIncarnation()))
+		return nil, refusal(errs.Gone, "addressee", "expected incarnation (data directory ID) %s at this address, but found node %s, incarnation %s", hex(to), h.GetNode(), hex(h.GetIncarnation()))
 	}
 	return h, nil
 }

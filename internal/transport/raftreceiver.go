@@ -72,7 +72,7 @@ func (t *Transport) checkUniqueNode(from Peer) error {
 	defer t.mu.RUnlock()
 	for key, other := range t.inbound {
 		if other.from.Node == from.Node && key.from != from.Incarnation {
-			return refusal(errs.Conflict, "node", "node %s is connected as incarnation %s and is also connecting as %s; give each node a unique ID, and remove a lost node before recreating its data directory",
+			return refusal(errs.Conflict, "node", "node %s is connected as incarnation (data directory ID) %s and is also connecting as %s; give each node a unique ID, and remove a lost node before recreating its data directory",
 				from.Node, hex(key.from), hex(from.Incarnation))
 		}
 	}

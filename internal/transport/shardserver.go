@@ -103,7 +103,7 @@ func serveEvents(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*peer
 // serveCounts is the server side of RemoteShard.Counts.
 func serveCounts(ctx context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
 	if q.GetBuckets() > maxBodyBytes/16 {
-		return nil, errs.New(errs.TooLarge, "%d buckets exceed the response size limit", q.GetBuckets())
+		return nil, errs.New(errs.TooLarge, "event counts for %d time buckets exceed the response size limit; request fewer buckets", q.GetBuckets())
 	}
 	counts, err := s.Counts(ctx, q.GetTopic(), time.Unix(0, int64(q.GetFromUnixNanos())).UTC(), time.Unix(0, int64(q.GetToUnixNanos())).UTC(), int(q.GetBuckets()))
 	return &peerv1.ShardAnswer{Counts: counts}, err
