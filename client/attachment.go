@@ -88,7 +88,7 @@ func (a *attachment) run(ctx, life context.Context, open connectFunc) error {
 	if !stopDialling() {
 		return ctx.Err()
 	}
-	defer context.AfterFunc(ctx, func() { a.drain(true) })()
+	defer context.AfterFunc(ctx, func() { a.startDrain(true) })()
 	stopWatch := make(chan struct{})
 	watched := make(chan struct{})
 	go func() { defer close(watched); a.watch(stopWatch) }()
@@ -141,7 +141,7 @@ func (a *attachment) next(f *frame) bool {
 		a.service.Logger.Error("server rejected a handler result", "kind", t.Kind, "key", t.Key, "reason", t.Err)
 	}
 	if f.Drain != "" {
-		a.drain(false)
+		a.startDrain(false)
 	}
 	return true
 }
@@ -179,7 +179,7 @@ func (a *attachment) send(o *outbox) {
 
 // startDrain starts a graceful shutdown: the handler sends Goodbye once it has been idle briefly. own is true if the
 // handler rather than the server initiated the drain.
-func (a *attachment) drain(own bool) {
+func (a *attachment) startDrain(own bool) {
 	a.mu.Lock()
 	begun := a.draining
 	a.draining = true

@@ -76,7 +76,8 @@ func TestChiefOfState(t *testing.T) {
 	}
 }
 
-// TestChiefOfStateManifestsMatch checks that the one-node and three-node manifests differ only in their clustering settings.
+// TestChiefOfStateManifestsMatch checks that the one-node and three-node manifests differ only in their clustering
+// settings.
 func TestChiefOfStateManifestsMatch(t *testing.T) {
 	_, one := manifest(t, "one")
 	_, three := manifest(t, "three")

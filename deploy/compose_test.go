@@ -60,8 +60,8 @@ func TestComposeMembers(t *testing.T) {
 	}
 }
 
-// TestComposeIsolation checks that no two nodes share a host port or a volume. Ports must be published on loopback only,
-// because traffic is not encrypted.
+// TestComposeIsolation checks that no two nodes share a host port or a volume. Ports must be published on loopback
+// only, because traffic is not encrypted.
 func TestComposeIsolation(t *testing.T) {
 	p := project(t)
 	ports, volumes := map[string]string{}, map[string]string{}

@@ -41,8 +41,8 @@ func environment(c core.Container) map[string]string {
 	return env
 }
 
-// TestInitialMembersMatchPods checks that the initial members have their pods' names and the addresses that the headless
-// service publishes.
+// TestInitialMembersMatchPods checks that the initial members have their pods' names and the addresses that the
+// headless service publishes.
 func TestInitialMembersMatchPods(t *testing.T) {
 	all, _ := renderObjects(t, loadValues(t, "tls"))
 	set, container := node(t, all)
@@ -102,8 +102,8 @@ func TestAdminToken(t *testing.T) {
 	}
 }
 
-// TestMemberListIncludesEveryPod checks that the member list includes pods added later, and that scaling down keeps pods that
-// are still members.
+// TestMemberListIncludesEveryPod checks that the member list includes pods added later, and that scaling down keeps
+// pods that are still members.
 func TestMemberListIncludesEveryPod(t *testing.T) {
 	for replicas, want := range map[int]int{1: 3, 3: 3, 5: 5} {
 		values := loadValues(t, "insecure")
@@ -380,8 +380,8 @@ func TestNotes(t *testing.T) {
 
 func number(n int64) string { return strconv.FormatInt(n, 10) }
 
-// TestInitialAccessClosed checks that initial_access: closed reaches the configuration file, and that the notes explain how to
-// get a token.
+// TestInitialAccessClosed checks that initial_access: closed reaches the configuration file, and that the notes explain
+// how to get a token.
 func TestInitialAccessClosed(t *testing.T) {
 	all, files := renderObjects(t, parseValues(t, "tls: {secretName: a}\nsettings: {initial_access: closed}"))
 	if text := get[*core.ConfigMap](t, all, "ConfigMap "+name).Data["gesta.yaml"]; !strings.Contains(text, "initial_access: closed") {
@@ -396,8 +396,8 @@ func TestInitialAccessClosed(t *testing.T) {
 	}
 }
 
-// TestMigrationToTLS checks the migration from plaintext to TLS: pods have certificates and accept both, and no environment
-// variable overrides the configuration file.
+// TestMigrationToTLS checks the migration from plaintext to TLS: pods have certificates and accept both, and no
+// environment variable overrides the configuration file.
 func TestMigrationToTLS(t *testing.T) {
 	all, _ := renderObjects(t, parseValues(t, "insecure: true\ntls: {secretName: a}\nsettings: {insecure: true, tls: {mode: prefer}}"))
 	_, c := node(t, all)

@@ -13,7 +13,8 @@ import (
 // manDir is the directory of the man pages, laid out so that its parent can be added to MANPATH.
 const manDir = "man/man1"
 
-// buildContents builds the binaries and generates the man pages, shell completions, license files and bill of materials.
+// buildContents builds the binaries and generates the man pages, shell completions, license files and bill of
+// materials.
 func (r *release) buildContents(all []platform) error {
 	for _, p := range all {
 		if err := r.build(p, r.file("-"+p.os+"-"+p.arch+p.exe())); err != nil {

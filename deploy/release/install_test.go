@@ -18,7 +18,8 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/validate"
 )
 
-// requirePrograms skips the test if a program is missing. In CI it fails instead, because tools/servers installs the programs.
+// requirePrograms skips the test if a program is missing. In CI it fails instead, because tools/servers installs the
+// programs.
 func requirePrograms(t *testing.T, programs ...string) {
 	t.Helper()
 	why := ""
@@ -38,8 +39,8 @@ func requirePrograms(t *testing.T, programs ...string) {
 	}
 }
 
-// runInSandbox runs a script as root on a throwaway copy of this machine, with its own network and process namespaces. The
-// named file is available as /mnt/NAME.
+// runInSandbox runs a script as root on a throwaway copy of this machine, with its own network and process namespaces.
+// The named file is available as /mnt/NAME.
 func runInSandbox(t *testing.T, name, script string) string {
 	t.Helper()
 	requirePrograms(t, "unshare", "ip", "mount", "chroot")

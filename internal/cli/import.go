@@ -35,8 +35,8 @@ Examples:
     gesta export --topic orders | gesta import - --topic orders --addr other:7070`
 }
 
-// noTimeout is a timeout that never expires in practice. Imports use it unless --timeout is given, so that they wait out
-// any outage.
+// noTimeout is a timeout that never expires in practice. Imports use it unless --timeout is given, so that they wait
+// out any outage.
 const noTimeout = 100 * 365 * 24 * time.Hour
 
 func (c *importCmd) Run(a *app) error {

@@ -154,20 +154,20 @@ func (c *cdcBench) apply(ctx context.Context, text string) error {
 	return err
 }
 
-// measureIngestion waits until a topic with has events has received extra more, and records the rate between the
-// first and the last of them.
-func (c *cdcBench) measureIngestion(ctx context.Context, round int, label, topic string, has, extra int) error {
+// measureIngestion waits until count events have been added to the existing ones in a topic, and records the rate
+// between the first and the last of them.
+func (c *cdcBench) measureIngestion(ctx context.Context, round int, label, topic string, existing, count int) error {
 	var first time.Time
 	for {
 		n, err := c.events(ctx, topic)
 		if err != nil {
 			return err
 		}
-		if n > has && first.IsZero() {
-			first, has, extra = time.Now(), n, has+extra-n
+		if n > existing && first.IsZero() {
+			first, existing, count = time.Now(), n, existing+count-n
 		}
-		if n >= has+extra {
-			c.record(round+1, label, float64(extra)/time.Since(first).Seconds())
+		if n >= existing+count {
+			c.record(round+1, label, float64(count)/time.Since(first).Seconds())
 			return nil
 		}
 		if err := sleep(ctx, 10*time.Millisecond); err != nil {

@@ -222,8 +222,8 @@ func (s *section) partitions(ctx context.Context) error {
 	})
 }
 
-// shardStartupDelay is the time allowed for new shards to open on all nodes, preallocate their first segments, and balance their
-// leaders.
+// shardStartupDelay is the time allowed for new shards to open on all nodes, preallocate their first segments, and
+// balance their leaders.
 const shardStartupDelay = 12 * time.Second
 
 // idleShards measures the cost of idle shards, summed over all nodes, in each round.
@@ -398,7 +398,8 @@ func (s *section) appendRateDuring(ctx context.Context, n *gesta.Server, work fu
 // metricsPollInterval is the polling interval for metrics. Each scrape costs a node a few milliseconds of CPU time.
 const metricsPollInterval = 250 * time.Millisecond
 
-// waitForMetric waits for a node's metric to reach the current result of target, and returns the size of its log in bytes.
+// waitForMetric waits for a node's metric to reach the current result of target, and returns the size of its log in
+// bytes.
 func (s *section) waitForMetric(ctx context.Context, n *gesta.Server, metric string, target func(context.Context) (float64, error)) (float64, error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, 2*time.Minute, fmt.Errorf("the new node did not catch up within two minutes"))
 	defer cancel()

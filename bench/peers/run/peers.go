@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
 )
 
-// measurePeers measures every peer with the given number of callers. A peer that cannot run is skipped, with a note on the
-// page.
+// measurePeers measures every peer with the given number of callers. A peer that cannot run is skipped, with a note on
+// the page.
 func (b *bench) measurePeers(callers int, work string) func(context.Context) error {
 	return func(ctx context.Context) error {
 		for _, k := range b.kinds {

@@ -10,8 +10,9 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 )
 
-// JetStreamConsumeRate returns the number of messages per second that JetStream consumers acknowledge explicitly. They share one
-// durable consumer, and each has its own connection. The server uses file storage with its default sync policy.
+// JetStreamConsumeRate returns the number of messages per second that JetStream consumers acknowledge explicitly. They
+// share one durable consumer, and each has its own connection. The server uses file storage with its default sync
+// policy.
 func JetStreamConsumeRate(ctx context.Context, s Setup, messages int) (rate float64, err error) {
 	p, err := openJetStream(ctx, s)
 	if err != nil {

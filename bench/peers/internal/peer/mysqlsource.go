@@ -92,8 +92,8 @@ func OpenMySQLSource(ctx context.Context, dir, kind string) (*MySQLSource, error
 	return i, nil
 }
 
-// findServerDir returns the directory in PATH that contains the server. It checks the version, because MariaDB also installs
-// a binary under MySQL's name.
+// findServerDir returns the directory in PATH that contains the server. It checks the version, because MariaDB also
+// installs a binary under MySQL's name.
 func findServerDir(ctx context.Context, server, kind string) string {
 	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
 		version, err := exec.CommandContext(ctx, filepath.Join(dir, server), "--no-defaults", "--version").Output()
@@ -133,8 +133,8 @@ func (i *MySQLSource) Table(ctx context.Context, name string) error {
 		notes text not null, made timestamp not null default now())`)
 }
 
-// CommitTransactions commits the given number of transactions with the given number of rows each. They need not be synced
-// individually, because only the reader is measured.
+// CommitTransactions commits the given number of transactions with the given number of rows each. They need not be
+// synced individually, because only the reader is measured.
 func (i *MySQLSource) CommitTransactions(ctx context.Context, table string, transactions, rows int) error {
 	one := make([]string, rows)
 	for n := range one {

@@ -110,8 +110,8 @@ func startPostgres(ctx context.Context, s Setup, extraSettings string) (server *
 	return server, fmt.Sprintf("postgres://postgres@%s/postgres?sslmode=disable", addr), err
 }
 
-// postgresCredentials returns the credentials of the postgres account if the caller is root, and nil otherwise. PostgreSQL
-// refuses to run as root.
+// postgresCredentials returns the credentials of the postgres account if the caller is root, and nil otherwise.
+// PostgreSQL refuses to run as root.
 func postgresCredentials() (*syscall.Credential, error) {
 	if os.Getuid() != 0 {
 		return nil, nil

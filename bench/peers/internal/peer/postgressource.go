@@ -47,8 +47,8 @@ func (i *PostgresSource) Fill(ctx context.Context, table string, rows int) error
 	return i.Do(ctx, "insert into "+table+" (name, total, notes) "+fmt.Sprintf(itemRow, rows))
 }
 
-// CommitTransactions commits the given number of transactions with the given number of rows each. Commits are asynchronous,
-// because only the reader is measured.
+// CommitTransactions commits the given number of transactions with the given number of rows each. Commits are
+// asynchronous, because only the reader is measured.
 func (i *PostgresSource) CommitTransactions(ctx context.Context, table string, transactions, rows int) error {
 	return i.Do(ctx, "set synchronous_commit = off",
 		fmt.Sprintf("do $$ begin for t in 1..%d loop insert into %s (name, total, notes) %s; commit; end loop; end $$", transactions, table, fmt.Sprintf(itemRow, rows)),

@@ -43,8 +43,8 @@ func children(pid int) []int {
 	return all
 }
 
-// threadCPU returns the CPU time of a process's threads. It prefers the nanoseconds in schedstat, because in ticks hundreds
-// of lightly loaded processes would all round to zero.
+// threadCPU returns the CPU time of a process's threads. It prefers the nanoseconds in schedstat, because in ticks
+// hundreds of lightly loaded processes would all round to zero.
 func threadCPU(pid int) time.Duration {
 	total := time.Duration(0)
 	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/schedstat", pid))

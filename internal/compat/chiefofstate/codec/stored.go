@@ -42,8 +42,8 @@ func EventType(msg *anypb.Any) string {
 	return name
 }
 
-// EncodeEvent converts a Chief of State event to a Gesta event. The time comes from meta. String headers become metadata, so
-// that other tools can read them.
+// EncodeEvent converts a Chief of State event to a Gesta event. The time comes from meta. String headers become
+// metadata, so that other tools can read them.
 func EncodeEvent(id string, msg *anypb.Any, meta *cospb.MetaData) *gestav1.Event {
 	e := &gestav1.Event{
 		Id: id, Type: EventType(msg), ContentType: Protobuf, Data: msg.GetValue(), Time: meta.GetRevisionDate(), Metadata: stringHeaders(meta),

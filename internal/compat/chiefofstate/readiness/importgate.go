@@ -28,7 +28,8 @@ const (
 
 // GateOptions configures the checks of an ImportGate.
 type GateOptions struct {
-	// MarkerTopic is the topic of import markers. An import is in progress if its latest event is not of type EndMarker.
+	// MarkerTopic is the topic of import markers. An import is in progress if its latest event is not of type
+	// EndMarker.
 	MarkerTopic, EndMarker string
 	// Journal reports whether a journal with events exists. It is called only if no entity has events, and is nil if no
 	// journal is configured.

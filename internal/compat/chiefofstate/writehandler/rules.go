@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 )
 
-// DeadlineMargin is added to the client's deadline to obtain the call's deadline, so that a timeout is reported as a definite
-// failure instead of an unknown outcome.
+// DeadlineMargin is added to the client's deadline to obtain the call's deadline, so that a timeout is reported as a
+// definite failure instead of an unknown outcome.
 const DeadlineMargin = 250 * time.Millisecond
 
 // TimeoutError returns the error for a command that timed out before anything was stored.
