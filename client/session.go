@@ -241,7 +241,7 @@ func (l *lane) closeSession(s *session) {
 		l.complete(k, Result{}, s.failure(k))
 	}
 	l.mu.Lock()
-	l.startDrain(queues)
+	l.sendReady(queues)
 	l.mu.Unlock()
 }
 

@@ -178,8 +178,8 @@ func (sq *streamQueue) advanceFront() {
 	}
 }
 
-// startDrain sends every call in the queues whose turn has come.
-func (l *lane) startDrain(queues []*streamQueue) {
+// sendReady sends every call in the queues whose turn has come.
+func (l *lane) sendReady(queues []*streamQueue) {
 	for i := 0; i < len(queues); i++ {
 		sq := queues[i]
 		for sq.front < len(sq.calls) {
@@ -223,7 +223,7 @@ func (l *lane) handleAttempt(p *Pending, res Result, err *Error) {
 		p.tried.failed(err)
 		l.finish(p, Result{}, p.terminalError(err))
 	}
-	l.startDrain(queues)
+	l.sendReady(queues)
 }
 
 // shouldRetry reports whether a failed call should be resent.
@@ -275,7 +275,7 @@ func (l *lane) overtake(p *Pending, surely bool) {
 			q.overtaken = true
 			queues := q.queues
 			l.finish(q, Result{}, q.terminalError(q.tried.last))
-			l.startDrain(queues)
+			l.sendReady(queues)
 		}
 	}
 }
@@ -293,7 +293,7 @@ func (p *Pending) maybeOvertaken() bool {
 }
 
 // recall takes started calls back out of the send queue after the connection broke, so that they cannot overtake the
-// lost calls. It returns the affected stream queues, which the caller passes to startDrain after completing the lost
+// lost calls. It returns the affected stream queues, which the caller passes to sendReady after completing the lost
 // calls.
 func (l *lane) recall(lost []*call) (queues []*streamQueue) {
 	touched := map[*streamQueue]bool{}
@@ -346,7 +346,7 @@ func (l *lane) hold(p *Pending, err *Error) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		p.backoffDone = true
-		l.startDrain(p.queues)
+		l.sendReady(p.queues)
 	})
 }
 
@@ -370,7 +370,7 @@ func (l *lane) abandon(p *Pending, cause error) {
 	}
 	queues := p.queues
 	l.finish(p, Result{}, p.tried.finalError(abandonedError(sent, cause)))
-	l.startDrain(queues)
+	l.sendReady(queues)
 }
 
 // finish completes a call and removes it from its queues.
