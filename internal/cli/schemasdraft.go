@@ -27,7 +27,8 @@ type schemasDraftCmd struct {
 // Help returns the detailed help for gesta schemas draft.
 func (schemasDraftCmd) Help() string {
 	return `Reads all events in the topic and prints, for each event type, a schema that accepts all of its events. Comments list each distinct event
-shape with its first and last occurrence. Protobuf events use the message descriptors provided by their handlers.
+shape (a schema version and a set of fields), with its number of events and its first and last occurrence.
+Protobuf events use the message descriptors provided by their handlers.
 
 Example:
 
@@ -301,7 +302,7 @@ func (d *typeDraft) write(out io.Writer, name, topic, typ string, was declaredSc
 			fmt.Fprintf(out, "#   and %d more shapes\n", len(forms)-i)
 			break
 		}
-		fmt.Fprintf(out, "#   version %d, %s: %s; first %s, last %s\n", f.version, thousands(f.events),
+		fmt.Fprintf(out, "#   version %d (%s): %s; first %s, last %s\n", f.version, count(f.events, "event"),
 			oneLine(f.fields), oneLine(f.first), oneLine(f.last))
 	}
 	versions := map[uint32]map[string]any{}
