@@ -133,7 +133,7 @@ func (m *model[S, C, E]) stateType() string {
 func (m *model[S, C, E]) readEvent(r *Recorded) (e E, err error) {
 	f := m.events[r.Type][r.SchemaVersion]
 	if f == nil {
-		return e, fmt.Errorf("event %s (schema version %d) at revision %d is not registered for entity kind %s", r.Type, r.SchemaVersion, r.Revision, m.Kind)
+		return e, fmt.Errorf("event %s (schema version %d) at revision %d is not registered for entity kind %s; register that event type and version in the handler", r.Type, r.SchemaVersion, r.Revision, m.Kind)
 	}
 	v, err := f.read(r.ContentType, r.Data)
 	if err != nil {

@@ -157,7 +157,7 @@ func (b *entityWorker[S, C, E]) finish(w *scratch, copy any, t *handling.Task, a
 	h := copy.(*entityCopy[S])
 	if h.revision != t.Revision {
 		b.release(h, false)
-		return a.failed(fmt.Errorf("task is for revision %d, but its snapshot and events end at revision %d", t.Revision, h.revision))
+		return a.failed(fmt.Errorf("cannot load the entity: the server's task is for revision %d, but its snapshot and events end at revision %d", t.Revision, h.revision))
 	}
 	if t.WantState {
 		var err error

@@ -83,7 +83,7 @@ func (c *Client) Execute(ctx context.Context, command Command) (Outcome, error) 
 // encodeCommand encodes an ExecuteRequest into k.request.
 func (k *call) encodeCommand(ctx context.Context, c *Command) error {
 	if c.Expect.rule == ruleExists {
-		return &Error{Code: CodeInvalid, Message: "expectation exists is not supported for commands; use a revision, none or any", Details: map[string]string{"field": "expected_revision"}}
+		return &Error{Code: CodeInvalid, Message: "the expected revision \"exists\" is not supported for commands; use a revision, none or any", Details: map[string]string{"field": "expected_revision"}}
 	}
 	k.request = appendExecute(k.request[:0], c, traceparentOf(ctx))
 	if len(k.request) > maxRequest {

@@ -47,7 +47,7 @@ func ParseExpect(s string) (Expect, error) {
 	}
 	n, err := strconv.ParseUint(s, 10, 64)
 	if err != nil {
-		return Expect{}, &Error{Code: CodeInvalid, Message: fmt.Sprintf("invalid expectation %q: must be any, none, exists or a revision", s)}
+		return Expect{}, &Error{Code: CodeInvalid, Message: fmt.Sprintf("invalid expected revision %q: must be any, none, exists or a revision", s)}
 	}
 	return Revision(n), nil
 }

@@ -52,7 +52,7 @@ func (p *Pending) Wait(ctx context.Context) (Result, error) {
 	case <-p.done:
 		return p.result, p.err
 	case <-ctx.Done():
-		return Result{}, &Error{Code: CodeUnknownOutcome, Message: "append is still in flight", cause: ctx.Err(), final: true}
+		return Result{}, &Error{Code: CodeUnknownOutcome, Message: "append is still in flight and may yet be committed; the context ended before its result arrived", cause: ctx.Err(), final: true}
 	}
 }
 

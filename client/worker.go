@@ -54,7 +54,7 @@ func newWorker(kinds []Kind, budget int64) (*worker, error) {
 			return nil, err
 		}
 		if w.kinds[k.kindName()] != nil {
-			return nil, &Error{Code: CodeInvalid, Message: fmt.Sprintf("duplicate entity kind %q", k.kindName())}
+			return nil, &Error{Code: CodeInvalid, Message: fmt.Sprintf("duplicate entity kind %q; list each kind only once", k.kindName())}
 		}
 		w.kinds[k.kindName()] = bound
 	}

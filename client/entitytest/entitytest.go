@@ -93,7 +93,7 @@ func (c *Case[S, C, E]) prepareAbout(command C) {
 	if c.current.Command == "" {
 		named, err := c.entity.Command(c.current.Key, command)
 		if err != nil {
-			c.t.Fatalf("the server would reject this command; register its type, or name it with Asked: %v", err)
+			c.t.Fatalf("the server would reject this command; register its type, or set its name with Case.Asked: %v", err)
 		}
 		c.current.Command = named.Name
 	}

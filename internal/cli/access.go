@@ -11,7 +11,7 @@ import (
 )
 
 type accessCmd struct {
-	Status  accessStatusCmd  `cmd:"" name:"status" help:"Show the access control mode, and the requests that are or would be denied."`
+	Status  accessStatusCmd  `cmd:"" name:"status" help:"Show the access control mode, and the recent requests that were denied or that enforced mode would deny."`
 	Enable  accessEnableCmd  `cmd:"" name:"enable" help:"Enforce access control: deny every request that no rule allows."`
 	Disable accessDisableCmd `cmd:"" name:"disable" help:"Switch to permissive mode: stop enforcing access rules."`
 	Check   accessCheckCmd   `cmd:"" name:"check" help:"Check whether a subject has a permission, and show the rule that grants it."`
@@ -59,8 +59,9 @@ type accessEnableCmd struct {
 
 // Help returns the detailed help for gesta access enable.
 func (accessEnableCmd) Help() string {
-	return `Switches the cluster to enforced mode. As a safety check, the command fails and lists the reasons if recent clients would be denied, if
-no token, certificate or user has the admin permission, or if a node is unreachable or cannot authenticate to its peers.
+	return `Switches the cluster to enforced mode. As a safety check, the command fails and lists the reasons if the rules would deny a recent
+request (see --since), if no token, certificate or user has the admin permission, or if a node is unreachable or cannot authenticate
+to its peers.
 Run "gesta access disable" to return to permissive mode.`
 }
 
@@ -74,7 +75,7 @@ type accessCheckCmd struct {
 	Group   []string `name:"group" placeholder:"GROUP" help:"Group that the subject belongs to, as group:ISSUER/NAME. Repeatable."`
 	Subject string   `arg:"" name:"subject" help:"Subject to check: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone."`
 	Action  string   `arg:"" name:"action" help:"Permission to check: read, append, execute, serve, consume, operate, observe or admin."`
-	Topic   string   `arg:"" name:"topic" optional:"" help:"Topic, entity kind or subscription. Omit it to check access to all of them."`
+	Topic   string   `arg:"" name:"topic" optional:"" help:"Name of the topic, entity kind or subscription to check. Omit it to check whether the subject has the permission for every one of them."`
 }
 
 type accessBlockCmd struct {

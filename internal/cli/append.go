@@ -13,7 +13,7 @@ type appendCmd struct {
 	Type   string  `arg:"" name:"type" help:"Event type, for example OrderPlaced."`
 	Data   *string `arg:"" name:"data" optional:"" help:"Event data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
 
-	Expect      string   `name:"expect" default:"any" placeholder:"N|none|exists|any" help:"Expected revision, for optimistic concurrency control: append only if the stream is at revision N, is empty (none), or is not empty (exists) (default any)."`
+	Expect      string   `name:"expect" default:"any" placeholder:"N|none|exists|any" help:"Expected revision, for optimistic concurrency control: append only if the stream is at revision N, is empty (none), or is not empty (exists). The default, any, skips the check."`
 	ID          string   `name:"id" placeholder:"ID" help:"Event ID, for idempotent appends: a retry with the same ID is deduplicated (default: a random ID)."`
 	Meta        []string `name:"meta" sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the event. Repeatable."`
 	Tag         []string `name:"tag" sep:"none" placeholder:"TAG" help:"Tag that readers can filter by. Repeatable."`

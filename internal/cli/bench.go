@@ -39,7 +39,7 @@ type benchAppendCmd struct {
 	Batch       int           `name:"batch" placeholder:"N" help:"Number of events per commit (default 1)."`
 	InFlight    int           `name:"in-flight" placeholder:"N" help:"Maximum number of unacknowledged commits per writer (default 1, or 8 with --batch)."`
 	Streams     int           `name:"streams" placeholder:"N" help:"Number of streams to write to (default 100,000)."`
-	Partitions  int           `name:"partitions" placeholder:"N" help:"Number of topic partitions; each value uses a separate topic (default 1)."`
+	Partitions  int           `name:"partitions" placeholder:"N" help:"Number of topic partitions. Runs with different partition counts write to different topics (default 1)."`
 	Duration    time.Duration `name:"duration" placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
 	Warmup      time.Duration `name:"warmup" default:"2s" placeholder:"DURATION" help:"Warm-up time before the measurement (default 2s)."`
 	Expect      bool          `name:"expect" help:"Set the expected revision on every append (optimistic concurrency control)."`

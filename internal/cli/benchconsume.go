@@ -14,7 +14,7 @@ type benchConsumeCmd struct {
 	InFlight  int `name:"in-flight" former:"in-hand" placeholder:"N" help:"Maximum number of events that each consumer processes concurrently (default 32)."`
 	Streams   int `name:"streams" placeholder:"N" help:"Number of streams, with 10 events each; missing streams are created first (default 20,000)."`
 	Size      int `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
-	Singles   int `name:"singles" placeholder:"N" help:"Number of individual events used to measure delivery latency (default 500)."`
+	Singles   int `name:"singles" placeholder:"N" help:"Number of events to append one at a time to measure delivery latency (default 500)."`
 }
 
 func (c *benchConsumeCmd) Run(a *app) error {

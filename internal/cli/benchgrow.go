@@ -23,7 +23,7 @@ type benchFilterCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	Events int `name:"events" placeholder:"N" help:"Number of events to read; missing events are written first (default 1,000,000)."`
+	Events int `name:"events" placeholder:"N" help:"Number of events in the test data; those that do not exist yet are written first (default 1,000,000)."`
 	Topics int `name:"topics" placeholder:"N" help:"Number of topics to distribute the events over; one in N events has the type and tag being searched for (default 1,000)."`
 	Size   int `name:"size" placeholder:"BYTES" help:"Payload size per event (default 256)."`
 	Rounds int `name:"rounds" placeholder:"N" help:"Number of times to repeat each read (default 5)."`

@@ -12,8 +12,8 @@ type benchKeepCmd struct {
 
 	Events uint64 `name:"events" placeholder:"N" help:"Number of events, written in commits of 100 (default 10,000,000)."`
 	Size   int    `name:"size" placeholder:"BYTES" help:"Payload size per event (default 100)."`
-	MiB    int    `name:"mib" placeholder:"N" help:"Retention limit of the topic in MiB; with --dir, the amount of log to rewrite (default 1024)."`
-	Dir    string `name:"dir" placeholder:"DIR" help:"Start an embedded server in this directory and measure segment rewrites instead."`
+	MiB    int    `name:"mib" placeholder:"N" help:"Size limit of the topic's retention policy in MiB; with --dir, the MiB of log to rewrite (default 1024)."`
+	Dir    string `name:"dir" placeholder:"DIR" help:"Measure segment rewrites on an embedded server, in a temporary directory under DIR, instead of measuring retention on the server at --addr."`
 }
 
 // Help returns the detailed help for gesta bench keep.

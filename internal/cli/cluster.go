@@ -24,7 +24,8 @@ func (clusterCmd) Help() string {
 	return `These commands work through any node of the cluster. A change is recorded immediately, and the command then waits for it to complete.
 Ctrl-C stops the wait but does not cancel the change; use "gesta cluster status" to follow its progress.
 
-A node started with --join joins automatically. With --join-wait as well, it waits for "gesta cluster add".`
+A node started with "gesta serve --join" joins automatically. If it is also given --join-wait, it joins only after you admit it with
+"gesta cluster add".`
 }
 
 // waitFlag provides --no-wait for changes that complete asynchronously.

@@ -15,7 +15,7 @@ import (
 )
 
 type chiefOfStateCmd struct {
-	Word string `arg:"" optional:"" name:"run" enum:"run," default:"" help:"Ignored. Accepted because Chief of State deployments pass it."`
+	Word string `arg:"" optional:"" name:"run" enum:"run," default:"" help:"Ignored. Accepted because existing Chief of State deployments pass the argument run."`
 
 	Probes string `name:"probes" placeholder:"HOST:PORT" default:"0.0.0.0:8558" env:"GESTA_PROBES" help:"Listen address for the /ready and /alive probes (default 0.0.0.0:8558)."`
 

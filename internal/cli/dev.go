@@ -22,8 +22,8 @@ type devCmd struct {
 	Nodes int    `name:"nodes" default:"3" placeholder:"N" help:"Number of nodes (default 3)."`
 	Data  string `name:"data" default:"gesta-dev" placeholder:"DIR" help:"Directory for the nodes' data and logs. Reuse it to restart the same cluster (default gesta-dev)."`
 	GRPC  string `name:"grpc" env:"GESTA_DEV_GRPC" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"gRPC address of the first node; the other nodes use consecutive ports. Applies only to a new directory (default 127.0.0.1:7070)."`
-	HTTP  string `name:"http" env:"GESTA_DEV_HTTP" default:"127.0.0.1:7080" placeholder:"HOST:PORT" help:"HTTP address of the first node, assigned like --grpc (default 127.0.0.1:7080)."`
-	Peer  string `name:"peer" env:"GESTA_DEV_PEER" default:"127.0.0.1:7090" placeholder:"HOST:PORT" help:"Peer address of the first node, assigned like --grpc (default 127.0.0.1:7090)."`
+	HTTP  string `name:"http" env:"GESTA_DEV_HTTP" default:"127.0.0.1:7080" placeholder:"HOST:PORT" help:"HTTP address of the first node; the other nodes use consecutive ports. Applies only to a new directory (default 127.0.0.1:7080)."`
+	Peer  string `name:"peer" env:"GESTA_DEV_PEER" default:"127.0.0.1:7090" placeholder:"HOST:PORT" help:"Peer address of the first node; the other nodes use consecutive ports. Applies only to a new directory (default 127.0.0.1:7090)."`
 	Logs  bool   `name:"logs" help:"Also print the nodes' logs to the terminal."`
 }
 
@@ -37,8 +37,8 @@ func (devCmd) Help() string {
     status    show the cluster status
     quit      stop all nodes (or press Ctrl-C)
 
-Each node logs to a file in the data directory. Commands can also be piped to standard input. If the input is empty, the cluster runs
-until it receives a signal.`
+Each node logs to a file in the data directory. Commands can also be piped to standard input. If standard input is empty, the cluster
+runs until it receives a signal.`
 }
 
 // readyTimeout is how long nodes may take to become ready. It allows for log recovery after an unclean shutdown.

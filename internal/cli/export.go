@@ -14,7 +14,7 @@ type exportCmd struct {
 
 	Output      string `name:"output" short:"o" enum:"json" default:"json" placeholder:"json" help:"Output format. Only json, one CloudEvent per line, is supported."`
 	Topic       string `name:"topic" required:"" placeholder:"TOPIC" help:"Topic to export."`
-	From        string `name:"from" placeholder:"POINT" help:"Start position: start, pos:TOKEN, time:RFC3339, time:YYYY-MM-DD (00:00 UTC), or a relative time such as -2h."`
+	From        string `name:"from" placeholder:"POINT" help:"Starting point: start, pos:TOKEN (resume after a position token), time:RFC3339, time:YYYY-MM-DD (00:00 UTC), or a relative time such as -2h (default: start)."`
 	filterFlags `embed:""`
 }
 

@@ -16,7 +16,7 @@ type filterFlags struct {
 	Tag       []string `name:"tag" sep:"none" placeholder:"TAG" help:"Select events with this tag. If repeated, events must have all of the tags."`
 	KeyPrefix string   `name:"key-prefix" placeholder:"PREFIX" help:"Select events whose key starts with this prefix."`
 	Where     string   `name:"where" placeholder:"CEL" help:"Select events that match this CEL expression, for example data.total > 100. Available fields: id, type, topic, key, revision, offset, source, time, recorded, content_type, schema_version, tags, metadata and data."`
-	Schema    string   `name:"schema" enum:"stored,latest" default:"stored" placeholder:"stored|latest" help:"Return events as stored, or upcast to the latest schema version by applying migrations. Also affects --where (default stored)."`
+	Schema    string   `name:"schema" enum:"stored,latest" default:"stored" placeholder:"stored|latest" help:"Return events as they were written (stored), or converted to the latest schema version by the schema's migrations (latest). --where is evaluated on the same form (default stored)."`
 }
 
 // applyTo returns o with the filter applied.

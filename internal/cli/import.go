@@ -12,9 +12,9 @@ type importCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	File     string `arg:"" name:"file" help:"File with one JSON CloudEvent per line, optionally gzipped; - reads standard input."`
+	File     string `arg:"" name:"file" help:"File with one JSON CloudEvent per line (or plain JSON data, with --type), optionally gzipped; - reads standard input."`
 	Topic    string `name:"topic" required:"" placeholder:"TOPIC" help:"Topic to import into. It is created if it does not exist."`
-	KeyFrom  string `name:"key-from" default:"subject" placeholder:"NAME" help:"Field to use as the stream key: subject, none, source, type, id, an extension attribute, or data.FIELD (default subject)."`
+	KeyFrom  string `name:"key-from" default:"subject" placeholder:"NAME" help:"CloudEvents attribute to use as the stream key: subject, source, type, id or the name of an extension attribute. Use data.FIELD for a field of the data, or none to put all events in one stream with an empty key (default subject)."`
 	Type     string `name:"type" placeholder:"TYPE" help:"Treat each line as plain JSON data instead of a CloudEvent, and import it with this event type. Use --key-from data.FIELD to set the key."`
 	OnError  string `name:"on-error" enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop or skip (default stop)."`
 	NoCreate bool   `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
@@ -22,9 +22,10 @@ type importCmd struct {
 
 // Help returns the detailed help for gesta import.
 func (importCmd) Help() string {
-	return `Imports are idempotent. An event is identified by its ID within its stream, so importing the same file again adds nothing, no matter
-how much later. To guarantee this, the import checks existing streams first, which makes it slower. A line without an ID gets one
-derived from its line number and the file's content up to that line. Events with the same key keep their order.
+	return `Imports are idempotent. Within its stream, an event is identified by its CloudEvents source and id attributes together, so importing
+the same file again adds nothing, no matter how much later. To guarantee this, the import looks for each event in its stream before
+writing it, so importing into existing streams is slower. A line without an id gets one derived from its line number and the file's
+content up to that line. Events with the same key keep their order.
 
 If the server becomes unavailable, the import waits and then resumes. Use --timeout to limit the wait.
 

@@ -95,7 +95,7 @@ func (l *entityLog) State(ctx context.Context, entity string, revision uint64) (
 		return nil, err
 	}
 	if e.Revision != revision || e.State == nil {
-		return nil, errs.New(errs.Corrupt, "snapshot not found on the server for an imported event")
+		return nil, errs.New(errs.Corrupt, "cannot verify the import: snapshot not found on the server for revision %d of entity %q", revision, entity)
 	}
 	return codec.DecodeState(e.State.Data)
 }

@@ -13,14 +13,14 @@ type readCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	From        string `name:"from" xor:"start" placeholder:"POINT" help:"Start position: start, end, N (a revision, or an offset with --shard), pos:TOKEN, id:EVENTID, time:RFC3339, time:YYYY-MM-DD (00:00 UTC), or a relative time such as -2h."`
+	From        string `name:"from" xor:"start" placeholder:"POINT" help:"Starting point: start, end, N (a revision of a stream, or an offset with --shard), pos:TOKEN (resume after a position token), id:EVENTID, time:RFC3339, time:YYYY-MM-DD (00:00 UTC), or a relative time such as -2h (default: start, or end with --backwards)."`
 	filterFlags `embed:""`
 	ByTime      bool          `name:"by-time" xor:"order" help:"Merge the partitions of a topic in order of recorded time. Cannot be combined with --follow."`
 	Limit       positiveCount `name:"limit" xor:"amount" placeholder:"N" help:"Maximum number of events to print."`
 	Tail        positiveCount `name:"tail" xor:"amount,start,direction" placeholder:"N" help:"Print the last N events, oldest first."`
 	Backwards   bool          `name:"backwards" xor:"direction,endless" help:"Read in reverse order, newest first."`
 	Follow      bool          `name:"follow" short:"f" xor:"endless,order" help:"Keep running and print new events as they are recorded."`
-	Stale       bool          `name:"stale" help:"Allow a stale read from the local replica without contacting the leader. Works without a leader, but may miss the latest events."`
+	Stale       bool          `name:"stale" help:"Read from the connected node's own replica without contacting the leader. Works without a leader, but may miss the latest events."`
 	Cursor      string        `name:"cursor" xor:"direction" placeholder:"NAME" help:"Resume from this cursor (unless --from is set) and advance it past the printed events. The cursor is created if it does not exist."`
 	Shard       uint32        `name:"shard" placeholder:"N" help:"Read all events in shard N instead of a topic."`
 

@@ -10,9 +10,9 @@ type recoverCmd struct {
 	Dir                 string `arg:"" name:"dir" help:"Data directory of a stopped node, or a restored backup."`
 	Accept              bool   `name:"accept-loss-of-acknowledged-events" help:"Confirm that acknowledged events that are missing from this directory will be lost."`
 	AllowReachableNodes bool   `name:"allow-reachable-nodes" former:"although-other-nodes-answer" help:"Proceed even if another node of the cluster is reachable. This results in two separate clusters (split brain)."`
-	Keep                bool   `name:"keep-tokens" xor:"tokens" help:"Keep the tokens in the directory valid, including any that were revoked after it was copied. If the directory contains tokens, either this flag or --drop-tokens is required."`
-	Drop                bool   `name:"drop-tokens" xor:"tokens" help:"Revoke all tokens in the directory."`
-	AllowMissingShards  bool   `name:"allow-missing-shards" former:"although-shards-are-missing" help:"Proceed even if the directory has no replica, or only a stale one, of some shards. Those shards restart from the stale data, or empty."`
+	Keep                bool   `name:"keep-tokens" xor:"tokens" help:"Keep the authentication tokens stored in the directory valid, including any that were revoked after the directory was copied. If the directory contains tokens, either this flag or --drop-tokens is required."`
+	Drop                bool   `name:"drop-tokens" xor:"tokens" help:"Revoke all authentication tokens stored in the directory."`
+	AllowMissingShards  bool   `name:"allow-missing-shards" former:"although-shards-are-missing" help:"Proceed even if the directory has no replica, or only a stale one, of some shards. A shard with a stale replica continues from that data, and a shard without a replica starts empty."`
 }
 
 // Help returns the detailed help for gesta recover.
@@ -29,10 +29,11 @@ cannot silently skip the events that replace the lost ones.
 
 - The cluster gets a new ID. Old nodes that return with their data, and clients that use those nodes, are rejected.
 
-This command and the next start fail while another node of the cluster is reachable, because two clusters would then serve different
-events at the same offsets. If a majority of the nodes can still run, start them instead.
+While another node of the old cluster is reachable, this command fails and the recovered node refuses to start, because two clusters
+would then serve different events at the same offsets. If a majority of the nodes can still run, start them instead of recovering.
 
-A directory contains only the shards that had a replica on its node. If any are missing, the command lists them and fails.
+A directory contains only the shards that had a replica on its node. If any are missing, the command lists them and fails, unless you
+pass --allow-missing-shards.
 
 Use the directory of the node with the longest log ("gesta check" shows the last offset), and keep the other directories until you have
 confirmed that nothing is missing.`

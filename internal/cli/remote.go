@@ -17,7 +17,7 @@ type remote struct {
 	Addr      []string      `name:"addr" env:"GESTA_ADDR" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"Comma-separated gRPC addresses of the servers (default 127.0.0.1:7070)."`
 	TLS       bool          `name:"tls" help:"Connect with TLS and verify the server's certificate."`
 	TLSCA     string        `name:"tls-ca" env:"GESTA_TLS_CA" placeholder:"FILE" help:"PEM file of CA certificates to trust. Implies --tls."`
-	TokenFile string        `name:"token-file" placeholder:"FILE" help:"File that contains the authentication token; an alternative to GESTA_TOKEN. By default, the token saved by gesta login is used or, for a local server, the admin.token file in GESTA_DATA, ./gesta-data, ./gesta-dev or /var/lib/gesta."`
+	TokenFile string        `name:"token-file" placeholder:"FILE" help:"File that contains the authentication token; an alternative to GESTA_TOKEN. If neither is set, the token saved by gesta login is used. If there is none and the server is local, its admin.token file is read from the directory in GESTA_DATA, ./gesta-data, ./gesta-dev or /var/lib/gesta."`
 	Timeout   time.Duration `name:"timeout" default:"10s" placeholder:"DURATION" help:"Time limit for a request, including retries (default 10s). Imports and --follow retry indefinitely unless this flag is set."`
 }
 
@@ -73,7 +73,7 @@ func tlsConfigWithCA(file string) (*tls.Config, error) {
 	}
 	roots := x509.NewCertPool()
 	if !roots.AppendCertsFromPEM(pem) {
-		return nil, errs.New(errs.Invalid, "%s does not contain a PEM certificate", file).With("field", "tls-ca")
+		return nil, errs.New(errs.Invalid, "%s does not contain a PEM certificate; pass a file of CA certificates to --tls-ca", file).With("field", "tls-ca")
 	}
 	return &tls.Config{MinVersion: tls.VersionTLS12, RootCAs: roots}, nil
 }

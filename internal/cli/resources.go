@@ -19,9 +19,9 @@ type applyCmd struct {
 	remote `embed:""`
 	output `embed:""`
 	DryRun bool     `name:"dry-run" help:"Preview the changes without applying them, and test expressions against the latest events."`
-	Expect *uint64  `name:"expect" placeholder:"N" help:"Apply only if the cluster-wide resource version is N (see gesta history), for optimistic concurrency control."`
+	Expect *uint64  `name:"expect" placeholder:"N" help:"Apply only if no resource has changed since resource version N (optimistic concurrency control). Every apply or dry run prints the latest version, which is one counter for all resources."`
 	Force  bool     `name:"force" help:"Apply even if a preflight check fails, for example because a secret is missing or an external system is unreachable."`
-	Now    bool     `name:"now" help:"Enforce the retention policies in these files immediately, skipping the one-hour grace period and any delay caused by a clock jump."`
+	Now    bool     `name:"now" help:"Enforce the retention policies in these files immediately. By default, a new or stricter policy takes effect after one hour, and age-based deletion is delayed after a jump of the system clock."`
 	Files  []string `arg:"" name:"file" help:"Resource files, directories of .yaml, .yml and .json files, or - for standard input."`
 }
 
@@ -31,7 +31,8 @@ func (applyCmd) Help() string {
 schemas (including migrations for upcasting), access rules (RBAC) and OIDC issuers.
 
 All files are applied atomically. Each resource is replaced as a whole, so omitted fields return to their defaults. Resources that do
-not appear in the files are unchanged. Files that a schema references with @ are uploaded too, along with the files they reference.
+not appear in the files are unchanged. If a schema refers to a file as @PATH, that file is uploaded too, along with any
+files that it references.
 
 Examples:
 
@@ -57,7 +58,7 @@ type rollbackCmd struct {
 	remote `embed:""`
 	output `embed:""`
 	DryRun bool    `name:"dry-run" help:"Preview the changes without applying them."`
-	Expect *uint64 `name:"expect" placeholder:"N" help:"Roll back only if the cluster-wide resource version is N (see gesta history)."`
+	Expect *uint64 `name:"expect" placeholder:"N" help:"Roll back only if no resource has changed since resource version N, as printed by the last apply or dry run."`
 	Kind   string  `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
 	Name   string  `arg:"" name:"name" help:"Resource name."`
 	Change uint64  `arg:"" name:"version" optional:"" help:"Version to restore, as shown by gesta history (default: the previous version)."`
@@ -65,8 +66,8 @@ type rollbackCmd struct {
 
 type deleteCmd struct {
 	remote `embed:""`
-	Expect *uint64 `name:"expect" placeholder:"N" help:"Delete only if the cluster-wide resource version is N (see gesta history)."`
-	Force  bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot behind; or delete a schema whose migrations are in use, after which events are read as stored."`
+	Expect *uint64 `name:"expect" placeholder:"N" help:"Delete only if no resource has changed since resource version N, as printed by the last apply or dry run."`
+	Force  bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot in the upstream database. For a schema, delete it even if its migrations are in use; readers then get events as they were written, without conversion."`
 	Kind   string  `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
 	Name   string  `arg:"" name:"name" help:"Resource name."`
 }

@@ -19,7 +19,7 @@ type sendCmd struct {
 	Data    *string `arg:"" name:"data" optional:"" help:"Command data, as JSON or text. Use @FILE to read a file, - to read standard input, or @@ for a literal leading @."`
 
 	ID          string   `name:"id" placeholder:"ID" help:"Command ID, for idempotency: a retry with the same ID is not executed twice (default: a random ID)."`
-	Expect      string   `name:"expect" default:"any" placeholder:"N|none|any" help:"Expected revision, for optimistic concurrency control: execute only if the entity is at revision N or has no events (none) (default any)."`
+	Expect      string   `name:"expect" default:"any" placeholder:"N|none|any" help:"Expected revision, for optimistic concurrency control: execute only if the entity is at revision N or has no events (none). The default, any, skips the check."`
 	State       bool     `name:"state" help:"Also print the entity's resulting state."`
 	Meta        []string `name:"meta" sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the events. Repeatable."`
 	ContentType string   `name:"content-type" placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
@@ -93,7 +93,7 @@ func (c *sendCmd) Run(a *app) error {
 		a.note("duplicate command ID: showing the result of the original execution")
 	}
 	if outcome.Overtaken {
-		a.note("another Kafka producer wrote to this key first: the event was written after its records, at revision %d", outcome.Revision)
+		a.note("another Kafka producer wrote to this key first: the event was written after that producer's records, at revision %d", outcome.Revision)
 	}
 	if c.json() {
 		return a.printJSON(c.toJSON(command, outcome))

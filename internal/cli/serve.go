@@ -27,7 +27,7 @@ type serveCmd struct {
 
 // Help returns the detailed help for gesta serve.
 func (serveCmd) Help() string {
-	return `Each setting can be set in the configuration file, in an environment variable (GESTA_ followed by its uppercase name), or with a flag.
+	return `Each setting can be set in the configuration file (tls.cert), in an environment variable (GESTA_TLS_CERT), or with a flag (--tls-cert).
 On Ctrl-C or SIGTERM, the server shuts down gracefully, waiting up to --drain-timeout for in-flight requests. A second signal stops it
 immediately.`
 }

@@ -17,14 +17,14 @@ type subscriptionsCmd struct {
 	Resume   subscriptionsResumeCmd   `cmd:"" name:"resume" help:"Resume a paused subscription, or one that stopped on an error."`
 	Restart  subscriptionsRestartCmd  `cmd:"" name:"restart" help:"Reset offsets: move the checkpoint and redeliver events from there."`
 	Rebuild  subscriptionsRebuildCmd  `cmd:"" name:"rebuild" help:"Rebuild a projection (read model) while its table stays in use."`
-	Skip     subscriptionsSkipCmd     `cmd:"" name:"skip" help:"Skip an event that cannot be delivered."`
+	Skip     subscriptionsSkipCmd     `cmd:"" name:"skip" help:"Skip one failing event, identified by its stream and revision or by --lane."`
 	Replay   subscriptionsReplayCmd   `cmd:"" name:"replay" help:"Redeliver parked events from the dead-letter queue."`
 	Wait     subscriptionsWaitCmd     `cmd:"" name:"wait" help:"Wait until a subscription has processed a position (read-your-writes)."`
 }
 
 // laneFlag provides --lane, which selects one lane of a subscription.
 type laneFlag struct {
-	Lane *uint32 `name:"lane" placeholder:"N" help:"Select only this lane (a unit of parallel delivery)."`
+	Lane *uint32 `name:"lane" placeholder:"N" help:"Limit the command to this lane (a unit of parallel delivery, numbered from 0). By default, it applies to all lanes."`
 }
 
 // selects reports whether the flag selects the given lane. Without the flag, every lane is selected.
@@ -55,15 +55,15 @@ type subscriptionsPauseCmd struct {
 
 type subscriptionsResumeCmd struct {
 	laneFlag          `embed:""`
-	WithPolicy        bool `name:"with-policy" help:"Start applying the on_error policy. Until then, a subscription created by gesta import-journal retries failed events indefinitely."`
+	WithPolicy        bool `name:"with-policy" help:"Start applying the subscription's on_error policy. Needed only for a subscription created by gesta import-journal, which ignores its policy and retries failed events indefinitely until you pass this flag."`
 	namedSubscription `embed:""`
 }
 
 type subscriptionsRestartCmd struct {
 	From              string  `name:"from" default:"start" placeholder:"POINT" help:"Position to restart from, in any format that gesta read --from accepts (default start)."`
-	Shard             *uint32 `name:"shard" placeholder:"N" help:"Restart only this shard."`
+	Shard             *uint32 `name:"shard" placeholder:"N" help:"Restart only this shard (default: all of the subscription's shards)."`
 	laneFlag          `embed:""`
-	Emptied           bool `name:"emptied" help:"Confirm that the subscription is paused and that the tables written by its custom SQL statements have since been emptied. Otherwise events would be applied twice."`
+	Emptied           bool `name:"emptied" help:"Confirm that you have paused the subscription and then emptied the tables that it writes. Required to rewind a subscription that runs custom SQL (statements), which would otherwise apply events twice."`
 	Yes               bool `name:"yes" help:"Confirm the restart. Without this flag, the command only reports how many events would be redelivered."`
 	namedSubscription `embed:""`
 }
@@ -81,20 +81,20 @@ func (subscriptionsRebuildCmd) Help() string {
 }
 
 type subscriptionsSkipCmd struct {
-	Lane              *uint32 `name:"lane" placeholder:"N" help:"Skip whichever event is failing in this lane, instead of naming an event."`
+	Lane              *uint32 `name:"lane" placeholder:"N" help:"Skip the event that is failing in this lane, instead of naming a stream and revision. Lanes are numbered from 0. If several of the lane's events are failing, name one instead."`
 	namedSubscription `embed:""`
-	Stream            string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY, as shown by gesta subscriptions describe."`
-	Revision          uint64 `arg:"" name:"revision" optional:"" help:"Revision of the failing event. No other event is skipped."`
+	Stream            string `arg:"" name:"stream" optional:"" help:"Stream of the failing event as TOPIC/KEY, as shown by gesta subscriptions describe. Required unless --lane is set."`
+	Revision          uint64 `arg:"" name:"revision" optional:"" help:"Revision of the failing event, as shown by gesta subscriptions describe. Required with a stream: if it is omitted or does not match, the command fails and skips nothing."`
 }
 
 type subscriptionsReplayCmd struct {
 	namedSubscription `embed:""`
-	Stream            string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY. Omit it to replay all parked events."`
+	Stream            string `arg:"" name:"stream" optional:"" help:"Stream whose parked events to replay, as TOPIC/KEY. Omit it to replay all parked events."`
 }
 
 type subscriptionsWaitCmd struct {
 	namedSubscription `embed:""`
-	Position          string `name:"position" placeholder:"TOKEN" help:"Position token returned by an append or a read (default: the end of the log)."`
+	Position          string `name:"position" placeholder:"TOKEN" help:"Position to wait for, as a token returned by an append or a read (default: the current end of the log)."`
 }
 
 // Help returns the detailed help for gesta subscriptions wait.
@@ -152,7 +152,7 @@ func (c *subscriptionsDescribeCmd) Run(a *app) error {
 		}
 		lanes = slices.DeleteFunc(lanes, func(l client.SubscriptionLane) bool { return !c.selects(l.Lane) })
 		if len(lanes) == 0 && c.Lane != nil {
-			return errs.New(errs.NotFound, "subscription %s has no lane %d", c.Name, *c.Lane)
+			return errs.New(errs.NotFound, "subscription %s has no lane %d; omit --lane to see all lanes", c.Name, *c.Lane)
 		}
 		if c.json() {
 			return a.printJSON(lanes)

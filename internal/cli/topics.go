@@ -14,7 +14,7 @@ type topicsCmd struct {
 	Describe topicsDescribeCmd `cmd:"" name:"describe" help:"Show a topic's shards, event count, and retention and compaction status."`
 	Counts   topicsCountsCmd   `cmd:"" name:"counts" help:"Show a histogram of a topic's events over time."`
 	Create   topicsCreateCmd   `cmd:"" name:"create" help:"Create a topic. Topics are also created automatically on the first append."`
-	Delete   topicsDeleteCmd   `cmd:"" name:"delete" help:"Delete a topic. A topic that has events requires --with-events."`
+	Delete   topicsDeleteCmd   `cmd:"" name:"delete" help:"Delete a topic. To delete a topic that has events, pass --with-events."`
 }
 
 // Help returns the detailed help for gesta topics list.

@@ -24,13 +24,13 @@ func messageRows() []Row {
 			Reason: "a commit is written and replicated as one Raft entry, which delays other writes to its shard"},
 			func(l *Limits) *int { return &l.CommitBytes }),
 		field(Row{Name: "commit_events", What: "maximum number of events per commit", Unit: Count, Default: 4096, Min: 1, Max: 65536,
-			Reason: "validating each event of a commit blocks the shard"},
+			Reason: "other writes to the shard wait while the events of a commit are validated"},
 			func(l *Limits) *int { return &l.CommitEvents }),
 		field(Row{Name: "commit_streams", What: "maximum number of streams per commit", Unit: Count, Default: 256, Min: 1, Max: 4096,
 			Reason: "validating a commit may need one index read per stream"},
 			func(l *Limits) *int { return &l.CommitStreams }),
 		field(Row{Name: "entry_bytes", What: "maximum size of a batch of commits in one Raft entry", Unit: Bytes, Default: 1 * MiB, Min: 4 * KiB, Max: 64 * MiB,
-			Reason: "a larger batch would add more latency than it saves work; a single commit may exceed it"},
+			Reason: "larger batches would add latency for little gain in throughput; a single commit may exceed this limit"},
 			func(l *Limits) *int { return &l.EntryBytes }),
 		field(Row{Name: "key_bytes", What: "maximum length of a key", Unit: Bytes, Default: 1 * KiB, Min: 64, Max: 4 * KiB,
 			Reason: "keys are stored in full with every event and in the index"},
@@ -68,11 +68,11 @@ func messageRows() []Row {
 // storeRows returns the limits on a node's storage and memory.
 func storeRows() []Row {
 	return []Row{
-		field(Row{Name: "segment_bytes", What: "size at which a segment file is sealed; recorded in each shard's first segment", Unit: Bytes, Default: 64 * MiB, Min: 4 * MiB, Max: 1 * GiB,
-			Reason: "the unit of sealing, indexing and transfer; at least 4 × the largest entry, to limit unused space"},
+		field(Row{Name: "segment_bytes", What: "size at which a segment file is sealed and a new one is started. A shard keeps the value that it was created with, so a change affects only new shards", Unit: Bytes, Default: 64 * MiB, Min: 4 * MiB, Max: 1 * GiB,
+			Reason: "a segment is sealed, indexed and copied between nodes as a whole; it must be at least 4 times the largest Raft entry, so that little space is left unused at its end"},
 			func(l *Limits) *int64 { return &l.SegmentBytes }),
 		field(Row{Name: "uncommitted_bytes", What: "maximum size of the data that is proposed but not yet committed, per shard", Unit: Bytes, Default: 64 * MiB, Min: 1 * MiB, Max: 1 * GiB,
-			Reason: "bounds the memory that a partitioned leader uses before it returns busy"},
+			Reason: "bounds the memory that a leader uses while it cannot reach a quorum; beyond the limit, appends fail with busy"},
 			func(l *Limits) *int64 { return &l.UncommittedBytes }),
 		field(Row{Name: "in_flight_bytes", What: "maximum total size of in-flight requests, per connection", Unit: Bytes, Default: 16 * MiB, Min: 64 * KiB, Max: 1 * GiB,
 			Reason: "keeps one client from exhausting memory; above the limit, the server stops reading from the connection"},
@@ -84,13 +84,13 @@ func storeRows() []Row {
 			Reason: "every node holds all topics in memory; use keys for high-cardinality data"},
 			func(l *Limits) *int { return &l.Topics }),
 		field(Row{Name: "heads_cache_bytes", What: "maximum size of the cache of current stream revisions", Unit: Bytes, Default: 128 * MiB, Min: 64 * KiB, Max: 64 * GiB,
-			Reason: "a hit saves an index read before a conditional append"},
+			Reason: "a cache hit saves an index read when an append's expected revision is checked"},
 			func(l *Limits) *int64 { return &l.HeadsCacheBytes }),
 		field(Row{Name: "block_cache_bytes", What: "maximum size of the cache of index blocks", Unit: Bytes, Default: 64 * MiB, Min: 1 * MiB, Max: 64 * GiB,
-			Reason: "allocated on the Go heap; other blocks are served from the page cache"},
+			Reason: "this cache is allocated on the Go heap; blocks that do not fit are read through the operating system's page cache"},
 			func(l *Limits) *int64 { return &l.BlockCacheBytes }),
 		field(Row{Name: "entity_cache_bytes", What: "maximum size of the cache of the events and states of hot entities", Unit: Bytes, Default: 256 * MiB, Min: 1 * MiB, Max: 64 * GiB,
-			Reason: "a hit saves loading an entity before a decision"},
+			Reason: "a cache hit saves loading an entity from the log before its handler processes a command"},
 			func(l *Limits) *int64 { return &l.EntityCacheBytes }),
 	}
 }
@@ -98,10 +98,10 @@ func storeRows() []Row {
 // windowRows returns the limits of the deduplication window.
 func windowRows() []Row {
 	return []Row{
-		field(Row{Name: "id_window_events", What: "maximum number of events in the deduplication window", Unit: Count, Default: 10_000_000, Min: 1000, Max: 1_000_000_000,
+		field(Row{Name: "id_window_events", What: "maximum number of events in a shard's deduplication window. A shard keeps the value that it was created with, so a change affects only new shards", Unit: Count, Default: 10_000_000, Min: 1000, Max: 1_000_000_000,
 			Reason: "the index stores every ID in the window; the window ends at this limit or id_window, whichever comes first"},
 			func(l *Limits) *int64 { return &l.IDWindowEvents }),
-		field(Row{Name: "id_window", What: "maximum duration of the deduplication window", Unit: Duration, Default: int64(24 * time.Hour), Min: int64(time.Second), Max: int64(366 * 24 * time.Hour),
+		field(Row{Name: "id_window", What: "maximum duration of the deduplication window. A shard keeps the value that it was created with, so a change affects only new shards", Unit: Duration, Default: int64(24 * time.Hour), Min: int64(time.Second), Max: int64(366 * 24 * time.Hour),
 			Reason: "should exceed how long clients retry; the window ends at this limit or id_window_events, whichever comes first"},
 			func(l *Limits) *time.Duration { return &l.IDWindow }),
 	}

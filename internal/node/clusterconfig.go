@@ -52,7 +52,7 @@ func clusterFields() []Field {
 			func(c *Config) *string { return &c.Cluster.Join }),
 		boolean(Field{Name: "join_wait", Default: "false", Help: "wait to be admitted with gesta cluster add instead of joining automatically"},
 			func(c *Config) *bool { return &c.Cluster.JoinWait }),
-		text(Field{Name: "discover", Kind: Text, Range: "static:…, dns:…, srv:… or kubernetes:…", Help: "service discovery method for finding the nodes to join if --join is not set"},
+		text(Field{Name: "discover", Kind: Text, Range: "static:HOST:PORT,…, dns:NAME:PORT, srv:NAME or kubernetes:LABEL=VALUE[,namespace=NAMESPACE][,port=NAME]", Help: "service discovery method for finding the nodes to join if --join is not set"},
 			func(c *Config) *string { return &c.Cluster.Discover }),
 		count(Field{Name: "founders", Default: "0", Range: "0 to 100", Help: "number of nodes, found through --discover or --join, that bootstrap a new cluster. With 0, the node only joins an existing cluster. Applies only to a new data directory"},
 			func(c *Config) *int64 { return &c.Cluster.Founders }),

@@ -52,7 +52,7 @@ func (m *metrics) clusterMetrics() {
 	c.fetched = m.counter("gesta_catch_up_fetched_bytes_total", "Segment bytes fetched from peers for catch-up or repair.")
 	c.served = m.counter("gesta_catch_up_served_bytes_total", "Segment bytes sent to peers.")
 	c.repaired = m.counter("gesta_scrub_repaired_total", "Corrupt segments repaired from another replica.")
-	c.damaged = m.counter("gesta_scrub_damaged_total", "Corruption found by the scrubber that no replica could repair. Counted again on every scrub.")
+	c.damaged = m.counter("gesta_scrub_damaged_total", "Times that the scrubber (the background checksum scan) found corruption that no replica could repair. The same corruption is counted again on every scan.")
 	for _, reason := range []string{"cluster", "addressee", "node", "protocol", "feature", "certificate", "admission"} {
 		c.refused.WithLabelValues(reason)
 	}
@@ -134,14 +134,14 @@ var nodeStates = []string{gateway.NodeReady, gateway.NodeNotReady, gateway.NodeD
 func (m *metrics) clusterGauges(host *cluster.Host, status *clusteradmin.Server) {
 	m.gaugeFunc("gesta_cluster_feature_level", "Active feature level of the cluster.", func() float64 { return float64(host.FeatureLevel()) })
 	m.group([]metricDoc{
-		{Name: "gesta_cluster_nodes", Help: "Cluster members by state, as seen by this node: ready, not_ready, draining, stopping or silent.", Labels: []string{"state"}},
-		{Name: "gesta_cluster_leads", Help: "Raft groups led by a node, including the meta group, as last reported by that node.", Labels: []string{"node"}},
+		{Name: "gesta_cluster_nodes", Help: "Cluster members by state, as seen by this node: ready, not_ready, draining, stopping or silent (no contact for several seconds).", Labels: []string{"state"}},
+		{Name: "gesta_cluster_leads", Help: "Number of Raft groups led by a node, including the meta group, as last reported by that node.", Labels: []string{"node"}},
 		{Name: "gesta_cluster_disk_free_bytes", Help: "Free bytes on a node's data volume, as last reported by that node.", Labels: []string{"node"}},
 		{Name: "gesta_peer_connected", Help: "1 if this node is connected to the peer.", Labels: []string{"node"}},
 		{Name: "gesta_peer_clock_offset_seconds", Help: "Offset of the peer's clock from this node's clock, in seconds. Positive if the peer is ahead.", Labels: []string{"node"}},
 		{Name: "gesta_peer_shortest_round_trip_seconds", Help: "Minimum recent round-trip time to the peer, in seconds.", Labels: []string{"node"}},
 		{Name: "gesta_shard_voters", Help: "Voting replicas of a shard, as last reported by its leader. Shard 0 is the meta group.", Labels: []string{"shard"}},
-		{Name: "gesta_shard_learners", Help: "Non-voting replicas of a shard: those that are catching up, or that would make the number of voters even.", Labels: []string{"shard"}},
+		{Name: "gesta_shard_learners", Help: "Non-voting replicas of a shard: those that are catching up, and those that are not promoted because the number of voters would become even.", Labels: []string{"shard"}},
 		{Name: "gesta_shard_tolerates", Help: "Number of node failures that the shard can currently tolerate without losing quorum; -1 if it has no quorum.", Labels: []string{"shard"}},
 		{Name: "gesta_replica_lag_entries", Help: "Replication lag of a replica in Raft entries. Reported only by the leader.", Labels: []string{"shard", "node"}},
 		{Name: "gesta_replica_lag_seconds", Help: "Replication lag of a replica in whole seconds, capped at 600. Reported only by the leader.", Labels: []string{"shard", "node"}},

@@ -59,7 +59,7 @@ type entityMetrics struct {
 
 func (m *metrics) entityMetrics() {
 	e := &m.entity
-	e.kinds.commands = m.counterVec("gesta_commands_total", "Entity commands and state queries, by result: ok or an error code. In all entity metrics, kind is (other) for kinds that have never had a handler on this node and for kinds beyond the first 100.", "kind", "code")
+	e.kinds.commands = m.counterVec("gesta_commands_total", "Entity commands and state queries, by result: ok or an error code. In all entity metrics, the kind label has the value (other) for entity kinds that have never had a handler on this node, and for kinds beyond the first 100.", "kind", "code")
 	e.repeated = m.counter("gesta_commands_repeated_total", "Duplicate commands that returned their original result.")
 	e.seconds = m.histogram("gesta_command_seconds", "Command latency from arrival to result, in seconds.", latencyBuckets)
 	e.loads = m.histogram("gesta_entity_load_seconds", "Time to load an entity for a handler, in seconds.", latencyBuckets)
@@ -68,8 +68,8 @@ func (m *metrics) entityMetrics() {
 	e.idle, e.budget = forgotten.WithLabelValues("idle"), forgotten.WithLabelValues("budget")
 	e.resets = m.counter("gesta_entity_resets_total", "Times that an entity was reloaded from the log because an append was lost or another writer changed its stream.")
 	e.kinds.faults = m.counterVec("gesta_handler_faults_total", "Handler faults, by cause: an invalid result (result), an error or timeout (failure), or a snapshot that could not be stored (state).", "kind", "what")
-	e.kinds.opened = m.counterVec("gesta_handler_breakers_opened_total", "Times that a circuit breaker opened.", "kind")
-	e.kinds.open = m.gaugeVec("gesta_handler_breakers_open", "Open circuit breakers. Commands fail immediately while a breaker is open.", "kind")
+	e.kinds.opened = m.counterVec("gesta_handler_breakers_opened_total", "Times that a circuit breaker opened after repeated handler failures.", "kind")
+	e.kinds.open = m.gaugeVec("gesta_handler_breakers_open", "Open circuit breakers. A breaker opens after repeated handler failures for one entity or in one handler process; the affected commands then fail immediately.", "kind")
 	e.handlers = m.gauge("gesta_handlers", "Attached handler processes.")
 	e.kinds.init()
 }

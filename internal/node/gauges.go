@@ -55,10 +55,10 @@ func (m *metrics) gauges(s gaugeSources) {
 		emit(0, float64(d.Free))
 		emit(1, float64(d.Floor))
 	})
-	m.gaugeFunc("gesta_index_heads_bytes", "Size of the stream head cache in bytes.", func() float64 { return float64(s.index().HeadsBytes) })
+	m.gaugeFunc("gesta_index_heads_bytes", "Size in bytes of the cache of current stream revisions (limits.heads_cache_bytes).", func() float64 { return float64(s.index().HeadsBytes) })
 	m.gaugeFunc("gesta_index_block_cache_bytes", "Size of the index block cache in bytes.", func() float64 { return float64(s.index().BlockCacheBytes) })
-	m.counterFunc("gesta_index_head_hits_total", "Stream head cache hits.", func() float64 { return float64(s.index().HeadHits) })
-	m.counterFunc("gesta_index_head_misses_total", "Stream head cache misses.", func() float64 { return float64(s.index().HeadMisses) })
+	m.counterFunc("gesta_index_head_hits_total", "Hits in the cache of current stream revisions.", func() float64 { return float64(s.index().HeadHits) })
+	m.counterFunc("gesta_index_head_misses_total", "Misses in the cache of current stream revisions.", func() float64 { return float64(s.index().HeadMisses) })
 	m.counterFunc("gesta_index_block_hits_total", "Index block cache hits.", func() float64 { return float64(s.index().BlockHits) })
 	m.counterFunc("gesta_index_block_misses_total", "Index block cache misses.", func() float64 { return float64(s.index().BlockMisses) })
 	m.counterFunc("gesta_log_freed_bytes_total", "Segment bytes reclaimed by deleting events.", func() float64 { return float64(s.freed()) })
@@ -82,7 +82,7 @@ var shardGauges = []metricDoc{
 	{Name: "gesta_shard_last_index", Help: "Index of the last Raft entry stored on this node.", Labels: byShard},
 	{Name: "gesta_shard_commit_index", Help: "Index of the last Raft entry known to be committed.", Labels: byShard},
 	{Name: "gesta_shard_applied_index", Help: "Index of the last applied Raft entry. Entries between it and the commit index are not yet visible to readers.", Labels: byShard},
-	{Name: "gesta_shard_index_lag_entries", Help: "Committed Raft entries that have not been applied to the index yet.", Labels: byShard},
+	{Name: "gesta_shard_index_lag_entries", Help: "Committed Raft entries whose events have not been added to the shard's lookup index yet.", Labels: byShard},
 	{Name: "gesta_shard_last_offset", Help: "Offset of the latest readable event.", Labels: byShard},
 	{Name: "gesta_shard_segments", Help: "Number of log segments.", Labels: byShard},
 	{Name: "gesta_shard_unsealed_segments", Help: "Unsealed segments: the active segment, and full segments whose index is still being built.", Labels: byShard},

@@ -78,11 +78,11 @@ func httpTimeouts() []Field {
 func httpFields() []Field {
 	sources := text(Field{Name: "cors_origins", Kind: Text, List: true, Range: "comma-separated origins such as https://example.org, or * for all",
 		Help:   "origins that may call the HTTP API from a browser (CORS)",
-		Reason: "allowing none prevents websites from reaching a server on the user's own machine"},
+		Reason: "allowing no origins by default prevents websites from reaching a server on the user's own machine"},
 		func(c *Config) *string { return &c.Web.CORSOrigins })
 	hosts := text(Field{Name: "http_hosts", Kind: Text, List: true, Range: "comma-separated host names such as gesta.example.org",
 		Help:   "host names that browsers may use, in addition to IP addresses and localhost, to reach a loopback-only node in permissive mode",
-		Reason: "allowing none prevents DNS rebinding attacks"},
+		Reason: "allowing no other names by default prevents DNS rebinding attacks"},
 		func(c *Config) *string { return &c.Web.Hosts })
 	metrics := boolean(Field{Name: "metrics_private", Default: "false", Help: "require the observe permission for /metrics when access control is enabled",
 		Reason: "Prometheus usually scrapes without credentials"},

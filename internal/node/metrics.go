@@ -81,7 +81,7 @@ func (m *metrics) gatewayMetrics() {
 	for _, row := range errs.Table() {
 		m.appends[row.Code] = calls.WithLabelValues(string(row.Code))
 	}
-	m.appendEvents = m.counter("gesta_append_events_total", "Events in successful appends, including duplicates.")
+	m.appendEvents = m.counter("gesta_append_events_total", "Events in successful appends, including those of retries that were deduplicated and not stored again.")
 	m.appendBytes = m.counter("gesta_append_bytes_total", "Stored size in bytes of the events in successful appends.")
 	m.appendSeconds = m.histogram("gesta_append_seconds", "Append latency from arrival to result, in seconds.", latencyBuckets)
 	m.reads = m.counter("gesta_reads_total", "Reads started.")
@@ -116,8 +116,8 @@ func (m *metrics) logMetrics() {
 }
 
 func (m *metrics) indexMetrics() {
-	m.indexBuild = m.histogram("gesta_index_build_seconds", "Time to build the index table of a sealed segment, in seconds.", latencyBuckets)
-	m.indexIngest = m.histogram("gesta_index_ingest_seconds", "Time to ingest a segment's table into the index, in seconds.", latencyBuckets)
+	m.indexBuild = m.histogram("gesta_index_build_seconds", "Time to build the index file of a sealed segment, in seconds.", latencyBuckets)
+	m.indexIngest = m.histogram("gesta_index_ingest_seconds", "Time to add a sealed segment's index file to the shard's index, in seconds.", latencyBuckets)
 	m.indexDiscarded = m.counter("gesta_index_discarded_total", "Times that an unusable index was discarded and rebuilt.")
 	m.workerPanics = m.counter("gesta_worker_panics_total", "Panics in background workers on a shard's leader. The worker restarts at the next leader change.")
 }

@@ -48,11 +48,11 @@ func (n *Node) startRetention(o *options) {
 }
 
 func (m *metrics) retentionMetrics(r *retention.Retention) {
-	m.gaugeFunc("gesta_keep_held_bytes", "Bytes of expired events whose deletion is blocked by another topic or a retention hold, on shards led by this node.", func() float64 {
+	m.gaugeFunc("gesta_keep_held_bytes", "Bytes of expired events that cannot be deleted yet, because of a retention hold or because they share segments with events that another topic retains. Covers the shards that this node leads.", func() float64 {
 		bytes, _ := r.Held()
 		return float64(bytes)
 	})
-	m.gaugeFunc("gesta_keep_hold_used_ratio", "Largest fraction of a retention hold used by any reader. At 1, the events are deleted even though the reader has not processed them.", func() float64 {
+	m.gaugeFunc("gesta_keep_hold_used_ratio", "Largest fraction of a retention hold's time limit that any lagging reader has used up. At 1, the expired events are deleted even though the reader has not processed them.", func() float64 {
 		_, used := r.Held()
 		return used
 	})

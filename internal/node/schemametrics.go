@@ -10,7 +10,7 @@ var bySchema = []string{"schema"}
 
 var schemaDocs = []metricDoc{
 	{Name: "gesta_schema_misfits_total", Kind: "counter", Labels: bySchema,
-		Help: "Events that violated their schema but were accepted in observe mode, since this node became leader. Enforce mode would reject them."},
+		Help: "Events that violated their schema but were accepted in observe mode, since this node became leader. A schema in enforce mode would reject them."},
 	{Name: "gesta_schema_refused_total", Kind: "counter", Labels: bySchema,
 		Help: "Events rejected because they violated their schema, or because the topic requires a schema and their type has none."},
 }

@@ -14,7 +14,7 @@ var bySource = []string{"source"}
 // sourceDocs lists the source metrics in the order of sourceSum.values, followed by the state gauge.
 var sourceDocs = []metricDoc{
 	{Name: "gesta_source_lag_seconds", Labels: bySource,
-		Help: "Replication lag: time from the latest change's upstream commit to its commit in Gesta or, while the source is failing, time without progress."},
+		Help: "Replication lag: the time between the upstream commit of the latest change and its commit in Gesta. While the source is failing, it is the time since the source last made progress."},
 	{Name: "gesta_source_lag_bytes", Labels: bySource,
 		Help: "Replication lag in bytes of the upstream log."},
 	{Name: "gesta_source_held_bytes", Labels: bySource,
@@ -24,7 +24,7 @@ var sourceDocs = []metricDoc{
 	{Name: "gesta_source_refused_total", Kind: "counter", Labels: bySource,
 		Help: "Upstream changes that could not be converted to events. Each is recorded as an event of type gesta.refused."},
 	{Name: "gesta_source_state", Labels: []string{"source", "state"},
-		Help: "Source workers by state, one for each shard that the source writes to."},
+		Help: "Number of the source's workers in each state: running, starting, retrying, stopped or paused. A source has one worker for each shard that it writes to."},
 }
 
 var sourceStates = []string{source.Running, source.Starting, source.Retrying, source.Stopped, source.Paused}

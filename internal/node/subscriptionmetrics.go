@@ -35,9 +35,9 @@ var subscriptionDocs = []metricDoc{
 	{Name: "gesta_subscription_skipped_total", Kind: "counter", Labels: bySubscription,
 		Help: "Events skipped by an operator or by the on_error policy."},
 	{Name: "gesta_subscription_unanswered_total", Kind: "counter", Labels: bySubscription,
-		Help: "Events for which the filter expression could not be evaluated, for example because of a missing field."},
+		Help: "Events for which the filter expression could not be evaluated, for example because of a missing field. These events are not delivered."},
 	{Name: "gesta_subscription_state", Labels: []string{"subscription", "state"},
-		Help: "Subscription lanes by state, one or more per shard."},
+		Help: "Number of the subscription's lanes in each state: running, starting, retrying, stopped or paused. A subscription has one or more lanes per shard."},
 }
 
 var subscriptionStates = []string{subscription.Running, subscription.Starting, subscription.Retrying, subscription.Stopped, subscription.Paused}

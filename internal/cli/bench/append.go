@@ -75,7 +75,7 @@ func (c *AppendConfig) setDefaults() error {
 		return invalid("duration must be positive, not %v", c.Duration)
 	}
 	if c.Expect && c.Streams < c.Concurrency {
-		return invalid("expected revisions require at least one stream per caller: got %d streams for %d callers", c.Streams, c.Concurrency)
+		return invalid("--expect requires at least one stream per writer, but --streams is %d and --concurrency is %d", c.Streams, c.Concurrency)
 	}
 	if c.Concurrency >= 1<<(64-workerShift) {
 		return invalid("concurrency must be below %d", 1<<(64-workerShift))

@@ -52,7 +52,7 @@ func (c *FilterConfig) setDefaults() error {
 		}
 	}
 	if c.Events < c.Topics {
-		return invalid("%d events are too few for %d topics", c.Events, c.Topics)
+		return invalid("%d events are too few for %d topics; raise --events or lower --topics", c.Events, c.Topics)
 	}
 	return nil
 }

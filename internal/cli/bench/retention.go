@@ -67,7 +67,7 @@ func Keep(ctx context.Context, cfg KeepConfig) (KeepResult, error) {
 	r.Left = after.Events
 	r.Minute = uint64(min(time.Minute, end.at).Seconds() * r.EventsPerSecond * float64(cfg.Size+perEvent))
 	if err == nil && r.Most == 0 && r.Failed == 0 {
-		return r, invalid("writing %d events took only %.1f s, too short to sample the log size; write more data", r.Events, r.Seconds)
+		return r, invalid("writing %d events took only %.1f s, too short to sample the log size; raise --events or --size", r.Events, r.Seconds)
 	}
 	r.Verified = r.Failed == 0 && r.Most > 0 && r.Most <= r.Limit+r.Limit/2+r.Minute
 	return r, err

@@ -69,7 +69,7 @@ func (j *Journal) compareEntities(ctx context.Context, p *Plan, log Log) (n int6
 			return n, err
 		}
 		if !more || there.ID != id || there.Revision != uint64(revision) {
-			return n, mismatchError("entity %q is at revision %d in the journal, but the server's next entity is %q at revision %d", id, revision, there.ID, there.Revision)
+			return n, mismatchError("entity %q is at revision %d in the journal, but the server's next entity is %q at revision %d (both lists are compared in ID order)", id, revision, there.ID, there.Revision)
 		}
 		n++
 	}
