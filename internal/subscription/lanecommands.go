@@ -34,12 +34,26 @@ func (m *Subscriptions) Skip(ctx context.Context, name string, at HoldKey, revis
 
 // SkipFailing skips whichever event is failing in the lane.
 func (m *Subscriptions) SkipFailing(ctx context.Context, name string, lane uint32) error {
-	return m.applyToAny(ctx, name, &lane, func(r *laneRunner) error {
+	skipped := false
+	err := m.applyToAny(ctx, name, &lane, func(r *laneRunner) error {
 		if r.sub.paused {
 			return errs.New(errs.NotFound, "lane %d of subscription %s is paused and has no failing event to skip", lane, name)
 		}
-		return r.executeOnce(ctx, func(c *Core) error { return c.SkipFailing(time.Now()) })
+		err := r.executeOnce(ctx, func(c *Core) error { return c.SkipFailing(time.Now()) })
+		skipped = skipped || err == nil
+		return err
 	})
+	if err != nil && skipped {
+		return partlyApplied(err)
+	}
+	return err
+}
+
+// partlyApplied returns the error for a skip that succeeded on one shard and failed on another. Its code keeps clients
+// from retrying, which would skip a further event.
+func partlyApplied(cause error) error {
+	return errs.New(errs.UnknownOutcome, "an event was skipped on one shard, but the command failed on another (%v); "+
+		"check `gesta subscriptions describe` before you repeat it", cause)
 }
 
 // executeOnce is like execute, for a command that must not be repeated on the next worker once it has been applied.

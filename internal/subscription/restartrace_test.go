@@ -165,3 +165,31 @@ func TestOneStreamOnSeveralNodes(t *testing.T) {
 		}
 	})
 }
+
+// TestSkipFailingIsNotRetried checks that no result invites a retry once an event may have been skipped. The retry
+// would skip the next failing event.
+func TestSkipFailingIsNotRetried(t *testing.T) {
+	skipped := Answer{Body: appendShards(nil, []uint32{1})}
+	failed := func(code errs.Code) Answer { return Answer{Err: errs.New(code, "failed")} }
+	for name, c := range map[string]struct {
+		peers   []Answer
+		unknown bool
+	}{
+		"nothing fails on the other shard": {[]Answer{skipped, failed(errs.NotFound)}, false},
+		"the other leader is unreachable":  {[]Answer{skipped, failed(errs.Unavailable)}, false},
+		"the other leader is busy":         {[]Answer{skipped, failed(errs.Busy)}, true},
+		"the skip is unconfirmed":          {[]Answer{failed(errs.Unavailable), failed(errs.UnknownOutcome)}, true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			store, topics := newMemStore(), &fakeTopics{}
+			topics.set(map[string][]uint32{"orders": {1, 2}})
+			declare(store, "mails", mails)
+			s, _ := placed(t, store, topics)
+			s.others = func(context.Context, string, []byte) []Answer { return c.peers }
+			_, err := s.SkipEvent(t.Context(), &gestav1.SkipEventRequest{Name: "mails", Lane: new(uint32)})
+			if c.unknown && errs.CodeOf(err) != errs.UnknownOutcome || !c.unknown && err != nil {
+				t.Errorf("%s: got %v, want an unknown outcome: %v", name, err, c.unknown)
+			}
+		})
+	}
+}

@@ -109,15 +109,23 @@ func broadcast[A any, PA message[A], Q namedRequest](ctx context.Context, s *Ser
 		switch errs.CodeOf(o.Err) {
 		case errs.NotFound:
 			continue
-		case errs.Unavailable, errs.UnknownOutcome:
+		case errs.Unavailable:
 			unreachable = cmp.Or(unreachable, o.Err)
+			continue
+		case errs.UnknownOutcome: // takes precedence, because a client would retry after Unavailable
+			unreachable = o.Err
 			continue
 		}
 		a := PA(new(A))
 		failed := o.unmarshal(a, &led)
-		err, all = cmp.Or(err, failed), append(all, a)
+		if err = cmp.Or(err, failed); failed == nil {
+			all = append(all, a)
+		}
 	}
-	if err == nil && (len(all) == 0 || !targetsOneStream(q)) {
+	if _, skips := any(q).(*gestav1.SkipEventRequest); skips && err != nil && len(all) > 0 {
+		return nil, partlyApplied(err)
+	}
+	if err == nil && (len(all) == 0 || !completeOnceApplied(q)) {
 		err = checkCoverage(q, read, led)
 	}
 	if unreachable != nil && (errs.CodeOf(err) == errs.NoLeader || q.GetName() == "") {
@@ -147,9 +155,12 @@ func (o *Answer) unmarshal(into proto.Message, led *[]uint32) error {
 	return proto.Unmarshal(body, into)
 }
 
-// targetsOneStream reports whether a request concerns a single stream. Such a request is complete once one node has
-// applied it; the nodes that lead the other shards respond with NotFound.
-func targetsOneStream(q namedRequest) bool {
+// completeOnceApplied reports whether a request is complete once one node has applied it, because it concerns a single
+// stream or a lane's failing event. The nodes that lead the other shards respond with NotFound.
+func completeOnceApplied(q namedRequest) bool {
+	if _, skips := q.(*gestav1.SkipEventRequest); skips {
+		return true
+	}
 	stream, is := q.(interface{ GetTopic() string })
 	return is && stream.GetTopic() != ""
 }
