@@ -42,15 +42,15 @@ func (f *Failure) Unwrap() error { return f.panicked }
 func (f *Failure) Error() string {
 	switch {
 	case f.Message == "":
-		return f.FirstRetainedEntry()
+		return f.StoredReason()
 	case f.Code+f.Table+f.Column == "":
 		return f.Message
 	}
-	return f.FirstRetainedEntry() + ": " + f.Message
+	return f.StoredReason() + ": " + f.Message
 }
 
-// FirstRetainedEntry returns the part of the failure that is safe to store: Reason, or else the code, table and column.
-func (f *Failure) FirstRetainedEntry() string {
+// StoredReason returns the part of the failure that is safe to store: Reason, or else the code, table and column.
+func (f *Failure) StoredReason() string {
 	if f.Reason != "" {
 		return f.Reason
 	}

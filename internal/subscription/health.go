@@ -191,7 +191,7 @@ func (c *Core) holdAt(p HoldKey, it *item, f *Failure) bool {
 	if h.Tries++; h.Tries == 1 {
 		h.Since = c.now.UnixMilli()
 	}
-	h.Reason = truncateReason(f.FirstRetainedEntry())
+	h.Reason = truncateReason(f.StoredReason())
 	c.cursor.Holds[p] = h
 	if c.writes.changed(c.now); p.Alone == 0 {
 		it.stream.held = true
