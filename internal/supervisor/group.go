@@ -69,7 +69,7 @@ func (g *Group[K, D, M]) Do(ctx context.Context, key K, f func(M) error) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "timed out waiting for the worker to start (%w); retry", ctx.Err())
+			return errs.New(errs.Unavailable, "timed out waiting for the worker to start or stop (%w); retry", ctx.Err())
 		}
 	}
 }
