@@ -28,13 +28,13 @@ func (r *reconciler) updateDesiredState() error {
 	}
 	leaders := chooseLeaders(shards, members)
 	for i, s := range shards {
-		was := before[i]
+		previous := before[i]
 		s.Leader = leaders[s.Number]
-		s.Pinned = was.Pinned && was.Leader == s.Leader
-		if slices.Equal(was.Replicas, s.Replicas) && was.Leader == s.Leader {
+		s.Pinned = previous.Pinned && previous.Leader == s.Leader
+		if slices.Equal(previous.Replicas, s.Replicas) && previous.Leader == s.Leader {
 			continue
 		}
-		if err := r.roster.meta.PlaceShard(ctx, s, was.Replicas); err != nil {
+		if err := r.roster.meta.PlaceShard(ctx, s, previous.Replicas); err != nil {
 			return err
 		}
 	}

@@ -45,8 +45,8 @@ func (t *healthTracker) Writes(kind string) (state string, version uint32) {
 	return k.state, k.version
 }
 
-// Reads returns the state versions that every handler of a kind can load, across all builds, or nil if the kind is not
-// served.
+// Reads returns the snapshot formats (state versions) that every handler of an entity kind can load, across all builds,
+// or nil if the kind is not served.
 func (t *healthTracker) Reads(kind string) *event.States { return (*t.serving.Load())[kind].reads }
 
 // kindInfo describes the handlers of an entity kind. Only the service that has served the kind the longest counts. Two

@@ -117,9 +117,9 @@ func (t *healthTracker) RecordReport(replica uint64, body []byte, at time.Time) 
 func (t *healthTracker) RecordLink(replica uint64, link Link) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	was := t.peerReports[replica]
-	was.link = link
-	t.peerReports[replica] = was
+	previous := t.peerReports[replica]
+	previous.link = link
+	t.peerReports[replica] = previous
 }
 
 // Nodes returns the cluster's members with their latest health reports.

@@ -225,14 +225,14 @@ func (h *Host) Drain(ctx context.Context) error {
 			switch next := h.leaderManager.successor(&g); {
 			case next != 0:
 				pending++
-				wait.found(g.number)
+				wait.reset(g.number)
 				if h.leaderManager.prepareTransfer(&g) {
 					_ = g.control.Transfer(next)
 				}
 			case g.leads() && g.Members == nil: // a newly elected leader does not know its followers' progress yet
 				pending++
 			case !h.leaderManager.expectsSuccessor(&g):
-			case wait.continues(g.number):
+			case wait.keepWaiting(g.number):
 				pending++
 			default:
 				abandoned = append(abandoned, g.number)

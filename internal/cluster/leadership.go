@@ -94,11 +94,11 @@ func newSuccessorWait(ctx context.Context) *successorWait {
 	return w
 }
 
-// found records that a group has an eligible successor. If the transfer fails, the wait starts again.
-func (w *successorWait) found(group uint32) { delete(w.since, group) }
+// reset clears a group's wait because it has an eligible successor. If the transfer fails, the wait starts again.
+func (w *successorWait) reset(group uint32) { delete(w.since, group) }
 
-// continues records that a group has no eligible successor, and reports whether the leader should keep waiting.
-func (w *successorWait) continues(group uint32) bool {
+// keepWaiting records that a group has no eligible successor, and reports whether the leader should keep waiting.
+func (w *successorWait) keepWaiting(group uint32) bool {
 	if _, waiting := w.since[group]; !waiting {
 		w.since[group] = time.Now()
 	}

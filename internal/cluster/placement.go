@@ -128,15 +128,15 @@ func chooseLeaders(shards []meta.Shard, members []meta.Member) map[uint32]uint64
 	}
 	for _, s := range shards {
 		best, ok := replicaLeadingFewest(s, able, led)
-		was, settled := chosen[s.Number]
+		previous, settled := chosen[s.Number]
 		switch {
 		case !ok:
 		case !settled:
 			chosen[s.Number] = best
 			led[best]++
-		case led[was] > led[best]+1 && !s.Pinned:
+		case led[previous] > led[best]+1 && !s.Pinned:
 			chosen[s.Number] = best
-			led[was]--
+			led[previous]--
 			led[best]++
 		}
 	}

@@ -121,7 +121,8 @@ func (pr *prober) discoverPeers() {
 	_ = retry.Sleep(pr.life.ctx, probeRetryInterval)
 }
 
-// announceTo sends the known peer addresses, including this node's, to the given nodes, and then pauses.
+// announceTo sends the known peer addresses, including this node's, to the given nodes. It then sleeps, which limits
+// the rate of announcements because the reconciler runs only one at a time.
 func (pr *prober) announceTo(ids []uint64) {
 	for _, id := range ids {
 		if addr, known := pr.addrs.Addr(id); known {

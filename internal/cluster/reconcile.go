@@ -164,11 +164,11 @@ func (r *reconciler) register() error { return r.registerWithin(r.life.ctx) }
 // registerWithin writes this node's description to the meta group if it has changed and there is a leader. If the node
 // turns out to have been removed, it reports that instead.
 func (r *reconciler) registerWithin(ctx context.Context) error {
-	was, known := r.roster.meta.Member(r.roster.self)
+	previous, known := r.roster.meta.Member(r.roster.self)
 	now := r.o.Self
 	now.Stopping = r.life.stopping.Load()
-	now.Joined, now.Draining = was.Joined, was.Draining
-	if known && was == now || r.roster.meta.Status().Leader == 0 {
+	now.Joined, now.Draining = previous.Joined, previous.Draining
+	if known && previous == now || r.roster.meta.Status().Leader == 0 {
 		return nil
 	}
 	if node, gone := r.roster.meta.Gone(r.roster.self); gone {

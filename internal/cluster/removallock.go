@@ -73,8 +73,8 @@ func (g *Group) shrinksOnto(id uint64, wanted []uint64) bool {
 
 // isRemovalLocked reports whether a group's membership is frozen. The caller must hold mm.mu.
 func (mm *memberManager) isRemovalLocked(group uint32) bool {
-	s, asked := mm.removalLocks[group]
-	if !asked {
+	s, locked := mm.removalLocks[group]
+	if !locked {
 		return false
 	}
 	if _, gone := mm.roster.meta.Gone(s.id); gone || mm.o.Clock.Now().Sub(s.at) > removalLockTimeout {

@@ -164,7 +164,7 @@ func (nr *nodeRemover) checkGroup(ctx context.Context, number uint32, member met
 	case isOnlyReplica(ms, member.Replica):
 		return errs.New(errs.Conflict, "node %s has the only replica of %s; move it to another node first (gesta shards move). %s", member.Node, groupName(number), quorumLossHint(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
-	case !nr.quorumWithout(ctx, number, ms, member.Replica):
+	case !nr.survivesLossOf(ctx, number, ms, member.Replica):
 		return errs.New(errs.Conflict, "without node %s, %s would lose quorum: too few other voters are reachable and caught up; restore them or add a node first. %s", member.Node, groupName(number), quorumLossHint(number)).
 			With("node", member.Node).With("group", fmt.Sprint(number))
 	}
@@ -224,9 +224,9 @@ func (nr *nodeRemover) requestRemovalLock(ctx context.Context, number uint32, id
 // isOnlyReplica reports whether id is the group's only replica.
 func isOnlyReplica(ms []replica.Member, id uint64) bool { return len(ms) == 1 && ms[0].ID == id }
 
-// quorumWithout reports whether a group has a quorum if the given voter stops participating but remains in the
+// survivesLossOf reports whether a group has a quorum if the given voter stops participating but remains in the
 // configuration. Voters on nodes that were removed earlier do not participate either.
-func (nr *nodeRemover) quorumWithout(ctx context.Context, group uint32, ms []replica.Member, id uint64) bool {
+func (nr *nodeRemover) survivesLossOf(ctx context.Context, group uint32, ms []replica.Member, id uint64) bool {
 	voters, active := 0, 0
 	for _, m := range ms {
 		if m.Learner {

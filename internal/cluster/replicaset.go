@@ -98,13 +98,13 @@ func (rs *replicaSet) mayOpen(number uint32) bool {
 // record.
 func (rs *replicaSet) recordStopped(number uint32, reason error) {
 	rs.mu.Lock()
-	was := rs.stopped[number].reason
+	previous := rs.stopped[number].reason
 	delete(rs.stopped, number)
 	if reason != nil {
 		rs.stopped[number] = openFailure{reason, rs.o.Clock.Now()}
 	}
 	rs.mu.Unlock()
-	if reason != nil && (was == nil || was.Error() != reason.Error()) {
+	if reason != nil && (previous == nil || previous.Error() != reason.Error()) {
 		rs.o.Logger.Error("failed to open shard replica; it stays stopped while the rest of the node continues", "shard", number, "error", reason)
 	}
 }

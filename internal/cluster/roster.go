@@ -186,7 +186,7 @@ func (r *roster) Admit(node string, replica uint64) error {
 	if name, gone := m.Gone(replica); gone {
 		return errs.New(errs.Unavailable, "node %s was removed from the cluster; use another node. It can rejoin as a new node with an empty data directory", name).With("node", name)
 	}
-	if was, ok := r.memberNamed(node); ok && was.Replica != replica {
+	if previous, ok := r.memberNamed(node); ok && previous.Replica != replica {
 		return errs.New(errs.Unavailable, "node %s already exists with a different data directory; remove it first (gesta cluster remove %s), or use a different --node-id", node, node).With("node", node)
 	}
 	return nil

@@ -75,7 +75,7 @@ func (cb *commitBuilder) rejectDecision(b *binding, e *entity, cmd *command, err
 func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decision, w *write) error {
 	stamp := event.Stamp{ID: cmd.id, Time: cmd.call.Received, Metadata: cmd.call.Metadata, Cause: cmd.id}
 	if b.conf.Events != nil {
-		stamp.Declared = b.conf.reads
+		stamp.Declared = b.conf.readsEvent
 	}
 	events, size, err := cb.stamper.Prepare(&stamp, d.Events, d.Delete, w.event[:0], &cb.cfg.Limits)
 	if err != nil {
@@ -112,7 +112,7 @@ func (cb *commitBuilder) snapshotFor(b *binding, e *entity, d *Decision, revisio
 		return nil
 	}
 	switch {
-	case !b.conf.writes(d.State):
+	case !b.conf.producesState(d.State):
 		cb.reportStateMismatch(b, e, d.State)
 		e.snapshotAt = revision // wait a full snapshot interval before trying again
 		return nil
@@ -136,7 +136,7 @@ func (cb *commitBuilder) addEarlierStates(b *binding, d *Decision, w *write) {
 		return
 	}
 	for i := range states {
-		if !b.conf.writes(&states[i]) || checkState(&states[i], &cb.cfg.Limits) != nil {
+		if !b.conf.producesState(&states[i]) || checkState(&states[i], &cb.cfg.Limits) != nil {
 			return
 		}
 	}

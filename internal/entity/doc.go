@@ -30,7 +30,8 @@
 //     nothing, such as a rejection, was based on the current state.
 //   - A duplicate is a retry of a command with the same ID. It gets the outcome of the original.
 //   - A fold, as a noun, is a job that has a handler compute the state at one revision, either for a caller (a
-//     past-state read) or to verify a stored snapshot (a check).
+//     past-state read) or to verify a stored snapshot (a check). The early snapshot is one near the start of a
+//     stream, which a check can recompute cheaply from the first event.
 //   - A fault is an invalid result or a failure of a handler.
 //   - A suspect is a command that may have crashed a handler. It is retried in a task of its own, called its trial. If
 //     it crashes a second handler, it is quarantined: rejected for some time without being sent.

@@ -76,7 +76,7 @@ func (x *executor) advance(e *entity) {
 	}
 	b := x.entities.bindingFor(e)
 	if b == nil {
-		x.await(e)
+		x.awaitHandler(e)
 		return
 	}
 	if err := x.breakers.check(e, b); err != nil {
@@ -105,9 +105,9 @@ func (x *executor) advance(e *entity) {
 	// Otherwise, wait until the decided commands are stored, because a load sees only stored events.
 }
 
-// await handles an entity for which no handler is suitable. It fails the next command if handlers are attached but none
-// supports it, and otherwise makes the entity wait.
-func (x *executor) await(e *entity) {
+// awaitHandler handles an entity for which no handler is suitable. It fails the next command if handlers are attached
+// but none supports it, and otherwise makes the entity wait.
+func (x *executor) awaitHandler(e *entity) {
 	if first := e.queue.first; len(e.kind.bindings) > 0 && !e.kind.supports(first.call.Command) {
 		e.queue.pop()
 		x.commands.end(first, Outcome{}, errNoCommand(e.kind, first.call.Command))

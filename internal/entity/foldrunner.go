@@ -167,7 +167,7 @@ func (fr *foldRunner) loaded(l *LoadRequest) (released bool) {
 		fr.end(f, nil, errs.New(errs.NotFound, "entity %s/%s has no revision %d; its current revision is %d", f.kind.name, f.call.Key, f.revision, got.Revision).With("actual_revision", strconv.FormatUint(got.Revision, 10)))
 	case got.Deleted:
 		fr.end(f, nil, errs.New(errs.Gone, "entity %s/%s was deleted at revision %d", f.kind.name, f.call.Key, got.Base).With("revision", strconv.FormatUint(got.Base, 10)))
-	case l.taskID == 0 && len(got.Events) == 0 && l.binding.conf.writes(got.Carried):
+	case l.taskID == 0 && len(got.Events) == 0 && l.binding.conf.producesState(got.Carried):
 		fr.end(f, &Outcome{Revision: got.Revision, Position: got.Position, State: got.Carried}, nil)
 	default:
 		fr.send(l)
@@ -222,7 +222,7 @@ func (fr *foldRunner) processResult(t *activeTask, r *Result) {
 		o := f.call.Outcome
 		o.State = r.State
 		err := checkState(r.State, &fr.cfg.Limits)
-		if err == nil && f.cacheEntry != nil && t.binding.conf.writes(r.State) {
+		if err == nil && f.cacheEntry != nil && t.binding.conf.producesState(r.State) {
 			fr.cacheResult(f, &o)
 		}
 		fr.end(f, &o, err)

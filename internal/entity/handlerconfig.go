@@ -83,13 +83,13 @@ type EventType struct {
 	Type     string
 }
 
-// writes reports whether s is not nil and has the state type and version that the handler produces.
-func (k *KindConfig) writes(s *event.State) bool {
+// producesState reports whether s is not nil and has the state type and version that the handler produces.
+func (k *KindConfig) producesState(s *event.State) bool {
 	return s != nil && s.Type == k.State && s.Version == k.Version
 }
 
-// reads reports whether the handler declared an event type and version. Tombstones are always readable.
-func (k *KindConfig) reads(typ []byte, version uint32) bool {
+// readsEvent reports whether the handler declared an event type and version. Tombstones are always readable.
+func (k *KindConfig) readsEvent(typ []byte, version uint32) bool {
 	if k.Events == nil || string(typ) == event.Tombstone {
 		return true
 	}

@@ -299,11 +299,11 @@ func (p *handlerPool) scheduleAttachment(a *Attachment) {
 	}
 }
 
-// scheduleKind resumes the work that is waiting for a concurrency slot of after's kind. For fairness it visits the
-// kind's handlers in round-robin order, so that after, which freed the slot, comes last.
-func (p *handlerPool) scheduleKind(after *binding) {
-	bindings := after.kind.bindings
-	at := slices.Index(bindings, after)
+// scheduleKind resumes the work that is waiting for a concurrency slot of freed's kind. For fairness it visits the
+// kind's handlers in round-robin order, so that freed, the handler that released the slot, comes last.
+func (p *handlerPool) scheduleKind(freed *binding) {
+	bindings := freed.kind.bindings
+	at := slices.Index(bindings, freed)
 	for i := range bindings {
 		p.scheduleBinding(bindings[(at+1+i)%len(bindings)])
 	}

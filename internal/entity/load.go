@@ -46,7 +46,7 @@ func (l *LoadRequest) release() {
 // needsReplayCheck reports whether an entity's load starts from a snapshot that must first be verified, because the
 // kind has the check_replay option. A snapshot of another state version cannot be recomputed and is not verified.
 func (l *LoadRequest) needsReplayCheck() bool {
-	return l.binding.conf.CheckReplay && l.taskID == 0 && l.entity.verifiedAt != l.Result.Base && l.binding.conf.writes(l.Result.Carried)
+	return l.binding.conf.CheckReplay && l.taskID == 0 && l.entity.verifiedAt != l.Result.Base && l.binding.conf.producesState(l.Result.Carried)
 }
 
 // load requests the snapshot and events that handler b needs for an entity, or only the missing events if its session

@@ -70,7 +70,7 @@ func (k *KindConfig) canLoad(typ []byte, version uint32) bool {
 
 // accepts reports whether the handler has declared that it folds or skips events of a type and version.
 func (k *KindConfig) accepts(typ []byte, version uint32) bool {
-	return k.reads(typ, version) || k.ignores(typ, version)
+	return k.readsEvent(typ, version) || k.ignores(typ, version)
 }
 
 // command returns the message types of the named command, and whether the handler supports it. The empty name, a state

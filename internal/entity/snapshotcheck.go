@@ -33,7 +33,7 @@ func (f *fold) needsVerification(l *LoadRequest) bool {
 	if f.cacheEntry == nil || f.trustSnapshots || l.taskID != 0 {
 		return false
 	}
-	return l.binding.conf.writes(l.Result.Carried) && f.verifiedBase != l.Result.Base && !f.cacheEntry.verified[l.Result.Base]
+	return l.binding.conf.producesState(l.Result.Carried) && f.verifiedBase != l.Result.Base && !f.cacheEntry.verified[l.Result.Base]
 }
 
 // verify checks that the handler still reproduces the snapshot that a read would start from, and one near the start of
@@ -128,7 +128,7 @@ func (f *fold) seeksEarlySnapshot() bool { return f.early && f.want == nil }
 // verifyEarlySnapshot continues the check of a snapshot near the start of the stream: it recomputes the snapshot that
 // load l found from the first event. It ends the check if there is no snapshot of the current state version.
 func (fr *foldRunner) verifyEarlySnapshot(f *fold, l *LoadRequest) {
-	if !l.binding.conf.writes(l.Result.Carried) {
+	if !l.binding.conf.producesState(l.Result.Carried) {
 		fr.end(f, nil, nil)
 		return
 	}

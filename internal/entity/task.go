@@ -65,7 +65,7 @@ func coldTask(e *entity, session uint64, base *event.Loaded) *Task {
 // nothing, and drops the session if that depended on the events or state in t.
 func (x *executor) sendTask(e *entity, b *binding, t *Task) {
 	active := &activeTask{binding: b, entity: e, session: t.Session, startedAt: x.now.UnixNano(), hasEvents: len(t.Events) > 0}
-	x.fill(e, b, t, active)
+	x.fillTask(e, b, t, active)
 	if active.numCommands == 0 {
 		if t.Base != Hot {
 			x.entities.dropSession(e)
@@ -90,9 +90,9 @@ func (x *executor) sendTask(e *entity, b *binding, t *Task) {
 	x.respond(e) // for commands that were decided without the handler
 }
 
-// fill moves commands from the entity's queue into task t and its record active, up to the task limits and the
+// fillTask moves commands from the entity's queue into task t and its record active, up to the task limits and the
 // handler's credit. Commands that fail precheck or cannot be encoded go straight to the decided queue.
-func (x *executor) fill(e *entity, b *binding, t *Task, active *activeTask) {
+func (x *executor) fillTask(e *entity, b *binding, t *Task, active *activeTask) {
 	room := min(maxTaskCommands, b.attachment.credit)
 	if b.oneByOne {
 		room = 1

@@ -330,7 +330,7 @@ func BenchmarkSeal(b *testing.B) {
 	b.ResetTimer()
 	reportCPU(b)
 	for range b.N {
-		f.ix.change(func(v *view) *view { return v.with(t) })
+		f.ix.change(func(v *view) *view { return v.withActive(t) })
 		_, err := f.ix.Build(segment, file)
 		ok(b, err)
 		ok(b, f.ix.Ingest(segment, file))

@@ -125,7 +125,7 @@ func (b *builder) write(w *sstable.Writer) error {
 }
 
 // describe computes the table's layout and numbers its topics. ids holds the table's sorted IDs.
-func (b *builder) describe(ids []keyed) {
+func (b *builder) describe(ids []sortItem) {
 	b.layout = layout{
 		SegmentSummary: b.t.summary(), ids: uint64(len(ids)), streams: uint64(b.t.streams.len()),
 		filterBlocks: filterBlocks(int(b.t.streams.len() + b.t.states.streams.len())), states: uint64(b.t.states.rows.len()), idBits: bucketBits(len(ids)), idWidth: 1,
@@ -307,7 +307,7 @@ func (b *builder) locations() error {
 }
 
 // buckets writes the IDs, which must be sorted by hash, with one key for each hash bucket.
-func (b *builder) buckets(ids []keyed) error {
+func (b *builder) buckets(ids []sortItem) error {
 	bits := b.layout.idBits
 	for at := 0; at < len(ids); {
 		bucket := bucketOf(ids[at].key, bits)

@@ -83,7 +83,7 @@ func (ix *Index) Exchange(r *Replacement) error {
 		return wrapNoSpace(fmt.Errorf("ingest index table %s: %w", r.file, err))
 	}
 	ix.version.Add(1)
-	ix.change(func(v *view) *view { return v.exchanged(r.of) })
+	ix.change(func(v *view) *view { return v.withReplaced(r.of) })
 	ix.ids.replace(r.of)
 	ix.generation.Add(1)
 	return nil

@@ -17,7 +17,7 @@ func (ix *Index) Counts(topic []byte, times []int64) ([]uint64, error) {
 			break
 		}
 		switch m := v.mergedFrom(u.number()); {
-		case m != nil && k.between(m):
+		case m != nil && k.canCountWhole(m):
 			k.sum += m.topics[string(topic)]
 			number = m.last().Segment
 			continue
@@ -32,7 +32,7 @@ func (ix *Index) Counts(topic []byte, times []int64) ([]uint64, error) {
 		number = u.number()
 	}
 	if !k.growing {
-		k.rest()
+		k.finish()
 	}
 	counts := make([]uint64, len(times)-1)
 	for i := range counts {
@@ -53,14 +53,14 @@ type counter struct {
 	growing bool   // the last table has already filled the rest of before
 }
 
-// between reports whether a merged table can be counted as a whole: it has the topic's total, and no interval boundary
-// falls within its segments.
-func (k *counter) between(m *mergedTable) bool {
+// canCountWhole reports whether a merged table can be counted as a whole: it has the topic's total, and no interval
+// boundary falls within its segments.
+func (k *counter) canCountWhole(m *mergedTable) bool {
 	return len(k.topic) > 0 && m.covers[0].LastTime >= k.times[0] && m.lastTime() < k.times[k.next]
 }
 
-// rest completes the count for the times that are later than every visited segment.
-func (k *counter) rest() {
+// finish completes the count for the times that are later than every visited segment.
+func (k *counter) finish() {
 	for i := k.next; i < len(k.times); i++ {
 		k.before[i] = k.sum
 	}
@@ -70,17 +70,17 @@ func (k *counter) rest() {
 func (k *counter) table(t *table) {
 	m := t.summary()
 	for i := k.next; i < len(k.times); i++ {
-		k.before[i] = k.sum + t.before(k.topic, k.times[i])
+		k.before[i] = k.sum + t.countBefore(k.topic, k.times[i])
 	}
 	for k.next < len(k.times) && m.Events > 0 && k.times[k.next] <= m.LastTime {
 		k.next++
 	}
-	k.sum += t.before(k.topic, m.LastTime+1)
+	k.sum += t.countBefore(k.topic, m.LastTime+1)
 	k.growing = !t.frozen.Load()
 }
 
-// before counts the events recorded before a time, for one topic or all.
-func (t *table) before(topic []byte, at int64) uint64 {
+// countBefore counts the events recorded before a time, for one topic or all.
+func (t *table) countBefore(topic []byte, at int64) uint64 {
 	defer t.runlock(t.rlock())
 	if len(topic) == 0 {
 		return uint64(sort.Search(int(t.rows.len()), func(i int) bool { return t.rows.at(uint32(i)).time >= at }))
@@ -178,14 +178,14 @@ func (k *counter) rank(c *cursor, s *segment, number uint32, offset uint64) (uin
 // rankRuns counts the events before an offset in the list of runs with the given number.
 func (c *cursor) rankRuns(s *segment, number uint32, offset uint64) (uint64, error) {
 	c.key = appendNumbered(c.key[:0], s.Segment, kindRun, number, offset)
-	v, ok, err := c.atOrBefore(c.key, keyHead+4)
+	v, ok, err := c.atOrBefore(c.key, keyPrefixLen+4)
 	if !ok {
 		return 0, err
 	}
 	in := input{b: v}
 	n := in.uvarint()
-	if c.runs, err = readRuns(c.runs[:0], tail64(c.it.Key()), v); err != nil {
-		return 0, c.failed(err)
+	if c.runs, err = readRuns(c.runs[:0], keySuffix(c.it.Key()), v); err != nil {
+		return 0, c.readError(err)
 	}
 	for _, r := range c.runs {
 		if r.first >= offset {

@@ -37,7 +37,7 @@ func (st *store) cursor() (*cursor, error) {
 		default:
 			it, err := st.db.NewIterWithContext(context.Background(), nil)
 			if err != nil {
-				return nil, st.failed(err)
+				return nil, st.readError(err)
 			}
 			return &cursor{store: st, it: it, version: version}, nil
 		}
@@ -75,17 +75,17 @@ func (st *store) closeCursors() {
 // value returns the value at the iterator's position if its key has the prefix.
 func (c *cursor) value(prefix []byte) ([]byte, bool, error) {
 	if !c.it.Valid() {
-		return nil, false, c.failed(c.it.Error())
+		return nil, false, c.readError(c.it.Error())
 	}
 	if !bytes.HasPrefix(c.it.Key(), prefix) {
 		return nil, false, nil
 	}
 	v, err := c.it.ValueAndErr()
-	return v, err == nil, c.failed(err)
+	return v, err == nil, c.readError(err)
 }
 
-// failed classifies a read error; see store.failed.
-func (c *cursor) failed(err error) error { return c.store.failed(err) }
+// readError classifies a read error; see store.readError.
+func (c *cursor) readError(err error) error { return c.store.readError(err) }
 
 // get reads one key.
 func (c *cursor) get(key []byte) ([]byte, bool, error) {
@@ -104,14 +104,14 @@ func (c *cursor) atOrBefore(key []byte, n int) ([]byte, bool, error) {
 func (c *cursor) stream(s *segment, topic, key []byte) (*streamEntry, bool, error) {
 	c.key = appendStreamKey(c.key[:0], s.Segment, topic, key)
 	c.it.SeekGE(c.key)
-	n := keyHead + 1 + len(topic)
+	n := keyPrefixLen + 1 + len(topic)
 	block, ok, err := c.value(c.key[:n])
 	if !ok {
 		return nil, false, err
 	}
 	c.block.reset(block)
 	if !c.block.find(c.key[n:]) {
-		return nil, false, c.failed(c.block.in.err())
+		return nil, false, c.readError(c.block.in.err())
 	}
 	return &c.block.entry, true, nil
 }
@@ -124,7 +124,7 @@ func (c *cursor) eachStream(s *segment, f func(topic, key []byte, head Head) boo
 		if err != nil || !inRange {
 			return err
 		}
-		rest := c.it.Key()[keyHead:]
+		rest := c.it.Key()[keyPrefixLen:]
 		topic := rest[1 : 1+rest[0]]
 		c.block.reset(block)
 		for c.block.next() {
@@ -134,10 +134,10 @@ func (c *cursor) eachStream(s *segment, f func(topic, key []byte, head Head) boo
 			}
 		}
 		if err := c.block.in.err(); err != nil {
-			return c.failed(err)
+			return c.readError(err)
 		}
 	}
-	return c.failed(c.it.Error())
+	return c.readError(c.it.Error())
 }
 
 // ids appends the offsets that a segment stores under an ID hash.
@@ -151,7 +151,7 @@ func (c *cursor) ids(s *segment, hash uint64, dst []uint64) ([]uint64, error) {
 		return dst, err
 	}
 	dst, err = findIDs(dst, v, s.FirstOffset, s.idWidth, fingerprintOf(hash, s.idBits))
-	return dst, c.failed(err)
+	return dst, c.readError(err)
 }
 
 // hashes returns the stored prefixes of all ID hashes in a segment, in order. The remaining bits are zero.
@@ -164,15 +164,15 @@ func (c *cursor) hashes(s *segment) ([]uint64, error) {
 			return all, err
 		}
 		key := c.it.Key()
-		top := uint64(key[keyHead])<<8 | uint64(key[keyHead+1])
+		top := uint64(key[keyPrefixLen])<<8 | uint64(key[keyPrefixLen+1])
 		err = readIDs(v, 0, s.idWidth, func(print uint32, _ uint64) {
 			all = append(all, top<<(64-s.idBits)|uint64(print)<<(32-s.idBits))
 		})
 		if err != nil {
-			return nil, c.failed(err)
+			return nil, c.readError(err)
 		}
 	}
-	return all, c.failed(c.it.Error())
+	return all, c.readError(c.it.Error())
 }
 
 // filter reads a segment's filter.
@@ -189,12 +189,12 @@ func (c *cursor) filter(s *segment) (bloom, error) {
 			break
 		}
 		if err := f.load(at, v); err != nil {
-			return nil, c.failed(err)
+			return nil, c.readError(err)
 		}
 		at += len(v) / 8
 	}
 	if at != len(f) {
-		return nil, c.failed(errMalformed)
+		return nil, c.readError(errMalformed)
 	}
-	return f, c.failed(c.it.Error())
+	return f, c.readError(c.it.Error())
 }

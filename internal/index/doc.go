@@ -14,7 +14,7 @@
 //   - An offset is an event's position in the shard, and a revision its position in its stream. A stream is the events
 //     with one topic and key. Its head is the revision and offset of its last event.
 //   - A posting is a reference to one event: its offset, its revision and the location of its record. A run is a range
-//     of consecutive offsets.
+//     of consecutive offsets. A location ([Loc]) is the position of a record in the log.
 //   - A term is an event type or a tag, as in a search index. It is unrelated to Raft terms.
 //   - A state is a snapshot of an entity, stored in the log with its events.
 //   - An active table is the in-memory index of one segment. It is frozen once it receives no more events. Names with

@@ -36,7 +36,7 @@ func (ix *Index) Free() error {
 	}
 	span := pebble.KeyRange{Start: appendKey(nil, 0, 0), End: appendKey(nil, v.first, 0)}
 	ix.version.Add(1)
-	if err := ix.guarded(func() error { return ix.db.Excise(context.Background(), span) }); err != nil {
+	if err := ix.guardManifestWrite(func() error { return ix.db.Excise(context.Background(), span) }); err != nil {
 		return wrapNoSpace(err)
 	}
 	names, err := ix.fs.List(ix.o.Dir)

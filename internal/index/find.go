@@ -79,7 +79,7 @@ func (f *Finder) nextSegment(v *view) segmentRef {
 	if f.backwards && f.at == 0 {
 		return segmentRef{}
 	}
-	u := v.holding(f.at)
+	u := v.containing(f.at)
 	if f.backwards {
 		return u
 	}
@@ -134,7 +134,7 @@ func (f *Finder) inTable(t *table, dst []Posting) (int, error) {
 		for r.n > 0 && n < len(dst) {
 			offset := r.take(f.backwards)
 			f.skipEvent(offset)
-			if p, ok := t.wanted(offset, &f.q); ok {
+			if p, ok := t.matchingPosting(offset, &f.q); ok {
 				dst[n] = p
 				n++
 			}

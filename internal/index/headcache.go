@@ -91,11 +91,11 @@ func (h *headCache) put(hash uint64, topic, key []byte, head Head, generation ui
 	if e == nil {
 		e = p.insert(hash, topic, key)
 	}
-	p.raise(e, head)
+	p.storeIfNewer(e, head)
 }
 
-// raise stores a head in an entry, unless the entry has a newer one.
-func (p *headPart) raise(e []byte, head Head) {
+// storeIfNewer stores a head in an entry, unless the entry has a newer one.
+func (p *headPart) storeIfNewer(e []byte, head Head) {
 	if e != nil && binary.LittleEndian.Uint64(e[4:]) <= head.Revision {
 		binary.LittleEndian.PutUint64(e[4:], head.Revision)
 		binary.LittleEndian.PutUint64(e[12:], head.Offset)
@@ -132,7 +132,7 @@ func (h *headCache) fill(topic, key []byte, head Head, epoch uint64) bool {
 		}
 		e = p.insert(hash, topic, key)
 	}
-	p.raise(e, head)
+	p.storeIfNewer(e, head)
 	return true
 }
 
@@ -292,8 +292,8 @@ func (p *headPart) unlink(at uint64) {
 	p.n--
 }
 
-// filling returns the page that receives new entries, or -1 if there is none yet.
-func (p *headPart) filling() int {
+// currentPage returns the page that receives new entries, or -1 if there is none yet.
+func (p *headPart) currentPage() int {
 	if !p.filled {
 		return len(p.pages) - 1
 	}
@@ -302,13 +302,13 @@ func (p *headPart) filling() int {
 
 // fits reports whether an entry of this size fits in the page being filled.
 func (p *headPart) fits(size int) bool {
-	f := p.filling()
+	f := p.currentPage()
 	return f >= 0 && len(p.pages[f])+size <= headPage
 }
 
 // append reserves size zeroed bytes in the page being filled, and returns their position.
 func (p *headPart) append(size int) uint32 {
-	f := p.filling()
+	f := p.currentPage()
 	at := len(p.pages[f])
 	p.pages[f] = p.pages[f][:at+size]
 	clear(p.pages[f][at:])

@@ -29,7 +29,7 @@ func fingerprintOf(hash uint64, bucketBits uint8) uint32 { return uint32(hash <<
 
 // appendID appends one ID to a bucket: its fingerprint, and its offset relative to base in width bytes. bits is the
 // number of bucket bits.
-func appendID(dst []byte, e keyed, base uint64, bits, width uint8) []byte {
+func appendID(dst []byte, e sortItem, base uint64, bits, width uint8) []byte {
 	dst = binary.BigEndian.AppendUint32(dst, fingerprintOf(e.key, bits))
 	var offset [8]byte
 	binary.LittleEndian.PutUint64(offset[:], e.value-base)

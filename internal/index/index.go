@@ -118,7 +118,7 @@ func (ix *Index) Begin(segment uint64) {
 		events, streams = int(ix.current.rows.len()+ix.current.commands.len()), int(ix.current.streams.len())
 	}
 	ix.current = newTable(segment, events, streams)
-	ix.view.Store(v.with(ix.current))
+	ix.view.Store(v.withActive(ix.current))
 }
 
 // Add indexes committed events of the current segment, in offset order. Readers see all of them or none.

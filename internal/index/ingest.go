@@ -122,7 +122,7 @@ func (ix *Index) ingestFile(s *segment, file string) error {
 	if err := vfs.LinkOrCopy(ix.fs, file, tmp); err != nil {
 		return err
 	}
-	return ix.guarded(func() error {
+	return ix.guardManifestWrite(func() error {
 		if ix.sealed(s.Segment) == nil {
 			return ix.db.Ingest(context.Background(), []string{tmp})
 		}
@@ -158,7 +158,7 @@ func (ix *Index) publish(s *segment) error {
 	// table, and from now on SealedHead and SealedIDs cover all of the table's events.
 	ix.generation.Add(1)
 	if t != nil {
-		ix.change(func(v *view) *view { return v.without(s.Segment) })
+		ix.change(func(v *view) *view { return v.withoutActive(s.Segment) })
 	}
 	return nil
 }

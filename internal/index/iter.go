@@ -158,7 +158,7 @@ func (it *Iter) seek(v *view) error {
 
 // seekOffset finds the starting segment of a topic iteration.
 func (it *Iter) seekOffset(v *view) {
-	u := v.holding(it.from)
+	u := v.containing(it.from)
 	switch {
 	case !u.none():
 		it.segment = u.number()
@@ -170,7 +170,7 @@ func (it *Iter) seekOffset(v *view) {
 // seekRevision searches backward from the newest segment for the one with the revision, because most reads start near
 // the end.
 func (it *Iter) seekRevision(v *view) error {
-	back := &Iter{ix: it.ix, q: it.q, stream: true, from: it.from - 1, segment: ^uint64(0), positioned: true, in: it.in.fresh()}
+	back := &Iter{ix: it.ix, q: it.q, stream: true, from: it.from - 1, segment: ^uint64(0), positioned: true, in: it.in.cloneUncached()}
 	back.q.backwards = true
 	var one [1]Posting
 	n, err := back.Next(one[:])
@@ -188,15 +188,15 @@ func (c *cursor) streamPostings(s *segment, q *streamQuery, from uint64, dst []P
 	}
 	c.postingBuf = c.postingBuf[:0]
 	if e.external {
-		err = c.external(s, e, from, q.backwards)
+		err = c.loadExternal(s, e, from, q.backwards)
 	} else {
 		c.postingBuf, err = e.inlinePostings(c.postingBuf)
 		reverse(c.postingBuf) // oldest first, like external postings
 	}
 	if err != nil {
-		return 0, c.failed(err)
+		return 0, c.readError(err)
 	}
-	return c.locate(s, between(c.postingBuf, from, q.backwards), q.backwards, dst)
+	return c.locate(s, postingsFrom(c.postingBuf, from, q.backwards), q.backwards, dst)
 }
 
 // reverse reverses the postings in place.
@@ -206,16 +206,16 @@ func reverse(s []relPosting) {
 	}
 }
 
-// external loads only the key that contains the first posting to return.
-func (c *cursor) external(s *segment, e *streamEntry, from uint64, backwards bool) error {
+// loadExternal loads only the key that contains the first posting to return.
+func (c *cursor) loadExternal(s *segment, e *streamEntry, from uint64, backwards bool) error {
 	number, gaps := e.number, e.gaps
 	c.key = appendNumbered(c.key[:0], s.Segment, kindPosting, number, from)
-	v, ok, err := c.atOrBefore(c.key, keyHead+4)
+	v, ok, err := c.atOrBefore(c.key, keyPrefixLen+4)
 	if err != nil {
 		return err
 	}
 	if ok {
-		if c.postingBuf, err = readPostings(c.postingBuf, v, tail64(c.it.Key()), gaps); err != nil {
+		if c.postingBuf, err = readPostings(c.postingBuf, v, keySuffix(c.it.Key()), gaps); err != nil {
 			return err
 		}
 		if backwards || c.postingBuf[len(c.postingBuf)-1].revision >= from {
@@ -226,14 +226,14 @@ func (c *cursor) external(s *segment, e *streamEntry, from uint64, backwards boo
 		return nil
 	}
 	c.it.SeekGE(c.key)
-	if v, ok, err = c.value(c.key[:keyHead+4]); ok {
-		c.postingBuf, err = readPostings(c.postingBuf, v, tail64(c.it.Key()), gaps)
+	if v, ok, err = c.value(c.key[:keyPrefixLen+4]); ok {
+		c.postingBuf, err = readPostings(c.postingBuf, v, keySuffix(c.it.Key()), gaps)
 	}
 	return err
 }
 
-// between returns the postings at or after a revision or, backward, at or before it.
-func between(postings []relPosting, from uint64, backwards bool) []relPosting {
+// postingsFrom returns the postings at or after a revision or, backward, at or before it.
+func postingsFrom(postings []relPosting, from uint64, backwards bool) []relPosting {
 	lo, hi := 0, len(postings)
 	for lo < hi {
 		m := (lo + hi) / 2
@@ -263,7 +263,7 @@ func (c *cursor) locate(s *segment, postings []relPosting, backwards bool, dst [
 			return 0, err
 		}
 		if !ok {
-			return 0, c.failed(errMalformed)
+			return 0, c.readError(errMalformed)
 		}
 		dst[i] = Posting{Offset: offset, Revision: sp.revision, Loc: loc}
 	}
@@ -296,13 +296,13 @@ func (c *cursor) topicPostings(s *segment, q *streamQuery, from uint64, dst []Po
 func (c *cursor) readRuns(s *segment, number uint32, from uint64, backwards bool) error {
 	c.runs = c.runs[:0]
 	c.key = appendNumbered(c.key[:0], s.Segment, kindRun, number, from)
-	v, ok, err := c.atOrBefore(c.key, keyHead+4)
+	v, ok, err := c.atOrBefore(c.key, keyPrefixLen+4)
 	if err != nil {
 		return err
 	}
 	if ok {
-		if c.runs, err = readRuns(c.runs, tail64(c.it.Key()), v); err != nil {
-			return c.failed(err)
+		if c.runs, err = readRuns(c.runs, keySuffix(c.it.Key()), v); err != nil {
+			return c.readError(err)
 		}
 		if last := c.runs[len(c.runs)-1]; backwards || last.first+last.n > from {
 			return nil
@@ -312,9 +312,9 @@ func (c *cursor) readRuns(s *segment, number uint32, from uint64, backwards bool
 		return nil
 	}
 	c.it.SeekGE(c.key)
-	if v, ok, err = c.value(c.key[:keyHead+4]); ok {
-		if c.runs, err = readRuns(c.runs, tail64(c.it.Key()), v); err != nil {
-			return c.failed(err)
+	if v, ok, err = c.value(c.key[:keyPrefixLen+4]); ok {
+		if c.runs, err = readRuns(c.runs, keySuffix(c.it.Key()), v); err != nil {
+			return c.readError(err)
 		}
 	}
 	return err
@@ -341,7 +341,7 @@ func (c *cursor) fromRun(s *segment, r run, from uint64, backwards bool, dst []P
 			return 0, err
 		}
 		if !ok {
-			return 0, c.failed(errMalformed)
+			return 0, c.readError(errMalformed)
 		}
 		dst[n] = Posting{Offset: offset, Loc: loc}
 		n++

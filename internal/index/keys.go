@@ -17,9 +17,10 @@ const (
 	kindEnd     = 0xff
 )
 
-// keyHead is the length of the segment and kind at the start of every key. Because of this prefix the tables of two
-// segments never overlap, so Pebble never needs to compact them, and dropping or replacing a segment affects one file.
-const keyHead = 9
+// keyPrefixLen is the length of the segment and kind at the start of every key. Because of this prefix the tables of
+// two segments never overlap, so Pebble never needs to compact them, and dropping or replacing a segment affects one
+// file.
+const keyPrefixLen = 9
 
 // appendKey appends the prefix of all keys of one kind in a segment.
 func appendKey(dst []byte, segment uint64, kind byte) []byte {
@@ -54,8 +55,8 @@ func appendShort(dst []byte, segment uint64, kind byte, n uint16) []byte {
 	return binary.BigEndian.AppendUint16(appendKey(dst, segment, kind), n)
 }
 
-// tail64 returns the number at the end of a key.
-func tail64(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }
+// keySuffix returns the number at the end of a key.
+func keySuffix(key []byte) uint64 { return binary.BigEndian.Uint64(key[len(key)-8:]) }
 
-// head64 returns the segment at the start of a key.
-func head64(key []byte) uint64 { return binary.BigEndian.Uint64(key) }
+// keySegment returns the segment at the start of a key.
+func keySegment(key []byte) uint64 { return binary.BigEndian.Uint64(key) }

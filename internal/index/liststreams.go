@@ -21,7 +21,7 @@ func (c *cursor) topic(s *segment, topic []byte) (topicEntry, bool, error) {
 	}
 	in := input{b: v}
 	e := topicEntry{number: uint32(in.uvarint()), events: in.uvarint(), streams: in.uvarint()}
-	return e, true, c.failed(in.err())
+	return e, true, c.readError(in.err())
 }
 
 // TopicEvents counts a topic's events. Each unmerged segment costs a few microseconds.
@@ -34,11 +34,11 @@ func (ix *Index) TopicEvents(topic []byte) (uint64, error) {
 	apart, from := v.sealed[v.covered:], 0
 	for i, m := range v.merged {
 		if i == 0 && v.dropped > 0 || v.outdated[i] > 0 {
-			apart = slices.Concat(v.sealed[from:from+v.under(i)], apart)
+			apart = slices.Concat(v.sealed[from:from+v.coveredCount(i)], apart)
 		} else {
 			n += m.topics[string(topic)]
 		}
-		from += v.under(i)
+		from += v.coveredCount(i)
 	}
 	c, err := ix.cursor()
 	if err != nil {
@@ -88,8 +88,8 @@ type listQuery struct {
 	limit                int
 }
 
-// wants reports whether a stream key matches the prefix and sorts after the previous page.
-func (q *listQuery) wants(key []byte) bool {
+// matches reports whether a stream key matches the prefix and sorts after the previous page.
+func (q *listQuery) matches(key []byte) bool {
 	return bytes.HasPrefix(key, q.prefix) && (!q.hasAfter || bytes.Compare(key, q.after) > 0)
 }
 
@@ -183,7 +183,7 @@ func (c *cursor) walk(s *segment, q *listQuery, f func(*streamEntry) bool) error
 		}
 		c.block.reset(block)
 		for c.block.next() {
-			if q.wants(c.block.key) {
+			if q.matches(c.block.key) {
 				if !f(&c.block.entry) {
 					return nil
 				}
@@ -192,10 +192,10 @@ func (c *cursor) walk(s *segment, q *listQuery, f func(*streamEntry) bool) error
 			}
 		}
 		if c.block.in.bad {
-			return c.failed(errMalformed)
+			return c.readError(errMalformed)
 		}
 	}
-	return c.failed(c.it.Error())
+	return c.readError(c.it.Error())
 }
 
 // listSlice is the number of streams examined per lock acquisition.
@@ -236,7 +236,7 @@ type tableList struct {
 
 // offer adds a stream if it matches the query and can still be among the lowest keys.
 func (l *tableList) offer(key []byte, h Head) {
-	if l.bound != nil && bytes.Compare(key, l.bound) > 0 || !l.q.wants(key) {
+	if l.bound != nil && bytes.Compare(key, l.bound) > 0 || !l.q.matches(key) {
 		return
 	}
 	l.out = append(l.out, StreamHead{Key: bytes.Clone(key), Head: h})

@@ -6,7 +6,7 @@ import "sort"
 // Use it when compaction may have removed the event. It returns errs.NotFound if there is no such event.
 func (ix *Index) LocateNear(offset uint64, backwards bool) (Loc, error) {
 	v := ix.view.Load()
-	u := v.holding(offset)
+	u := v.containing(offset)
 	if u.none() && !backwards {
 		u = v.from(0)
 	}
@@ -49,7 +49,7 @@ func (st *store) near(u segmentRef, offset uint64, backwards bool) (location, bo
 		return location{}, false, err
 	}
 	if err := c.group.decode(); err != nil {
-		return location{}, false, c.failed(err)
+		return location{}, false, c.readError(err)
 	}
 	locations := c.group.locations.p
 	i := sort.Search(len(locations), func(i int) bool { return locations[i].offset > offset })

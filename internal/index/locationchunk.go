@@ -176,8 +176,8 @@ func (c *column) sum(lo, hi uint64) (v uint64) {
 	return v
 }
 
-// zeros returns the start of the run of zeros that ends just before position i.
-func (c *column) zeros(i uint64) uint64 {
+// zeroRunStart returns the start of the run of zeros that ends just before position i.
+func (c *column) zeroRunStart(i uint64) uint64 {
 	switch {
 	case c.width == 0 && c.lowest == 0:
 		return 0
@@ -216,7 +216,7 @@ func locIn(chunk []byte, segment, first, offset uint64) (Loc, bool, error) {
 	if at != offset {
 		return Loc{}, false, nil
 	}
-	begin := entries.zeros(i) // the first event of the same entry
+	begin := entries.zeroRunStart(i) // the first event of the same entry
 	off := leaps.sum(begin, i+1) + sizes.sum(begin, i)
 	return Loc{Entry: segment + entry + entries.sum(0, i), Off: uint32(off), Size: uint32(sizes.at(i))}, true, nil
 }

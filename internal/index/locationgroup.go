@@ -111,7 +111,7 @@ func (c *cursor) location(s *segment, offset uint64) (location, bool, error) {
 		return location{}, false, err
 	}
 	p, ok, err := c.group.find(offset)
-	return p, ok, c.failed(err)
+	return p, ok, c.readError(err)
 }
 
 // loc returns an event's record location.
@@ -120,7 +120,7 @@ func (c *cursor) loc(s *segment, offset uint64) (Loc, bool, error) {
 		return Loc{}, false, err
 	}
 	loc, ok, err := c.group.loc(offset)
-	return loc, ok, c.failed(err)
+	return loc, ok, c.readError(err)
 }
 
 // seekGroup loads the last chunk that starts at or before offset. That is usually under the current key or the next
@@ -135,11 +135,11 @@ func (c *cursor) seekGroup(s *segment, offset uint64) (bool, error) {
 		}
 	}
 	c.key = appendOffsetKey(c.key[:0], s.Segment, offset)
-	v, ok, err := c.atOrBefore(c.key, keyHead)
+	v, ok, err := c.atOrBefore(c.key, keyPrefixLen)
 	if !ok {
 		return false, err
 	}
-	return true, c.failed(c.group.load(s, tail64(c.it.Key()), v, offset))
+	return true, c.readError(c.group.load(s, keySuffix(c.it.Key()), v, offset))
 }
 
 // nearGroup tries the group's key or the next one, if the iterator is still positioned there. It returns false if
@@ -147,14 +147,14 @@ func (c *cursor) seekGroup(s *segment, offset uint64) (bool, error) {
 func (c *cursor) nearGroup(s *segment, offset uint64) (bool, error) {
 	c.key = appendOffsetKey(c.key[:0], s.Segment, c.group.first)
 	if !c.it.Valid() || !bytes.Equal(c.it.Key(), c.key) || offset > c.group.last && !c.it.Next() {
-		return false, c.failed(c.it.Error())
+		return false, c.readError(c.it.Error())
 	}
-	v, ok, err := c.value(c.key[:keyHead])
+	v, ok, err := c.value(c.key[:keyPrefixLen])
 	if !ok {
 		return false, err
 	}
-	if err := c.group.load(s, tail64(c.it.Key()), v, offset); err != nil {
-		return false, c.failed(err)
+	if err := c.group.load(s, keySuffix(c.it.Key()), v, offset); err != nil {
+		return false, c.readError(err)
 	}
 	return c.group.holds(s, offset), nil
 }
@@ -170,7 +170,7 @@ func (c *cursor) firstFrom(s *segment, offset uint64) (location, error) {
 			break
 		}
 		if err := c.group.decode(); err != nil {
-			return location{}, c.failed(err)
+			return location{}, c.readError(err)
 		}
 		if p, ok := c.group.locations.from(offset); ok {
 			return p, nil
@@ -181,20 +181,20 @@ func (c *cursor) firstFrom(s *segment, offset uint64) (location, error) {
 	}
 	c.key = appendOffsetKey(c.key[:0], s.Segment, offset)
 	c.it.SeekGE(c.key)
-	v, ok, err := c.value(c.key[:keyHead])
+	v, ok, err := c.value(c.key[:keyPrefixLen])
 	if err == nil && !ok {
-		err = c.failed(errMalformed)
+		err = c.readError(errMalformed)
 	}
 	if err != nil {
 		return location{}, err
 	}
-	first := tail64(c.it.Key())
+	first := keySuffix(c.it.Key())
 	if err := c.group.load(s, first, v, first); err != nil {
-		return location{}, c.failed(err)
+		return location{}, c.readError(err)
 	}
 	p, ok, err := c.group.find(first)
 	if err == nil && !ok {
 		err = errMalformed
 	}
-	return p, c.failed(err)
+	return p, c.readError(err)
 }

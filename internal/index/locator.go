@@ -15,8 +15,8 @@ type locator struct {
 	mergedStream
 }
 
-// fresh returns a copy without the cached result, for use by another iterator.
-func (h locator) fresh() locator {
+// cloneUncached returns a copy without the cached result, for use by another iterator.
+func (h locator) cloneUncached() locator {
 	h.of, h.mergedStream = nil, mergedStream{}
 	return h
 }
@@ -29,7 +29,7 @@ func (h *locator) nextSegment(v *view, number uint64, backwards bool) (segmentRe
 	if backwards && (j == len(v.active) || v.active[j].segment > number) {
 		j--
 	}
-	return pick(s, at(v.active, j), backwards), err
+	return firstInDirection(s, at(v.active, j), backwards), err
 }
 
 // sealed is like nextSegment for the ingested segments that have no active table.
@@ -88,12 +88,12 @@ func (h *locator) load(m *mergedTable) error {
 		return nil
 	}
 	if h.id == (streamID{}) {
-		h.id = identify(h.topic, h.key)
+		h.id = streamIDOf(h.topic, h.key)
 	}
 	h.of = nil
 	ok, err := m.find(h.id, &h.mergedStream)
 	if err != nil {
-		return h.ix.failed(err)
+		return h.ix.readError(err)
 	}
 	if !ok || h.states && !h.mergedStream.states {
 		h.in = h.in[:0]

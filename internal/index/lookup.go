@@ -59,7 +59,7 @@ func (ix *Index) timeOf(offset uint64) (int64, error) {
 
 // Locate returns the location of the event at an offset, or errs.NotFound.
 func (ix *Index) Locate(offset uint64) (Loc, error) {
-	u := ix.view.Load().holding(offset)
+	u := ix.view.Load().containing(offset)
 	if u.sealed == nil {
 		p, err := ix.location(offset)
 		return p.loc, err
@@ -78,7 +78,7 @@ func (ix *Index) Locate(offset uint64) (Loc, error) {
 
 // location returns the record location and recorded time of the event at an offset, or errs.NotFound.
 func (ix *Index) location(offset uint64) (location, error) {
-	u := ix.view.Load().holding(offset)
+	u := ix.view.Load().containing(offset)
 	if u.table != nil {
 		if p, ok := u.table.location(offset); ok {
 			return p, nil

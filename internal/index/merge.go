@@ -41,23 +41,23 @@ func (v *view) toMerge(width int) (mergeJob, bool) {
 	}
 	job := mergeJob{dropped: v.dropped, front: v.front}
 	for ; job.at < len(v.merged); job.at++ {
-		if job.tables = similar(v.merged[job.at:]); len(job.tables) >= width {
+		if job.tables = similarSizedPrefix(v.merged[job.at:]); len(job.tables) >= width {
 			n := 0
 			for i := range job.tables {
-				n += v.under(job.at + i)
+				n += v.coveredCount(job.at + i)
 			}
 			job.segments = v.sealed[job.from : job.from+n]
 			return job, true
 		}
-		job.from += v.under(job.at)
+		job.from += v.coveredCount(job.at)
 		job.dropped = 0
 	}
 	return mergeJob{}, false
 }
 
-// similar returns the leading tables that have similar sizes. It goes by size rather than segment count: if most
-// streams occur in every segment, a table over many segments is barely larger than one over a few.
-func similar(tables []*mergedTable) []*mergedTable {
+// similarSizedPrefix returns the leading tables that have similar sizes. It goes by size rather than segment count: if
+// most streams occur in every segment, a table over many segments is barely larger than one over a few.
+func similarSizedPrefix(tables []*mergedTable) []*mergedTable {
 	lowest, highest := tables[0].size, tables[0].size
 	for i, m := range tables {
 		if lowest, highest = min(m.size, lowest), max(m.size, highest); highest > 2*lowest || i == maxMergeInputs {
@@ -112,11 +112,11 @@ func (ix *Index) dropOutdated() bool {
 	defer ix.mu.Unlock()
 	v := ix.view.Load()
 	for i, outdated := range v.outdated {
-		if outdated > 0 && 2*outdated >= v.under(i) {
+		if outdated > 0 && 2*outdated >= v.coveredCount(i) {
 			for _, m := range v.merged[i:] {
 				_ = ix.fs.Remove(m.path) // best effort, as in Merge
 			}
-			ix.view.Store(v.changed(v.sealed, v.active, v.merged[:i:i]))
+			ix.view.Store(v.withTables(v.sealed, v.active, v.merged[:i:i]))
 			return true
 		}
 	}
@@ -154,7 +154,7 @@ func (vh *viewHolder) install(m *mergedTable, job mergeJob) bool {
 	if len(job.tables) == 0 && v.covered != job.from {
 		return false
 	}
-	vh.view.Store(v.changed(v.sealed, v.active, slices.Concat(v.merged[:job.at], []*mergedTable{m}, v.merged[end:])))
+	vh.view.Store(v.withTables(v.sealed, v.active, slices.Concat(v.merged[:job.at], []*mergedTable{m}, v.merged[end:])))
 	return true
 }
 
@@ -189,7 +189,7 @@ func (st *store) findMerged(sealed []*segment) ([]*mergedTable, error) {
 		for _, m := range all {
 			dropped := 0
 			if len(found) == 0 {
-				dropped = m.before(rest[0].Segment)
+				dropped = m.countBefore(rest[0].Segment)
 			}
 			if m.matches(rest, dropped) && len(m.covers)-dropped > highest {
 				best, highest = m, len(m.covers)-dropped

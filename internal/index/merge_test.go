@@ -128,7 +128,7 @@ func TestMergeOnDisk(t *testing.T) {
 		if m.covers[0].Segment != s.firsts[0] {
 			continue
 		}
-		if found, err := m.find(identify(e.Topic, e.Key), new(mergedStream)); !found || err != nil {
+		if found, err := m.find(streamIDOf(e.Topic, e.Key), new(mergedStream)); !found || err != nil {
 			t.Fatalf("a replaced table returned %v, %v", found, err)
 		}
 	}

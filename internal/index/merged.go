@@ -28,8 +28,8 @@ type mergedTable struct {
 // an attacker cannot construct a collision.
 type streamID struct{ hi, lo uint64 }
 
-// identify returns the streamID of a stream.
-func identify(topic, key []byte) streamID {
+// streamIDOf returns the streamID of a stream.
+func streamIDOf(topic, key []byte) streamID {
 	var buf [512]byte
 	sum := sha256.Sum256(append(append(append(buf[:0], byte(len(topic))), topic...), key...))
 	return streamID{binary.BigEndian.Uint64(sum[:]), binary.BigEndian.Uint64(sum[8:])}

@@ -139,8 +139,8 @@ func (m *mergedFooter) lastTime() (t int64) {
 	return t
 }
 
-// before returns the number of covered segments that precede segment.
-func (m *mergedFooter) before(segment uint64) int {
+// countBefore returns the number of covered segments that precede segment.
+func (m *mergedFooter) countBefore(segment uint64) int {
 	n := slices.IndexFunc(m.covers, func(s SegmentSummary) bool { return s.Segment >= segment })
 	if n < 0 {
 		return len(m.covers)

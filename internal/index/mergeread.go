@@ -141,10 +141,10 @@ func (c *cursor) sortedByID(s *segment, topics map[string]uint64) ([]byte, error
 	if err := c.eachTopic(s, func(name []byte, events uint64) { topics[string(name)] += events }); err != nil {
 		return nil, err
 	}
-	order, all := make([]keyed, 0, s.streams), make([]unsortedStream, 0, s.streams)
+	order, all := make([]sortItem, 0, s.streams), make([]unsortedStream, 0, s.streams)
 	add := func(topic, key []byte, h Head) bool {
-		id := identify(topic, key)
-		order = append(order, keyed{id.hi, uint64(len(all))})
+		id := streamIDOf(topic, key)
+		order = append(order, sortItem{id.hi, uint64(len(all))})
 		all = append(all, unsortedStream{id.lo, h.Revision, h.Offset})
 		return true
 	}
@@ -161,7 +161,7 @@ func (c *cursor) sortedByID(s *segment, topics map[string]uint64) ([]byte, error
 		for end < len(order) && order[end].key == order[at].key {
 			end++
 		}
-		slices.SortStableFunc(order[at:end], func(x, y keyed) int { return compare(all[x.value].lo, all[y.value].lo) })
+		slices.SortStableFunc(order[at:end], func(x, y sortItem) int { return compare(all[x.value].lo, all[y.value].lo) })
 		for at < end {
 			h := mergedStream{id: streamID{order[at].key, all[order[at].value].lo}, in: []uint32{0}}
 			for ; at < end && all[order[at].value].lo == h.id.lo; at++ {
@@ -187,12 +187,12 @@ func (c *cursor) eachTopic(s *segment, f func(name []byte, events uint64)) error
 		}
 		in := input{b: v}
 		in.uvarint()
-		f(c.it.Key()[keyHead:], in.uvarint())
+		f(c.it.Key()[keyPrefixLen:], in.uvarint())
 		if in.bad {
-			return c.failed(errMalformed)
+			return c.readError(errMalformed)
 		}
 	}
-	return c.failed(c.it.Error())
+	return c.readError(c.it.Error())
 }
 
 // eachState calls f for each stream that has snapshots in a segment, possibly more than once.
@@ -207,5 +207,5 @@ func (c *cursor) eachState(s *segment, f func(topic, key []byte)) error {
 		}
 		f(splitStateKey(c.it.Key()))
 	}
-	return c.failed(c.it.Error())
+	return c.readError(c.it.Error())
 }

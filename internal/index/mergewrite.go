@@ -92,7 +92,7 @@ func (w *mergeWriter) write(job mergeJob) error {
 // sources returns the merge inputs, oldest first, and sums their topic counts.
 func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 	w.footer.topics = map[string]uint64{}
-	var from []*mergeSource
+	var inputs []*mergeSource
 	base := uint32(0)
 	c, err := w.store.cursor()
 	if err != nil {
@@ -104,15 +104,15 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 		if i == 0 {
 			dropped = job.dropped
 		}
-		under := job.segments[base:][:len(m.covers)-dropped]
-		if err := w.addTopics(c, m, under, dropped > 0 || m.outdated(under) > 0); err != nil {
+		covered := job.segments[base:][:len(m.covers)-dropped]
+		if err := w.addTopics(c, m, covered, dropped > 0 || m.outdated(covered) > 0); err != nil {
 			return nil, err
 		}
-		from = append(from, &mergeSource{base: base, dropped: uint32(dropped), front: job.front, more: m.buckets()})
+		inputs = append(inputs, &mergeSource{base: base, dropped: uint32(dropped), front: job.front, more: m.buckets()})
 		base += uint32(len(m.covers) - dropped)
 	}
 	if len(job.tables) > 0 {
-		return from, nil
+		return inputs, nil
 	}
 	for _, s := range job.segments {
 		if err := w.stopped(); err != nil {
@@ -122,10 +122,10 @@ func (w *mergeWriter) sources(job mergeJob) ([]*mergeSource, error) {
 		if err != nil {
 			return nil, err
 		}
-		from = append(from, &mergeSource{base: base, in: input{b: b}})
+		inputs = append(inputs, &mergeSource{base: base, in: input{b: b}})
 		base++
 	}
-	return from, nil
+	return inputs, nil
 }
 
 // addTopics adds a merged table's topic counts. With recount set it reads them from the segments, which is necessary
@@ -149,7 +149,7 @@ func (w *mergeWriter) addTopics(c *cursor, m *mergedTable, left []*segment, reco
 func (w *mergeWriter) streams(from []*mergeSource) error {
 	for _, s := range from {
 		if err := s.next(); err != nil {
-			return w.store.failed(err)
+			return w.store.readError(err)
 		}
 	}
 	var h mergedStream
@@ -162,7 +162,7 @@ func (w *mergeWriter) streams(from []*mergeSource) error {
 		}
 		ok, err := join(from, &h)
 		if err != nil {
-			return w.store.failed(err)
+			return w.store.readError(err)
 		}
 		if !ok {
 			return w.buf.Flush()

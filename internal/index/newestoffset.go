@@ -6,7 +6,7 @@ import "slices"
 // there is none. It reads no segment before the one that contains that event.
 func (ix *Index) NewestBut(topics []string, last uint64) (uint64, error) {
 	for v := ix.view.Load(); last > 0; {
-		u := v.holding(last)
+		u := v.containing(last)
 		if u.none() {
 			return last, nil
 		}

@@ -37,7 +37,7 @@ func Open(o Options) (*Index, error) {
 		ix.o.IDWindow = defaultIDWindow
 	}
 	err := ix.open()
-	if err != nil && discardable(err) && !o.ReadOnly {
+	if err != nil && isDiscardable(err) && !o.ReadOnly {
 		err = ix.startOver(err)
 	}
 	if err != nil {
@@ -121,9 +121,9 @@ var (
 	errInUse   = errors.New("cannot acquire lock")
 )
 
-// discardable reports whether err indicates corruption, as opposed to a problem that emptying the directory would not
+// isDiscardable reports whether err indicates corruption, as opposed to a problem that emptying the directory would not
 // fix.
-func discardable(err error) bool {
+func isDiscardable(err error) bool {
 	for _, other := range []error{errInUse, fs.ErrPermission, syscall.ENOSPC, syscall.EIO, syscall.EMFILE, syscall.EROFS} {
 		if errors.Is(err, other) {
 			return false

@@ -32,9 +32,9 @@ func (l pebbleLog) Fatalf(format string, args ...interface{}) {
 	l.store.markCorrupt(fmt.Errorf(format, args...))
 }
 
-// guarded runs an operation that writes the manifest. Pebble panics if it cannot sync a directory. guarded converts
-// that to an error and marks the index as corrupt, so nothing more is ingested.
-func (st *store) guarded(f func() error) (err error) {
+// guardManifestWrite runs an operation that writes the manifest. Pebble panics if it cannot sync a directory.
+// guardManifestWrite converts that to an error and marks the index as corrupt, so nothing more is ingested.
+func (st *store) guardManifestWrite(f func() error) (err error) {
 	defer func() {
 		switch r := recover().(type) {
 		case nil:

@@ -18,13 +18,13 @@ const (
 // segment is a candidate.
 type plan struct {
 	all   run // all offsets of the segment
-	lists []counted
+	lists []sizedList
 	none  bool         // the segment has no matches
 	found offsetSource // the cached result of source
 }
 
-// counted is an offset list with its length, or an upper bound for it.
-type counted struct {
+// sizedList is an offset list with its length, or an upper bound for it.
+type sizedList struct {
 	n    uint64
 	list offsetSource
 }
@@ -32,12 +32,12 @@ type counted struct {
 // require adds a list that all matches must be in. An empty list means that the segment has no matches.
 func (p *plan) require(n uint64, list offsetSource) {
 	if p.none = p.none || n == 0; !p.none {
-		p.lists = append(p.lists, counted{n, list})
+		p.lists = append(p.lists, sizedList{n, list})
 	}
 }
 
-// rarest returns the length of the shortest list.
-func (p *plan) rarest() uint64 {
+// shortestLen returns the length of the shortest list.
+func (p *plan) shortestLen() uint64 {
 	n := p.all.n
 	for _, l := range p.lists {
 		n = min(n, l.n)
@@ -51,7 +51,7 @@ func (p *plan) source() offsetSource {
 	if p.found != nil {
 		return p.found
 	}
-	slices.SortStableFunc(p.lists, func(a, b counted) int { return compare(a.n, b.n) })
+	slices.SortStableFunc(p.lists, func(a, b sizedList) int { return compare(a.n, b.n) })
 	p.found = p.all
 	switch {
 	case p.none:
@@ -85,18 +85,19 @@ func (f *Finder) segmentPlan(c *cursor, s *segment) (plan, error) {
 // terms.
 func (f *Finder) planFilter(p *plan, require func(p *plan, hashes []uint64) error) error {
 	if f.or == nil {
-		return f.planAll(p, require)
+		return f.planTypesAndTags(p, require)
 	}
 	filter, or := plan{all: p.all}, plan{all: p.all}
-	if err := cmp.Or(f.planAll(&filter, require), require(&or, f.or)); err != nil {
+	if err := cmp.Or(f.planTypesAndTags(&filter, require), require(&or, f.or)); err != nil {
 		return err
 	}
-	p.either(&filter, &or)
+	p.requireUnion(&filter, &or)
 	return nil
 }
 
-// planAll requires any of the types and each of the tags.
-func (f *Finder) planAll(p *plan, require func(p *plan, hashes []uint64) error) error {
+// planTypesAndTags restricts p to the events that have any of the query's types and all of its tags. require restricts
+// a plan to the events that have any of the given terms.
+func (f *Finder) planTypesAndTags(p *plan, require func(p *plan, hashes []uint64) error) error {
 	err := require(p, f.types)
 	for i := 0; i < len(f.tags) && !p.none && err == nil; i++ {
 		err = require(p, f.tags[i:i+1])
@@ -104,13 +105,13 @@ func (f *Finder) planAll(p *plan, require func(p *plan, hashes []uint64) error) 
 	return err
 }
 
-// either requires the union of the given plans.
-func (p *plan) either(plans ...*plan) {
+// requireUnion restricts the plan to the events that match any of the given plans.
+func (p *plan) requireUnion(plans ...*plan) {
 	var any union
 	n := uint64(0)
 	for _, one := range plans {
 		if !one.none {
-			n += one.rarest()
+			n += one.shortestLen()
 			any = append(any, one.source())
 		}
 	}
@@ -139,7 +140,7 @@ func (c *cursor) planTerms(p *plan, s *segment, hashes []uint64, unindexed run) 
 		if !e.external {
 			runs, err := e.runs(s.FirstOffset)
 			if err != nil {
-				return c.failed(err)
+				return c.readError(err)
 			}
 			list = runList(runs)
 		}
@@ -173,7 +174,7 @@ func (f *Finder) planNames(c *cursor, p *plan, s *segment) error {
 	if p.require(t.events, &storedRuns{s: s, number: t.number}); p.none || len(f.q.KeyPrefix) == 0 {
 		return nil
 	}
-	list, whole, err := c.prefixed(s, f.q.Topic, f.q.KeyPrefix, min(prefixEvents, p.rarest()))
+	list, whole, err := c.eventsWithPrefix(s, f.q.Topic, f.q.KeyPrefix, min(prefixEvents, p.shortestLen()))
 	if whole && err == nil {
 		p.require(uint64(len(list)), list)
 	}
@@ -194,7 +195,7 @@ func (f *Finder) planStream(c *cursor, p *plan, s *segment) error {
 		p.none = true
 		return nil
 	}
-	if e.count > maxListRatio*p.rarest() || e.count > p.all.n/2 {
+	if e.count > maxListRatio*p.shortestLen() || e.count > p.all.n/2 {
 		return nil // the list would not be used
 	}
 	list, err := c.offsetsOf(s, *e, nil)
@@ -210,7 +211,7 @@ func (c *cursor) offsetsOf(s *segment, e streamEntry, dst runList) (runList, err
 		var err error
 		c.postingBuf, err = e.inlinePostings(c.postingBuf)
 		reverse(c.postingBuf)
-		return c.appendOffsets(s, dst), c.failed(err)
+		return c.appendOffsets(s, dst), c.readError(err)
 	}
 	prefix := appendNumbered(nil, s.Segment, kindPosting, e.number, 0)
 	prefix = prefix[:len(prefix)-8]
@@ -219,12 +220,12 @@ func (c *cursor) offsetsOf(s *segment, e streamEntry, dst runList) (runList, err
 		if err != nil || !inRange {
 			return dst, err
 		}
-		if c.postingBuf, err = readPostings(c.postingBuf[:0], v, tail64(c.it.Key()), e.gaps); err != nil {
-			return dst, c.failed(err)
+		if c.postingBuf, err = readPostings(c.postingBuf[:0], v, keySuffix(c.it.Key()), e.gaps); err != nil {
+			return dst, c.readError(err)
 		}
 		dst = c.appendOffsets(s, dst)
 	}
-	return dst, c.failed(c.it.Error())
+	return dst, c.readError(c.it.Error())
 }
 
 // appendOffsets appends the offsets in c.postingBuf to dst, each as a run of one.
@@ -235,9 +236,9 @@ func (c *cursor) appendOffsets(s *segment, dst runList) runList {
 	return dst
 }
 
-// prefixed collects the events of the topic's streams whose keys start with prefix. whole is false if there are more
-// than limit.
-func (c *cursor) prefixed(s *segment, topic, prefix []byte, limit uint64) (list runList, whole bool, err error) {
+// eventsWithPrefix collects the events of the topic's streams whose keys start with prefix. whole is false if there are
+// more than limit.
+func (c *cursor) eventsWithPrefix(s *segment, topic, prefix []byte, limit uint64) (list runList, whole bool, err error) {
 	var long []streamEntry
 	var bad error
 	n := uint64(0)
@@ -320,7 +321,7 @@ func (t *table) planStream(p *plan, f *Finder) {
 		return
 	}
 	s := t.streams.at(i)
-	if uint64(s.count) > p.rarest() {
+	if uint64(s.count) > p.shortestLen() {
 		return
 	}
 	rows := make([]uint32, 0, s.count)
@@ -330,8 +331,8 @@ func (t *table) planStream(p *plan, f *Finder) {
 	p.require(uint64(len(rows)), rowList{t, rows})
 }
 
-// wanted returns the posting at offset if its topic and key match the query.
-func (t *table) wanted(offset uint64, q *Query) (Posting, bool) {
+// matchingPosting returns the posting at offset if its topic and key match the query.
+func (t *table) matchingPosting(offset uint64, q *Query) (Posting, bool) {
 	defer t.runlock(t.rlock())
 	i := t.atOffset(offset)
 	if i >= t.rows.len() {

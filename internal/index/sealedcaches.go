@@ -63,11 +63,11 @@ func (sc *sealedCaches) coldHead(v *view, hash uint64, topic, key []byte) (Head,
 	if len(v.merged) == 0 {
 		return Head{}, nil
 	}
-	id := identify(topic, key)
+	id := streamIDOf(topic, key)
 	var h mergedStream
 	for _, m := range slices.Backward(v.merged) {
 		if ok, err := m.find(id, &h); err != nil || ok && h.head.Revision > 0 {
-			return h.head, sc.store.failed(err)
+			return h.head, sc.store.readError(err)
 		}
 	}
 	return Head{}, nil

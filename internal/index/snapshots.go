@@ -57,7 +57,7 @@ func (c *cursor) state(s *segment, topic, key []byte, atMost uint64) (uint64, Lo
 	}
 	in := input{b: v}
 	loc := Loc{Entry: s.Segment + in.uvarint(), Off: uint32(in.uvarint()), Size: uint32(in.uvarint())}
-	return tail64(c.it.Key()), loc, !in.bad, c.failed(in.err())
+	return keySuffix(c.it.Key()), loc, !in.bad, c.readError(in.err())
 }
 
 // appendStateKey appends a snapshot key. The topic and key are length-prefixed, so the snapshots of different streams
@@ -70,7 +70,7 @@ func appendStateKey(dst []byte, segment uint64, topic, key []byte, revision uint
 
 // splitStateKey returns the stream of a snapshot key.
 func splitStateKey(stateKey []byte) (topic, key []byte) {
-	rest := stateKey[keyHead:]
+	rest := stateKey[keyPrefixLen:]
 	topic, rest = rest[1:1+rest[0]], rest[1+rest[0]:]
 	return topic, rest[2 : 2+binary.BigEndian.Uint16(rest)]
 }

@@ -6,20 +6,20 @@ import (
 	"slices"
 )
 
-// keyed is a sort item. For a stream, key is the first 8 bytes after the common prefix, so few comparisons read the
-// full key. For an ID, key is its hash and value its offset.
-type keyed struct{ key, value uint64 }
+// sortItem is a stream or an ID being sorted. For a stream, key is the first 8 bytes after the common prefix, so few
+// comparisons read the full key. For an ID, key is its hash and value its offset.
+type sortItem struct{ key, value uint64 }
 
 // sortedStreams returns the streams sorted by topic, in the order of b.topics, and then by key.
 func (b *builder) sortedStreams() []uint32 {
 	t := b.t
-	of := make([][]keyed, len(t.topics))
+	of := make([][]sortItem, len(t.topics))
 	for i := range of {
-		of[i] = make([]keyed, 0, t.topics[i].streams)
+		of[i] = make([]sortItem, 0, t.topics[i].streams)
 	}
 	for i := range t.streams.len() {
 		topic := t.streams.at(i).topic
-		of[topic] = append(of[topic], keyed{value: uint64(i)})
+		of[topic] = append(of[topic], sortItem{value: uint64(i)})
 	}
 	sorted := make([]uint32, 0, t.streams.len())
 	for _, topic := range b.topics {
@@ -31,7 +31,7 @@ func (b *builder) sortedStreams() []uint32 {
 }
 
 // sortKeys sorts streams of one topic by key. The value of each item is a stream's position in t.streams.
-func (t *table) sortKeys(keys []keyed) []keyed {
+func (t *table) sortKeys(keys []sortItem) []sortItem {
 	if len(keys) < 2 {
 		return keys
 	}
@@ -49,7 +49,7 @@ func (t *table) sortKeys(keys []keyed) []keyed {
 		for end < len(keys) && keys[end].key == keys[at].key {
 			end++
 		}
-		slices.SortFunc(keys[at:end], func(x, y keyed) int {
+		slices.SortFunc(keys[at:end], func(x, y sortItem) int {
 			return bytes.Compare(t.key(t.streams.at(uint32(x.value))), t.key(t.streams.at(uint32(y.value))))
 		})
 		at = end
@@ -66,22 +66,22 @@ const (
 
 // radixSort sorts stably by key, with one pass for each digit that varies. It returns keys or another slice of the same
 // length.
-func radixSort(keys []keyed) []keyed {
+func radixSort(keys []sortItem) []sortItem {
 	if len(keys) < minRadixKeys {
-		slices.SortStableFunc(keys, func(x, y keyed) int { return compare(x.key, y.key) })
+		slices.SortStableFunc(keys, func(x, y sortItem) int { return compare(x.key, y.key) })
 		return keys
 	}
 	var differ uint64
 	for _, k := range keys {
 		differ |= k.key ^ keys[0].key
 	}
-	var other []keyed
+	var other []sortItem
 	for shift := 0; shift < 64; shift += digitBits {
 		if differ>>shift&(digits-1) == 0 {
 			continue
 		}
 		if other == nil {
-			other = make([]keyed, len(keys))
+			other = make([]sortItem, len(keys))
 		}
 		var next [digits]uint32
 		for _, k := range keys {
@@ -109,16 +109,16 @@ func prefix64(b []byte) uint64 {
 }
 
 // ids returns the table's IDs, sorted by hash.
-func (b *builder) ids() []keyed {
+func (b *builder) ids() []sortItem {
 	t := b.t
-	all := make([]keyed, 0, t.rows.len()+t.commands.len())
+	all := make([]sortItem, 0, t.rows.len()+t.commands.len())
 	for i := range t.rows.len() {
 		r := t.rows.at(i)
-		all = append(all, keyed{r.hash, t.base + uint64(r.offset)})
+		all = append(all, sortItem{r.hash, t.base + uint64(r.offset)})
 	}
 	for i := range t.commands.len() {
 		c := t.commands.at(i)
-		all = append(all, keyed{c.hash, c.offset})
+		all = append(all, sortItem{c.hash, c.offset})
 	}
 	return radixSort(all)
 }

@@ -45,7 +45,7 @@ func (st *store) openDB() error {
 	o := st.pebbleOptions(cache)
 	o.Lock = lock
 	var db *pebble.DB
-	err = st.guarded(func() (err error) {
+	err = st.guardManifestWrite(func() (err error) {
 		db, err = pebble.Open(st.o.Dir, o)
 		return err
 	})
@@ -60,7 +60,7 @@ func (st *store) openDB() error {
 // closeDB closes the idle cursors and the database, and releases the block cache and the directory lock.
 func (st *store) closeDB() error {
 	st.closeCursors()
-	err := st.guarded(st.db.Close)
+	err := st.guardManifestWrite(st.db.Close)
 	st.cache.Unref()
 	return errors.Join(err, st.lock.Close())
 }
@@ -96,8 +96,8 @@ func readerOptions() sstable.ReaderOptions {
 	return o.MakeReaderOptions()
 }
 
-// failed classifies a read error. Corruption also makes the next Open discard the index.
-func (st *store) failed(err error) error {
+// readError classifies a read error. Corruption also makes the next Open discard the index.
+func (st *store) readError(err error) error {
 	if err == nil {
 		return nil
 	}

@@ -16,19 +16,19 @@ const (
 
 // Flags in the low bits of a stream's count.
 const (
-	flagExternal = 1
-	flagGaps     = 2
-	flagBits     = 2
+	flagExternal = 1 // streamEntry.external
+	flagGaps     = 2 // streamEntry.gaps
+	flagBits     = 2 // number of low bits that the flags occupy
 )
 
 // streamEntry is a segment's entry for a stream.
 type streamEntry struct {
 	count        uint64
 	gaps         bool // the revisions in this segment are not contiguous
-	external     bool // the postings have separate keys, under number
+	external     bool // the postings are stored under separate keys instead of inline
 	lastRevision uint64
 	lastOffset   uint64 // relative to the segment's first offset
-	number       uint32
+	number       uint32 // identifies the stream in the keys of its external postings
 	inline       []byte // postings before the last one, newest first
 }
 

@@ -35,10 +35,10 @@ func (st *store) ingestedTables(f func(id tableID, segment uint64) error) error 
 	for _, level := range levels {
 		for i := range level {
 			key := level[i].Smallest.UserKey
-			if len(key) != keyHead || key[8] != kindSummary {
+			if len(key) != keyPrefixLen || key[8] != kindSummary {
 				return errMalformed
 			}
-			if err := f(idOf(&level[i]), head64(key)); err != nil {
+			if err := f(idOf(&level[i]), keySegment(key)); err != nil {
 				return err
 			}
 		}

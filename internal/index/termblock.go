@@ -76,10 +76,10 @@ func (c *cursor) term(s *segment, hash uint64) (termEntry, bool, error) {
 	}
 	c.key = appendTermKey(c.key[:0], s.Segment, hash)
 	c.it.SeekGE(c.key)
-	block, ok, err := c.value(c.key[:keyHead])
+	block, ok, err := c.value(c.key[:keyPrefixLen])
 	if !ok {
 		return termEntry{}, false, err
 	}
 	e, ok, err := findTerm(block, hash)
-	return e, ok, c.failed(err)
+	return e, ok, c.readError(err)
 }

@@ -95,11 +95,11 @@ func (s *terms) find(hash uint64) *termRow {
 }
 
 // sortedTerms returns the terms in hash order.
-func (b *builder) sortedTerms() []keyed {
+func (b *builder) sortedTerms() []sortItem {
 	s := &b.t.terms
-	all := make([]keyed, s.rows.len())
+	all := make([]sortItem, s.rows.len())
 	for i := range all {
-		all[i] = keyed{s.rows.at(uint32(i)).hash, uint64(i)}
+		all[i] = sortItem{s.rows.at(uint32(i)).hash, uint64(i)}
 	}
 	return radixSort(all)
 }

@@ -42,10 +42,10 @@ func newView(sealed []*segment, active []*table, merged []*mergedTable) *view {
 	}
 	v := &view{sealed: sealed, active: active, merged: merged, summaries: sync.OnceValue(func() []SegmentSummary { return summariesOf(sealed) })}
 	if len(merged) > 0 {
-		v.dropped = merged[0].before(sealed[0].Segment)
+		v.dropped = merged[0].countBefore(sealed[0].Segment)
 	}
 	for i, m := range merged {
-		n := v.under(i)
+		n := v.coveredCount(i)
 		v.outdated = append(v.outdated, m.outdated(sealed[v.covered:v.covered+n]))
 		v.covered += n
 	}
@@ -67,15 +67,15 @@ func summariesOf(all []*segment) []SegmentSummary {
 	return summaries
 }
 
-// changed returns a view with the given tables and the same drop boundary.
-func (v *view) changed(sealed []*segment, active []*table, merged []*mergedTable) *view {
+// withTables returns a view with the given tables and the same drop boundary.
+func (v *view) withTables(sealed []*segment, active []*table, merged []*mergedTable) *view {
 	next := newView(sealed, active, merged)
 	next.first, next.front = v.first, v.front
 	return next
 }
 
-// under returns the number of ingested segments that merged table i covers.
-func (v *view) under(i int) int {
+// coveredCount returns the number of ingested segments that merged table i covers.
+func (v *view) coveredCount(i int) int {
 	if i == 0 {
 		return len(v.merged[0].covers) - v.dropped
 	}
@@ -111,8 +111,8 @@ func (v *view) table(segment uint64) *table {
 	return nil
 }
 
-// with returns a view with table t, which replaces any table of the same segment.
-func (v *view) with(t *table) *view {
+// withActive returns a view with table t, which replaces any table of the same segment.
+func (v *view) withActive(t *table) *view {
 	active := slices.DeleteFunc(slices.Clone(v.active), func(o *table) bool { return o.segment == t.segment })
 	active = append(active, t)
 	slices.SortFunc(active, func(a, b *table) int { return compare(a.segment, b.segment) })
@@ -121,7 +121,7 @@ func (v *view) with(t *table) *view {
 		next.active = active
 		return &next
 	}
-	return v.changed(v.sealed, active, v.mergedBefore(t.segment))
+	return v.withTables(v.sealed, active, v.mergedBefore(t.segment))
 }
 
 // ingested returns a view with segment s, which replaces any segment of the same number.
@@ -132,21 +132,21 @@ func (v *view) ingested(s *segment) *view {
 	sealed := slices.DeleteFunc(slices.Clone(v.sealed), func(o *segment) bool { return o.Segment == s.Segment })
 	sealed = append(sealed, s)
 	slices.SortFunc(sealed, func(a, b *segment) int { return compare(a.Segment, b.Segment) })
-	return v.changed(sealed, v.active, v.mergedBefore(s.Segment))
+	return v.withTables(sealed, v.active, v.mergedBefore(s.Segment))
 }
 
-// exchanged returns a view in which s replaces a segment that had the same streams or more.
-func (v *view) exchanged(s *segment) *view {
+// withReplaced returns a view in which s replaces a segment that had the same streams or more.
+func (v *view) withReplaced(s *segment) *view {
 	sealed := slices.Clone(v.sealed)
 	if i := slices.IndexFunc(sealed, func(o *segment) bool { return o.Segment == s.Segment }); i >= 0 {
 		sealed[i] = s
 	}
-	return v.changed(sealed, v.active, v.merged)
+	return v.withTables(sealed, v.active, v.merged)
 }
 
-// without returns a view without the active table of a segment.
-func (v *view) without(segment uint64) *view {
-	return v.changed(v.sealed, slices.DeleteFunc(slices.Clone(v.active), func(t *table) bool { return t.segment == segment }), v.merged)
+// withoutActive returns a view without the active table of a segment.
+func (v *view) withoutActive(segment uint64) *view {
+	return v.withTables(v.sealed, slices.DeleteFunc(slices.Clone(v.active), func(t *table) bool { return t.segment == segment }), v.merged)
 }
 
 // compare returns -1, 0 or 1 if a is less than, equal to or greater than b.
@@ -187,8 +187,8 @@ func (u segmentRef) number() uint64 {
 	return u.table.segment
 }
 
-// pick returns whichever of s and t comes first in the direction of the read. Either may be nil.
-func pick(s *segment, t *table, backwards bool) segmentRef {
+// firstInDirection returns whichever of s and t comes first in the direction of the read. Either may be nil.
+func firstInDirection(s *segment, t *table, backwards bool) segmentRef {
 	switch {
 	case s == nil:
 		return segmentRef{table: t}
@@ -202,14 +202,14 @@ func pick(s *segment, t *table, backwards bool) segmentRef {
 func (v *view) from(segment uint64) segmentRef {
 	i := sort.Search(len(v.readable), func(i int) bool { return v.readable[i].Segment >= segment })
 	j := sort.Search(len(v.active), func(j int) bool { return v.active[j].segment >= segment })
-	return pick(at(v.readable, i), at(v.active, j), false)
+	return firstInDirection(at(v.readable, i), at(v.active, j), false)
 }
 
 // upTo returns the last segment at or before segment that is either active, or ingested and not empty.
 func (v *view) upTo(segment uint64) segmentRef {
 	i := sort.Search(len(v.readable), func(i int) bool { return v.readable[i].Segment > segment })
 	j := sort.Search(len(v.active), func(j int) bool { return v.active[j].segment > segment })
-	return pick(at(v.readable, i-1), at(v.active, j-1), true)
+	return firstInDirection(at(v.readable, i-1), at(v.active, j-1), true)
 }
 
 // withTopic returns the first segment at or after segment (backward: the last at or before it) that may contain a
@@ -249,8 +249,8 @@ func at[T any](list []*T, i int) *T {
 	return list[i]
 }
 
-// holding returns the segment that contains, or would contain, an offset.
-func (v *view) holding(offset uint64) segmentRef {
+// containing returns the segment that contains, or would contain, an offset.
+func (v *view) containing(offset uint64) segmentRef {
 	for j := len(v.active) - 1; j >= 0; j-- {
 		if m := v.active[j].summary(); m.Events > 0 && m.FirstOffset <= offset {
 			return segmentRef{table: v.active[j]}

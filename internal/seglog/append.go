@@ -100,7 +100,7 @@ func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, note 
 	}
 	l.buf = t.encode(l.buf, kind, entries, digests, commit, note)
 	began := now(l.o.Listener)
-	if _, err := t.file.f.WriteAt(l.pages(t.end), t.end); err != nil {
+	if _, err := t.file.f.WriteAt(l.padToPage(t.end), t.end); err != nil {
 		return l.poison("write to "+t.file.path, err)
 	}
 	if err := t.file.f.SyncData(); err != nil {
@@ -109,13 +109,13 @@ func (l *Log) write(kind uint8, entries []Entry, digests []uint32, commit, note 
 	t.advance(l.buf, kind, entries)
 	l.publish()
 	l.clearDoubtIfPassed()
-	l.synced(began, entries)
+	l.noteSynced(began, entries)
 	return nil
 }
 
-// pages returns the buffer padded with zeros to a page boundary, for a write at file offset at. The file has zeros
+// padToPage returns the buffer padded with zeros to a page boundary, for a write at file offset at. The file has zeros
 // there anyway, but a partial write would make the kernel read the rest of a page that is not cached.
-func (l *Log) pages(at int64) []byte {
+func (l *Log) padToPage(at int64) []byte {
 	n := len(l.buf)
 	end := at + int64(n)
 	padded := append(l.buf, zeros[:alignPage(end)-end]...)
@@ -131,8 +131,9 @@ func (l *Log) clearDoubtIfPassed() {
 	}
 }
 
-// synced notifies the listener that the batch in l.buf is durable, and releases that buffer if it is unusually large.
-func (l *Log) synced(began time.Time, entries []Entry) {
+// noteSynced notifies the listener that the batch in l.buf is durable, and releases that buffer if it is unusually
+// large.
+func (l *Log) noteSynced(began time.Time, entries []Entry) {
 	if l.o.Listener.Synced != nil {
 		l.o.Listener.Synced(time.Since(began), len(l.buf), len(entries))
 	}
@@ -186,7 +187,7 @@ func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err
 	t.head.size = t.size
 	l.buf = t.encode(l.buf, batchEntries, entries[:n], digests, commit, 0)
 	t.head.durableEnd = t.end + int64(len(l.buf))
-	if err := l.commitFile(t, l.next.path, l.pages(pageBytes)); err != nil {
+	if err := l.commitFile(t, l.next.path, l.padToPage(pageBytes)); err != nil {
 		return 0, err
 	}
 	l.next = nil
@@ -194,7 +195,7 @@ func (l *Log) roll(entries []Entry, digests []uint32, commit uint64) (n int, err
 	t.marked = true
 	l.adopt(t)
 	l.clearDoubtIfPassed()
-	l.synced(began, entries[:n])
+	l.noteSynced(began, entries[:n])
 	if l.o.Listener.Rolled != nil {
 		l.o.Listener.Rolled(h.first)
 	}

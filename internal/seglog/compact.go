@@ -115,7 +115,7 @@ func (t *tail) skipRemoved(before uint64) {
 // compactedEntries implements segmentEntries for a compacted segment.
 func (ss *segmentSet) compactedEntries(s *segment, lo, hi, maxBytes uint64, atLeastOne bool) (out []Entry, bytes uint64, err error) {
 	for ; lo < hi; lo++ {
-		e, err := ss.entryOf(s, new(window), lo, 0)
+		e, err := ss.entryOf(s, new(readBuffer), lo, 0)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -227,11 +227,11 @@ func (w *compactor) write() error {
 		return nil
 	}
 	if _, err := t.file.f.WriteAt(w.out, t.end-n); err != nil {
-		return draftError(t, err)
+		return tempFileError(t, err)
 	}
 	w.out = w.out[:0]
 	if err := vfs.Push(t.file.f, t.end-n, n); err != nil {
-		return draftError(t, err)
+		return tempFileError(t, err)
 	}
 	return nil
 }
@@ -252,13 +252,13 @@ func (w *compactor) seal() (*segment, error) {
 	copy(page, t.head.encode())
 	copy(page[sealOffset:], st.encode(&t.head))
 	if _, err := t.file.f.WriteAt(foot, t.end); err != nil {
-		return nil, draftError(t, err)
+		return nil, tempFileError(t, err)
 	}
 	if _, err := t.file.f.WriteAt(page, 0); err != nil {
-		return nil, draftError(t, err)
+		return nil, tempFileError(t, err)
 	}
 	if err := t.file.f.SyncData(); err != nil {
-		return nil, draftError(t, err)
+		return nil, tempFileError(t, err)
 	}
 	loaded, err := loadFooter(t.file, &t.head, st)
 	if err != nil {

@@ -23,7 +23,7 @@ func (l *Log) makeDurable(dir *segmentDir, sc *scan) error {
 		return recoveryError("rewrite the last batch of", t.file.path, err)
 	}
 	if sc.newest.kind == batchCut {
-		return l.clear(t, t.size) // also clear the remains of the truncated batch
+		return l.zeroTail(t, t.size) // also clear the remains of the truncated batch
 	}
 	return syncFile(t.file)
 }
@@ -46,8 +46,8 @@ func rewriteLastSeal(dir *segmentDir) error {
 	return nil
 }
 
-// clear zeroes the file from the end of the batches up to offset to, and syncs it.
-func (l *Log) clear(t *tail, to int64) error {
+// zeroTail zeroes the file from the end of the batches up to offset to, and syncs it.
+func (l *Log) zeroTail(t *tail, to int64) error {
 	if err := writeZeros(t.file.f, t.end, to); err != nil {
 		return recoveryError("clear the corrupt batch in", t.file.path, err)
 	}

@@ -71,7 +71,7 @@ func entryBytes(length int) int64 { return align8(EntryHeader + int64(length)) }
 
 // usedAfter returns the logical size of a segment after e is added, given its size before.
 func (e *Entry) usedAfter(used, segmentBytes int64) int64 {
-	if used += entryBytes(e.storedBytes()); e.Type == TypeRecords && rolls(e.Data) {
+	if used += entryBytes(e.storedBytes()); e.Type == TypeRecords && endsSegment(e.Data) {
 		return max(used, segmentBytes)
 	}
 	return used

@@ -30,7 +30,7 @@ func Gaps(o Options) ([]Gap, error) {
 	if err != nil {
 		return nil, err
 	}
-	sc := newScan(last.file, last.name, last.head, new(window))
+	sc := newScan(last.file, last.name, last.head, new(readBuffer))
 	if err := sc.run(); err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func checkOne(o *Options, name string, next *header) (header, error) {
 	if err != nil {
 		return header{}, err
 	}
-	_, err = f.open(next, new(window))
+	_, err = f.open(next, new(readBuffer))
 	return f.head, err
 }
 

@@ -161,7 +161,7 @@ func (l *Log) load(dir *segmentDir) (Recovery, error) {
 
 // scanLast scans the last segment. Without Salvage, it rejects corruption that cannot be a torn write.
 func (l *Log) scanLast(last *segmentFile) (*scan, error) {
-	sc := newScan(last.file, last.name, last.head, new(window))
+	sc := newScan(last.file, last.name, last.head, new(readBuffer))
 	if err := sc.run(); err != nil {
 		return nil, err
 	}
@@ -181,7 +181,7 @@ func (l *Log) loadFull(dir *segmentDir) ([]*segment, error) {
 		return nil, err
 	}
 	var full []*segment
-	w := new(window)
+	w := new(readBuffer)
 	for i, f := range dir.files[:len(dir.files)-1] {
 		s, err := f.open(&dir.files[i+1].head, w)
 		if err != nil {
@@ -214,7 +214,7 @@ func (l *Log) recover(sc *scan) (*Cut, error) {
 	if err := l.noteCut(cut.HighestIndex); err != nil {
 		return nil, err
 	}
-	if err := l.clear(l.tail, sc.rest); err != nil {
+	if err := l.zeroTail(l.tail, sc.dataEnd); err != nil {
 		return nil, err
 	}
 	if l.o.Listener.Cut != nil {
@@ -226,7 +226,7 @@ func (l *Log) recover(sc *scan) (*Cut, error) {
 // cut describes the loss from truncating the batch after the last valid one.
 func (s *scan) cut() *Cut {
 	t := s.tail
-	c := &Cut{File: t.file.path, Offset: t.end, Bytes: s.rest - t.end, Reason: s.stop.reason}
+	c := &Cut{File: t.file.path, Offset: t.end, Bytes: s.dataEnd - t.end, Reason: s.stop.reason}
 	if s.torn.kind != 0 {
 		c.HighestIndex = t.last + uint64(s.torn.count)
 	} else {

@@ -39,8 +39,8 @@ func fullBytes(segmentBytes int64) int64 {
 	return alignPage(pageBytes + segmentBytes + segmentBytes/16)
 }
 
-// growth returns the step by which a file grows beyond its preallocated size.
-func growth(segmentBytes int64) int64 { return min(growBytes, segmentBytes/16) }
+// growthStep returns the step by which a file grows beyond its preallocated size.
+func growthStep(segmentBytes int64) int64 { return min(growBytes, segmentBytes/16) }
 
 // zeroFill is the read-only buffer that writeZeros writes.
 var zeroFill [fillBytes]byte

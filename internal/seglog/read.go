@@ -73,7 +73,7 @@ func (ss *segmentSet) segmentEntries(lo, hi, maxBytes uint64, atLeastOne bool) (
 	if err != nil {
 		return nil, 0, err
 	}
-	var w window // loaded once, so that no entry's memory is reused
+	var w readBuffer // loaded once, so that no entry's memory is reused
 	if err := w.load(s.file, pos, int(end-pos)); err != nil {
 		return nil, 0, err
 	}
@@ -110,8 +110,8 @@ func (ss *segmentSet) span(s *segment, lo, hi uint64, pos int64, maxBytes uint64
 	return next, end, err
 }
 
-// entryOf reads one entry through w. The entry's data aliases the window.
-func (ss *segmentSet) entryOf(s *segment, w *window, index uint64, ahead int64) (Entry, error) {
+// entryOf reads one entry through w. The entry's data aliases the read buffer.
+func (ss *segmentSet) entryOf(s *segment, w *readBuffer, index uint64, ahead int64) (Entry, error) {
 	pos, err := s.position(&ss.cache, index)
 	if err != nil {
 		return Entry{}, err

@@ -1,15 +1,15 @@
 package seglog
 
-// window is a buffer that holds the most recently read part of a file.
-type window struct {
+// readBuffer holds the most recently read part of a file.
+type readBuffer struct {
 	file    *file
 	pos     int64
 	buf     []byte
 	storage []byte // backing storage for buf
 }
 
-// holds returns the n bytes at pos if they are in the window.
-func (w *window) holds(f *file, pos int64, n int) ([]byte, bool) {
+// holds returns the n bytes at pos if they are in the read buffer.
+func (w *readBuffer) holds(f *file, pos int64, n int) ([]byte, bool) {
 	if w.file != f || pos < w.pos || pos+int64(n) > w.pos+int64(len(w.buf)) {
 		return nil, false
 	}
@@ -17,8 +17,8 @@ func (w *window) holds(f *file, pos int64, n int) ([]byte, bool) {
 	return w.buf[at : at+int64(n) : at+int64(n)], true
 }
 
-// load reads n bytes at pos into the window, or fewer at the end of the file.
-func (w *window) load(f *file, pos int64, n int) error {
+// load reads n bytes at pos into the read buffer, or fewer at the end of the file.
+func (w *readBuffer) load(f *file, pos int64, n int) error {
 	if cap(w.storage) < n {
 		w.storage = make([]byte, n)
 	}
@@ -33,7 +33,7 @@ func (w *window) load(f *file, pos int64, n int) error {
 
 // get returns n bytes at pos, or fewer at the end of the file. On a miss it reads up to ahead bytes, but not beyond
 // end.
-func (w *window) get(f *file, pos int64, n int, ahead, end int64) ([]byte, error) {
+func (w *readBuffer) get(f *file, pos int64, n int, ahead, end int64) ([]byte, error) {
 	if b, ok := w.holds(f, pos, n); ok {
 		return b, nil
 	}

@@ -10,8 +10,8 @@ const (
 // Reader is not safe for concurrent use, but many can run concurrently with each other and the writer.
 type Reader struct {
 	segments *segmentSet
-	w        window
-	limit    int   // maximum window size, except for larger entries
+	w        readBuffer
+	limit    int   // maximum buffer size, except for larger entries
 	ahead    int   // size of the next read-ahead
 	lo, hi   int64 // range of the previous access in the file
 	onFile   *file
@@ -45,7 +45,7 @@ func (r *Reader) Record(index uint64, off, size uint32) (kind byte, payload []by
 	return s.record(b, index, at)
 }
 
-// bytes returns n bytes of a segment from the window, reloading the window if necessary.
+// bytes returns n bytes of a segment from the read buffer, reloading it if necessary.
 func (r *Reader) bytes(s *segment, index uint64, at, n int64) ([]byte, error) {
 	if at+n > s.end {
 		return nil, s.corrupt(at, "%d-byte record of entry %d extends past the end of the segment", n, index)
@@ -84,7 +84,7 @@ func (r *Reader) readRange(s *segment, lo, hi int64) (from, to int64) {
 	return lo, min(hi+more, s.end)
 }
 
-// Entry reads a whole entry, whose data is valid until the next call. Sequential calls read the file in window-sized
+// Entry reads a whole entry, whose data is valid until the next call. Sequential calls read the file in buffer-sized
 // chunks.
 func (r *Reader) Entry(index uint64) (Entry, error) {
 	s, pos, err := r.segments.acquireSegment(index)

@@ -58,8 +58,8 @@ func EndRecord(dst []byte, start int, shard, index uint64) {
 // segment's size.
 const Rolls = 0x40
 
-// rolls reports whether an entry with this data ends its segment.
-func rolls(data []byte) bool {
+// endsSegment reports whether an entry with this data ends its segment.
+func endsSegment(data []byte) bool {
 	at := recordLength(data)
 	return at > 0 && at+RecordHeader <= int64(len(data)) && data[at+8]&Rolls != 0
 }

@@ -9,9 +9,9 @@ import (
 // salvage rewrites the last segment up to the corruption. It needs a new header, because the old one may record the
 // corrupt data as durable or the file as longer. A crash leaves either the old or the new file.
 func (l *Log) salvage(sc *scan) (*Cut, error) {
-	cut := &Cut{File: sc.tail.file.path, Offset: sc.tail.end, Bytes: max(sc.rest, sc.recordedSize) - sc.tail.end, Reason: sc.stop.reason}
+	cut := &Cut{File: sc.tail.file.path, Offset: sc.tail.end, Bytes: max(sc.dataEnd, sc.recordedSize) - sc.tail.end, Reason: sc.stop.reason}
 	var err error
-	if cut.HighestIndex, err = sc.highest(); err != nil {
+	if cut.HighestIndex, err = sc.maxPossibleIndex(); err != nil {
 		return nil, err
 	}
 	l.raiseDoubt(cut.HighestIndex)
@@ -34,14 +34,14 @@ func (l *Log) salvage(sc *scan) (*Cut, error) {
 	return cut, nil
 }
 
-// highest returns an upper bound for the indexes after the valid batches. It uses the batch headers that are still
-// readable, and counts one entry for each entry header that would fit in the rest.
-func (s *scan) highest() (uint64, error) {
-	s.w = new(window)
+// maxPossibleIndex returns an upper bound for the indexes after the valid batches. It uses the batch headers that are
+// still readable, and counts one entry for each entry header that would fit in the rest.
+func (s *scan) maxPossibleIndex() (uint64, error) {
+	s.w = new(readBuffer)
 	defer func() { s.w = nil }()
 	index, end := s.tail.last, s.tail.end
 	for {
-		at := s.laterThan(end)
+		at := s.validHeaderAfter(end)
 		if at == 0 {
 			break
 		}
@@ -51,11 +51,11 @@ func (s *scan) highest() (uint64, error) {
 		}
 		h, _ := decodeBatch(b, &s.tail.head, at)
 		index, end = max(index, h.first+uint64(h.count)-1), at
-		if next := at + batchHeader + int64(h.length); next <= s.rest {
+		if next := at + batchHeader + int64(h.length); next <= s.dataEnd {
 			end = next - 8 // the next header may follow immediately
 		}
 	}
-	if after := max(s.rest, s.minWrittenEnd()) - end; after > batchHeader {
+	if after := max(s.dataEnd, s.minWrittenEnd()) - end; after > batchHeader {
 		index += uint64(after / EntryHeader)
 	}
 	return index, s.failed
@@ -112,9 +112,9 @@ func highestIn(o *Options, name string) (uint64, error) {
 	if err != nil {
 		return 0, err
 	}
-	sc := newScan(f.file, name, f.head, new(window))
+	sc := newScan(f.file, name, f.head, new(readBuffer))
 	if err := sc.run(); err != nil || sc.stop == nil {
 		return sc.tail.last, err
 	}
-	return sc.highest()
+	return sc.maxPossibleIndex()
 }

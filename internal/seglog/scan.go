@@ -28,10 +28,10 @@ type scan struct {
 	doubt        uint64      // as recorded so far; see Recovery.Doubt
 	stop         *corruption // nil if only zeros follow the batches
 	torn         batch       // the header at tail.end, if it is readable
-	rest         int64       // end of the last nonzero byte after tail.end, or tail.end
+	dataEnd      int64       // end of the last nonzero byte after tail.end, or tail.end
 	newest       lastBatch
-	w            *window
-	staged       []staged
+	w            *readBuffer
+	staged       []stagedEntry
 	failed       error // a read error
 }
 
@@ -41,8 +41,8 @@ type lastBatch struct {
 	before tail
 }
 
-// staged is an entry of a batch that is not fully verified yet.
-type staged struct {
+// stagedEntry is an entry of a batch that is not fully verified yet.
+type stagedEntry struct {
 	pos  int64
 	term uint64
 	head [EntryHeader]byte
@@ -50,7 +50,7 @@ type staged struct {
 }
 
 // newScan starts a scan of a file. Consecutive scans can share w.
-func newScan(f *file, name string, h header, w *window) *scan {
+func newScan(f *file, name string, h header, w *readBuffer) *scan {
 	s := &scan{w: w, tail: newTail(f, name, h), recordedSize: h.size, kept: h.kept, doubt: h.doubt}
 	s.newest.before = *s.tail
 	if s.length, s.failed = f.f.Size(); s.failed != nil {
@@ -120,7 +120,7 @@ func (s *scan) batch() bool {
 func (s *scan) lastBatchIntact() bool {
 	t := s.newest.before
 	t.pos, t.runs, t.sum = nil, nil, newSum()
-	again := scan{w: new(window), tail: &t, length: s.length}
+	again := scan{w: new(readBuffer), tail: &t, length: s.length}
 	return t.end == s.tail.end || again.batch() && t.end == s.tail.end
 }
 
@@ -165,7 +165,7 @@ func (s *scan) entries(h *batch) bool {
 			return s.stopEntry(d, index, pos)
 		}
 		used = e.entry.usedAfter(used, t.head.segmentBytes)
-		s.staged = append(s.staged, staged{pos: pos, term: e.term, head: e.head, used: used})
+		s.staged = append(s.staged, stagedEntry{pos: pos, term: e.term, head: e.head, used: used})
 		pos, term = pos+entryBytes(int(e.length)), e.term
 	}
 	if pos != end {
@@ -184,15 +184,15 @@ func (s *scan) stopEntry(d *corruption, index uint64, pos int64) bool {
 	return false
 }
 
-// readEntry is an entry as read from a file.
-type readEntry struct {
+// parsedEntry is an entry as read from a file.
+type parsedEntry struct {
 	entryHeader
 	head  [EntryHeader]byte
-	entry Entry // its data aliases the window
+	entry Entry // its data aliases the read buffer
 }
 
 // entry reads and verifies the entry at pos, which must end before end. It may read ahead, but not beyond limit.
-func (w *window) entry(f *file, shard, index uint64, pos, end, ahead, limit int64) (e readEntry, d *corruption, err error) {
+func (w *readBuffer) entry(f *file, shard, index uint64, pos, end, ahead, limit int64) (e parsedEntry, d *corruption, err error) {
 	b, err := w.get(f, pos, EntryHeader, ahead, limit)
 	if err != nil {
 		return e, nil, err
@@ -222,15 +222,15 @@ func (w *window) entry(f *file, shard, index uint64, pos, end, ahead, limit int6
 // classifyRest decides whether the bytes after the last valid batch are free space, a torn write or corruption.
 func (s *scan) classifyRest() {
 	t := s.tail
-	s.findRest()
+	s.findDataEnd()
 	switch {
 	case s.failed != nil || s.stop != nil && s.stop.definite:
 	case s.length < s.recordedSize:
 		s.stopAt(true, s.length, "file has %d bytes, but %d were synced", s.length, s.recordedSize)
 	case t.end < t.head.durableEnd:
 		s.wrapStop(true, "corrupt batch that was synced before the file was renamed, so it is not a torn write")
-	case s.rest > t.end:
-		at := s.later()
+	case s.dataEnd > t.end:
+		at := s.nextValidHeader()
 		if at > 0 {
 			s.wrapStop(true, fmt.Sprintf("corrupt batch followed by a valid one at byte %d", at))
 		} else {
@@ -241,13 +241,13 @@ func (s *scan) classifyRest() {
 	}
 }
 
-// findRest sets s.rest to the offset just past the last nonzero byte that follows the valid batches, or to the end of
-// those batches if only zeros follow.
-func (s *scan) findRest() {
-	s.rest = s.tail.end
+// findDataEnd sets s.dataEnd to the offset just past the last nonzero byte that follows the valid batches, or to the
+// end of those batches if only zeros follow.
+func (s *scan) findDataEnd() {
+	s.dataEnd = s.tail.end
 	s.eachRest(func(pos int64, b []byte) bool {
 		if !isZero(b) {
-			s.rest = pos + int64(lastNonZero(b)) + 1
+			s.dataEnd = pos + int64(lastNonZero(b)) + 1
 		}
 		return true
 	})
@@ -273,11 +273,12 @@ func (s *scan) eachRest(visit func(pos int64, b []byte) bool) {
 	}
 }
 
-// later returns the offset of a valid batch header after the first invalid one, or 0 if there is none.
-func (s *scan) later() int64 { return s.laterThan(s.tail.end) }
+// nextValidHeader returns the offset of a valid batch header after the first invalid one, or 0 if there is none.
+func (s *scan) nextValidHeader() int64 { return s.validHeaderAfter(s.tail.end) }
 
-// laterThan returns the offset of the first valid batch header after end, which is beyond the valid batches, or 0.
-func (s *scan) laterThan(end int64) (at int64) {
+// validHeaderAfter returns the offset of the first valid batch header after end, which is beyond the valid batches, or
+// 0.
+func (s *scan) validHeaderAfter(end int64) (at int64) {
 	s.eachRest(func(pos int64, b []byte) bool {
 		for i := 0; i+4 <= len(b) && at == 0; i += 8 {
 			if here := pos + int64(i); here > end && le.Uint32(b[i:]) == batchMagic && s.batchAt(here) {
@@ -289,7 +290,7 @@ func (s *scan) laterThan(end int64) (at int64) {
 	return at
 }
 
-// batchAt reports whether there is a valid batch header at pos. It bypasses the window, which is in use.
+// batchAt reports whether there is a valid batch header at pos. It bypasses the read buffer, which is in use.
 func (s *scan) batchAt(pos int64) bool {
 	b, err := s.tail.file.read(make([]byte, batchHeader), pos)
 	_, ok := decodeBatch(b, &s.tail.head, pos)

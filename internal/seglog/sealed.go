@@ -48,7 +48,7 @@ func VisitSealed(o Options, first uint64, file string, visit func(Entry) error) 
 		return Segment{}, corrupt(f.file.path, sealOffset, "segment is not sealed")
 	}
 	c := &verifier{o: &o, files: []*segmentFile{f}, visit: func(e Entry, _ string, _ int64) error { return visit(e) }}
-	if err := c.segment(0, nil); err != nil {
+	if err := c.verifySegment(0, nil); err != nil {
 		return Segment{}, err
 	}
 	if len(c.r.Damages) > 0 {
@@ -69,7 +69,7 @@ func ReadSealed(o Options, first, index uint64) (Entry, error) {
 	if index < first || index > s.last {
 		return Entry{}, errs.New(errs.NotFound, "seglog: entry %d is not in %s", index, s.name)
 	}
-	return new(segmentSet).entryOf(s, new(window), index, 0)
+	return new(segmentSet).entryOf(s, new(readBuffer), index, 0)
 }
 
 // SoundPrefix returns the end of the last intact batch in a sealed segment file that is incomplete or was corrupted in
@@ -86,7 +86,7 @@ func SoundPrefix(o Options, first uint64, file string) (int64, error) {
 	if err != nil {
 		return 0, err
 	}
-	sc := newScan(f.file, f.name, f.head, new(window))
+	sc := newScan(f.file, f.name, f.head, new(readBuffer))
 	sc.length = min(sc.length, f.seal.footer)
 	for sc.failed == nil && sc.stop == nil && sc.batch() {
 	}

@@ -158,7 +158,7 @@ func (d *segmentDir) checkChain(kept uint64) error {
 
 // open loads a segment other than the last and checks it against the next one's header. It reads only the footer of a
 // sealed segment, and scans an unsealed one.
-func (f *segmentFile) open(next *header, w *window) (*segment, error) {
+func (f *segmentFile) open(next *header, w *readBuffer) (*segment, error) {
 	s, err := f.load(next, w)
 	if err != nil {
 		return nil, err
@@ -176,7 +176,7 @@ func (f *segmentFile) open(next *header, w *window) (*segment, error) {
 
 // load reads the footer of a sealed segment, or scans an unsealed one. next is the header of the following segment,
 // which tells an interrupted seal from corruption.
-func (f *segmentFile) load(next *header, w *window) (*segment, error) {
+func (f *segmentFile) load(next *header, w *readBuffer) (*segment, error) {
 	if f.sealed {
 		if f.foot == nil {
 			f.foot = func() (*footer, error) { return loadFooter(f.file, &f.head, f.seal) }
@@ -215,7 +215,7 @@ func (f *segmentFile) sealedView(foot *footer) *segment {
 
 // tornFooter reports whether the bytes after the batches are part of the expected footer, which means that sealing was
 // interrupted.
-func (s *scan) tornFooter(w *window) (bool, error) {
+func (s *scan) tornFooter(w *readBuffer) (bool, error) {
 	s.w = w
 	defer func() { s.w = nil }()
 	foot := encodeFooter(s.tail.view())

@@ -11,11 +11,11 @@ type tail struct {
 	used   int64    // logical size; see entryBytes
 	last   uint64   // index of the last entry
 	term   uint64   // term of the last entry, or of the entry before an empty segment
-	pos    []uint32 // as in segment
-	runs   []run
-	sum    sumState
-	marked bool   // the last batch cannot be torn: it is a mark, or was durable before the rename
-	commit uint64 // commit index in the last batch
+	pos    []uint32 // file offset of each entry, divided by 8
+	runs   []run    // the terms of the entries
+	sum    sumState // running digest of the entry headers
+	marked bool     // the last batch cannot be torn: it is a mark, or was durable before the rename
+	commit uint64   // commit index in the last batch
 }
 
 // newTail returns the write state of a segment with header h that has no batches yet.
@@ -56,7 +56,7 @@ func (t *tail) requiredSize(entries []Entry) int64 {
 	if need <= t.size {
 		return t.size
 	}
-	return alignPage(need + growth(t.head.segmentBytes))
+	return alignPage(need + growthStep(t.head.segmentBytes))
 }
 
 // encode encodes the next batch, overwriting b. digests holds the result of Entry.digest for each entry. note is the

@@ -98,7 +98,7 @@ type rewritten struct {
 
 // rewrite copies the entries of seg below index from to a new file. The log is unchanged if it fails.
 func (l *Log) rewrite(seg *segment, from uint64) (*rewritten, error) {
-	t, err := l.draft(seg)
+	t, err := l.openTempFile(seg)
 	if err != nil {
 		return nil, err
 	}
@@ -112,8 +112,8 @@ func (l *Log) rewrite(seg *segment, from uint64) (*rewritten, error) {
 	return t, nil
 }
 
-// draft returns the file for a rewrite: the preallocated spare if there is one, or else a new file.
-func (l *Log) draft(seg *segment) (*rewritten, error) {
+// openTempFile returns the file for a rewrite: the preallocated spare if there is one, or else a new file.
+func (l *Log) openTempFile(seg *segment) (*rewritten, error) {
 	sp := l.next
 	l.next = nil
 	if sp == nil {
@@ -166,7 +166,7 @@ func (l *Log) copyBatch(t *tail, entries []Entry) error {
 	}
 	b := t.encode(nil, kind, entries, digests, t.commit, 0)
 	if _, err := t.file.f.WriteAt(b, t.end); err != nil {
-		return draftError(t, err)
+		return tempFileError(t, err)
 	}
 	t.advance(b, kind, entries)
 	return nil
@@ -176,14 +176,14 @@ func (l *Log) copyBatch(t *tail, entries []Entry) error {
 func (t *tail) extend(entries []Entry) error {
 	size := t.requiredSize(entries)
 	if err := writeZeros(t.file.f, t.size, size); err != nil {
-		return draftError(t, err)
+		return tempFileError(t, err)
 	}
 	t.size = size
 	return nil
 }
 
-// draftError returns the error for a failed write to the temporary file of a truncation or compaction.
-func draftError(t *tail, err error) error {
+// tempFileError returns the error for a failed write to the temporary file of a truncation or compaction.
+func tempFileError(t *tail, err error) error {
 	if noSpace(err) {
 		return errs.New(errs.NoSpace, "seglog: no space to rewrite %s: %w; free space on the volume", t.file.path, err)
 	}

@@ -56,7 +56,7 @@ func Verify(o Options, visit func(e Entry, segment string, pos int64) error) (Re
 			return Report{}, err
 		}
 	}
-	err = c.all()
+	err = c.verifyAll()
 	return c.r, err
 }
 
@@ -66,7 +66,7 @@ type verifier struct {
 	r     Report
 	visit func(e Entry, segment string, pos int64) error
 	files []*segmentFile
-	w     window
+	w     readBuffer
 }
 
 // noteCorrupt adds err to the report and returns true if it is a corruption error.
@@ -80,22 +80,22 @@ func (c *verifier) noteCorrupt(err error) bool {
 	if e.Err != nil {
 		reason = e.Err.Error()
 	}
-	c.note(e.Details["file"], at, reason)
+	c.report(e.Details["file"], at, reason)
 	return true
 }
 
-// note adds corruption at a byte offset of a file to the report.
-func (c *verifier) note(file string, at int64, reason string) {
+// report adds corruption at a byte offset of a file to the report.
+func (c *verifier) report(file string, at int64, reason string) {
 	c.r.Damages = append(c.r.Damages, Damage{File: file, Offset: at, Reason: reason})
 }
 
-// all verifies the links between the segments and then each segment, skipping those that are already trimmed.
-func (c *verifier) all() error {
+// verifyAll verifies the links between the segments and then each segment, skipping those that are already trimmed.
+func (c *verifier) verifyAll() error {
 	n := len(c.files)
 	if n == 0 {
 		return nil
 	}
-	last, err := c.last()
+	last, err := c.scanLast()
 	if err != nil {
 		return err
 	}
@@ -103,17 +103,17 @@ func (c *verifier) all() error {
 		_ = c.files[0].file.release() // the next Open completes the trim
 		c.files = c.files[1:]
 	}
-	c.chain(last.kept)
+	c.checkChain(last.kept)
 	for i := range c.files {
-		if err := c.segment(i, last); err != nil {
+		if err := c.verifySegment(i, last); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// last scans the last segment, which records the log's first index.
-func (c *verifier) last() (*scan, error) {
+// scanLast scans the last segment, which records the log's first index.
+func (c *verifier) scanLast() (*scan, error) {
 	f := c.files[len(c.files)-1]
 	if f.bad {
 		return &scan{}, nil
@@ -126,24 +126,24 @@ func (c *verifier) last() (*scan, error) {
 	return s, s.run()
 }
 
-// chain reports missing segments.
-func (c *verifier) chain(kept uint64) {
+// checkChain reports missing segments.
+func (c *verifier) checkChain(kept uint64) {
 	first := c.files[0]
 	if !first.bad && kept > 0 && first.head.first != kept {
-		c.note(first.file.path, 0, "earlier segments are missing (starting at entry "+strconv.FormatUint(kept, 10)+")")
+		c.report(first.file.path, 0, "earlier segments are missing (starting at entry "+strconv.FormatUint(kept, 10)+")")
 	}
 	for i, f := range c.files[1:] {
 		if before, _ := parseName(c.files[i].name); !f.bad && f.head.prevFirst != before {
-			c.note(f.file.path, 0, "previous segment "+segmentName(f.head.prevFirst)+" is missing")
+			c.report(f.file.path, 0, "previous segment "+segmentName(f.head.prevFirst)+" is missing")
 		}
 	}
 	if end := c.files[len(c.files)-1]; !end.bad && end.sealed {
-		c.note(end.file.path, 0, "segment is sealed, but the next segment is missing")
+		c.report(end.file.path, 0, "segment is sealed, but the next segment is missing")
 	}
 }
 
-// segment verifies one file, if its header page is intact, and checks it against the next segment's header.
-func (c *verifier) segment(i int, last *scan) error {
+// verifySegment verifies one file, if its header page is intact, and checks it against the next segment's header.
+func (c *verifier) verifySegment(i int, last *scan) error {
 	f := c.files[i]
 	if f.bad {
 		return nil
@@ -152,9 +152,9 @@ func (c *verifier) segment(i int, last *scan) error {
 		return err
 	}
 	defer f.file.done()
-	w := &walk{c: c, f: f, tail: newTail(f.file, f.name, f.head)}
+	w := &batchWalker{c: c, f: f, tail: newTail(f.file, f.name, f.head)}
 	before := len(c.r.Damages)
-	if err := c.limit(w, i, last); err != nil {
+	if err := c.findBatchesEnd(w, i, last); err != nil {
 		return err
 	}
 	if err := w.run(); err != nil {
@@ -167,8 +167,8 @@ func (c *verifier) segment(i int, last *scan) error {
 	return nil
 }
 
-// limit finds the end of a segment's batches and reports any corruption at that end.
-func (c *verifier) limit(w *walk, i int, last *scan) error {
+// findBatchesEnd finds the end of a segment's batches and reports any corruption at that end.
+func (c *verifier) findBatchesEnd(w *batchWalker, i int, last *scan) error {
 	f := w.f
 	if f.sealed {
 		foot, err := loadFooter(f.file, &f.head, f.seal)
@@ -199,7 +199,7 @@ func (c *verifier) limit(w *walk, i int, last *scan) error {
 			}
 		}
 	}
-	c.note(f.file.path, sc.stop.offset, sc.stop.reason)
+	c.report(f.file.path, sc.stop.offset, sc.stop.reason)
 	c.r.Damages[len(c.r.Damages)-1].Doubtful = !sc.stop.definite && i == len(c.files)-1
 	w.known = sc.stop.offset
 	w.limit = sc.length
@@ -207,25 +207,25 @@ func (c *verifier) limit(w *walk, i int, last *scan) error {
 }
 
 // checkEnd compares the scanned entries with the footer and with the next segment's header.
-func (c *verifier) checkEnd(w *walk, i int) {
+func (c *verifier) checkEnd(w *batchWalker, i int) {
 	t, path := w.tail, w.f.file.path
 	if v := w.view; v != nil && v.compacted() { // only the footer records the removed entries
 		t.skipRemoved(v.last + 1)
 		t.runs, t.used, t.term = v.runs, v.used, v.lastTerm()
 	}
 	if v := w.view; v != nil && (v.last != t.last || v.foot.digest != t.sum.digest() || !slices.Equal(v.runs, t.runs) || v.used != t.used) {
-		c.note(path, v.foot.at, "footer does not match the segment's entries")
+		c.report(path, v.foot.at, "footer does not match the segment's entries")
 	}
 	if i == len(c.files)-1 || c.files[i+1].bad {
 		return
 	}
 	if next := c.files[i+1].head; w.view == nil && t.end != next.prevEnd || t.last != next.first-1 || t.term != next.prevTerm {
-		c.note(path, t.end, "end of segment does not match the header of "+c.files[i+1].name+" (the next segment)")
+		c.report(path, t.end, "end of segment does not match the header of "+c.files[i+1].name+" (the next segment)")
 	}
 }
 
 // summarize adds a segment that has been walked to the report's totals.
-func (c *verifier) summarize(w *walk) {
+func (c *verifier) summarize(w *batchWalker) {
 	v := w.view
 	if v == nil {
 		v = w.tail.view()
@@ -251,8 +251,8 @@ func (c *verifier) visitIntact(e Entry, f *segmentFile, pos int64) error {
 	return c.visit(e, f.file.path, pos)
 }
 
-// walk reads a segment's batches. After corruption, it resumes at the next valid batch header.
-type walk struct {
+// batchWalker reads a segment's batches. After corruption, it resumes at the next valid batch header.
+type batchWalker struct {
 	c     *verifier
 	f     *segmentFile
 	tail  *tail    // state built from the batches so far
@@ -264,12 +264,12 @@ type walk struct {
 
 // run verifies the batches up to w.limit. It reports corruption to the verifier, and returns only errors that abort the
 // whole check.
-func (w *walk) run() error {
+func (w *batchWalker) run() error {
 	t := w.tail
 	for t.end < w.limit {
 		b, err := w.c.w.get(w.f.file, t.end, batchHeader, scanAhead, w.limit)
 		if err != nil {
-			return w.unreadable(err)
+			return w.reportUnreadable(err)
 		}
 		h, ok := decodeBatch(b, &t.head, t.end)
 		if !ok {
@@ -278,34 +278,34 @@ func (w *walk) run() error {
 			}
 			continue
 		}
-		if err := w.batch(&h); err != nil {
+		if err := w.verifyBatch(&h); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// note reports corruption at a file offset, unless it is already reported.
-func (w *walk) note(at int64, reason string) {
+// report adds corruption at a file offset to the report, unless it is already there.
+func (w *batchWalker) report(at int64, reason string) {
 	if at != w.known {
-		w.c.note(w.f.file.path, at, reason)
+		w.c.report(w.f.file.path, at, reason)
 	}
 }
 
-// unreadable reports an I/O error as corruption, which ends the walk of this segment.
-func (w *walk) unreadable(err error) error {
-	w.note(w.tail.end, err.Error())
+// reportUnreadable reports an I/O error as corruption, which ends the walk of this segment.
+func (w *batchWalker) reportUnreadable(err error) error {
+	w.report(w.tail.end, err.Error())
 	return nil
 }
 
 // resync reports an invalid batch header and advances to the next valid one. It returns false if there is none.
-func (w *walk) resync() bool {
+func (w *batchWalker) resync() bool {
 	s := &scan{tail: w.tail, length: w.limit, w: &w.c.w}
-	if s.findRest(); s.rest == w.tail.end && !w.f.sealed {
+	if s.findDataEnd(); s.dataEnd == w.tail.end && !w.f.sealed {
 		return false // preallocated space
 	}
-	w.note(w.tail.end, "no valid batch header")
-	at := s.later()
+	w.report(w.tail.end, "no valid batch header")
+	at := s.nextValidHeader()
 	if at == 0 {
 		return false
 	}
@@ -317,17 +317,17 @@ func (w *walk) resync() bool {
 	return false
 }
 
-// batch verifies the batch with header h and its entries, and advances past it even if they are corrupt.
-func (w *walk) batch(h *batch) error {
+// verifyBatch verifies the batch with header h and its entries, and advances past it even if they are corrupt.
+func (w *batchWalker) verifyBatch(h *batch) error {
 	t := w.tail
 	if why := t.checkBatch(h); why != "" {
-		w.note(t.end, why)
+		w.report(t.end, why)
 		t.last = h.first - 1
 	}
 	t.skipRemoved(h.first)
 	pos, end := t.end+batchHeader, t.end+batchHeader+int64(h.length)
 	for index := h.first; index < h.first+uint64(h.count); index++ {
-		next, err := w.entry(index, pos, end)
+		next, err := w.verifyEntry(index, pos, end)
 		if err != nil || next == 0 {
 			t.last = h.first + uint64(h.count) - 1
 			t.seq, t.end = h.seq, end
@@ -339,21 +339,21 @@ func (w *walk) batch(h *batch) error {
 	return nil
 }
 
-// entry verifies one entry and returns the offset of the next, or 0 if that is unknown.
-func (w *walk) entry(index uint64, pos, end int64) (next int64, err error) {
+// verifyEntry verifies one entry and returns the offset of the next, or 0 if that is unknown.
+func (w *batchWalker) verifyEntry(index uint64, pos, end int64) (next int64, err error) {
 	e, d, err := w.c.w.entry(w.f.file, w.f.head.shard, index, pos, end, scanAhead, w.limit)
 	if err != nil {
-		return 0, w.unreadable(err)
+		return 0, w.reportUnreadable(err)
 	}
 	if d != nil {
-		w.note(d.offset, d.reason)
+		w.report(d.offset, d.reason)
 	}
 	if e.index == 0 {
 		return 0, nil
 	}
 	next = pos + entryBytes(int(e.length))
 	w.tail.put(pos, e.term, e.head[:], e.entry.usedAfter(w.tail.used, w.tail.head.segmentBytes))
-	if err := w.position(index, pos); err != nil {
+	if err := w.checkPosition(index, pos); err != nil {
 		return 0, err
 	}
 	if d == nil {
@@ -362,8 +362,8 @@ func (w *walk) entry(index uint64, pos, end int64) (next int64, err error) {
 	return next, err
 }
 
-// position checks the footer's position table against the entry's actual offset.
-func (w *walk) position(index uint64, pos int64) error {
+// checkPosition checks the footer's position table against the entry's actual offset.
+func (w *batchWalker) checkPosition(index uint64, pos int64) error {
 	if w.view == nil || index > w.view.last {
 		return nil
 	}
@@ -372,13 +372,13 @@ func (w *walk) position(index uint64, pos int64) error {
 		return w.noteCorruptBlock(err)
 	}
 	if at != pos {
-		w.note(w.view.foot.at, "footer table lists entry "+strconv.FormatUint(index, 10)+" at the wrong position")
+		w.report(w.view.foot.at, "footer table lists entry "+strconv.FormatUint(index, 10)+" at the wrong position")
 	}
 	return nil
 }
 
 // noteCorruptBlock reports a corrupt position block once, although each of its entries runs into it.
-func (w *walk) noteCorruptBlock(err error) error {
+func (w *batchWalker) noteCorruptBlock(err error) error {
 	var e *errs.Error
 	if errors.As(err, &e) && e.Details["offset"] == strconv.FormatInt(w.known, 10) {
 		return nil

@@ -12,7 +12,7 @@ import (
 type appliedState struct {
 	shard      uint32 // the shard's number
 	ix         *index.Index
-	tail       *tail
+	tail       *tailCache
 	tombstones tombstoneCache
 	removed    *removalState
 

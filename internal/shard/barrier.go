@@ -5,7 +5,7 @@ import (
 )
 
 // Query queues a barrier, which completes once every previously acknowledged write is applied locally.
-func (c *Core) Query(q *query) { c.confirms.parked = append(c.confirms.parked, q) }
+func (c *Core) Query(q *readBarrier) { c.confirms.parked = append(c.confirms.parked, q) }
 
 // unpark starts to confirm the read barriers that were waiting for a leader (parked): locally on a serving leader, or
 // through the leader on a follower. While there is no leader, they keep waiting.

@@ -54,9 +54,9 @@ func (c *Core) startLinger(f *proposal) {
 	c.linger.until = c.now.Add(min(c.now.Sub(f.proposedAt)/2, maxLinger))
 }
 
-// lingering reports whether the next entry should wait for more tasks, and if so schedules another Advance for the
+// shouldLinger reports whether the next entry should wait for more tasks, and if so schedules another Advance for the
 // deadline.
-func (c *Core) lingering() bool {
+func (c *Core) shouldLinger() bool {
 	left := c.linger.until.Sub(c.now)
 	if left <= 0 || len(c.inFlight) > 0 || len(c.queue) == 0 || len(c.queue) >= c.linger.tasks || !c.cfg.nodeIsShared() {
 		return false

@@ -24,9 +24,9 @@ type builder struct {
 // recordOverhead is the size of a record's headers and numbers, which excludes the event's own bytes and names.
 const recordOverhead = 64
 
-// include adds an accepted task to the entry that b is building, and returns the builder for the next task. It proposes
-// the entry first if the task does not fit, and starts a new entry if there is none.
-func (c *Core) include(b *builder, t *task) *builder {
+// addToEntry adds an accepted task to the entry that b is building, and returns the builder for the next task. It
+// proposes the entry first if the task does not fit, and starts a new entry if there is none.
+func (c *Core) addToEntry(b *builder, t *task) *builder {
 	need := t.encodedSize()
 	if b != nil && len(b.data)+need > c.cfg.Limits.EntryBytes {
 		c.propose(b)
@@ -87,7 +87,7 @@ func (c *Core) write(b *builder, t *task) {
 	n := 0
 	for i := range commit.Streams {
 		n += len(commit.Streams[i].Events)
-		o := c.writeStream(b, t, i, head{id: t.ids[n-1], entry: b.proposal.index}, i == len(commit.Streams)-1)
+		o := c.writeStream(b, t, i, pendingHead{id: t.ids[n-1], entry: b.proposal.index}, i == len(commit.Streams)-1)
 		t.call.Outcome.Streams = append(t.call.Outcome.Streams, o)
 		t.call.Outcome.Position = c.position(o.LastOffset)
 	}
@@ -100,7 +100,7 @@ func (c *Core) write(b *builder, t *task) {
 
 // writeStream appends the events of a task's i-th stream to the entry, and returns their revisions and offsets. It
 // completes h and records it as the stream's pending head. last is set for the commit's last stream.
-func (c *Core) writeStream(b *builder, t *task, i int, h head, last bool) event.StreamOutcome {
+func (c *Core) writeStream(b *builder, t *task, i int, h pendingHead, last bool) event.StreamOutcome {
 	s := &t.call.Commit.Streams[i]
 	p := &c.proposed
 	revision := t.baseRevision(i)

@@ -67,11 +67,11 @@ func (s *Shard) Append(ctx context.Context, c *event.Commit) (event.Outcome, err
 // for the commit index.
 func (s *Shard) Barrier(ctx context.Context) error {
 	got := make(chan error, 1)
-	q := &query{done: func(err error) { got <- err }}
+	q := &readBarrier{done: func(err error) { got <- err }}
 	if d, ok := ctx.Deadline(); ok {
 		q.deadline = d
 	}
-	s.mail.post(func(in *inbox) { in.queries = append(in.queries, q) })
+	s.mail.post(func(in *inbox) { in.barriers = append(in.barriers, q) })
 	select {
 	case err := <-got:
 		return err

@@ -57,7 +57,7 @@ type compactor struct {
 	dir          string
 	shard        uint64
 	removed      *removalState
-	tail         *tail
+	tail         *tailCache
 	pace         func(bytes int) error    // called as bytes are read, to throttle the rewrite; may be nil
 	excludeReads func(func() error) error // runs its argument while no read is in progress
 }

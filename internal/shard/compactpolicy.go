@@ -108,28 +108,28 @@ func (k *maintainer) exclusively(do func() error) error {
 	return k.s.withWriteLock(do)
 }
 
-// compactionPolicy returns a function that decides whether a segment is worth compacting now. It is if it contains
-// events to be erased, if a quarter of its events are removed, or if the lists of hidden events use too much memory.
-// Compaction is delayed while a follower still needs the segment (see followerGracePeriod), and may be delayed for
-// deduplication (see maxHoldTime).
+// compactionPolicy returns a function that decides whether a segment is worth compacting now. A segment qualifies if it
+// contains events to be erased, if a quarter of its events are removed, or if the lists of hidden events use too much
+// memory. Compaction is delayed while a follower still needs the segment (see followerGracePeriod), and may be delayed
+// for deduplication (see maxHoldTime).
 func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
-	events, remembered, bytes := map[uint64]uint64{}, map[uint64]bool{}, 0
+	events, inDedupWindow, bytes := map[uint64]uint64{}, map[uint64]bool{}, 0
 	since := k.s.o.Clock.Now().Add(-min(k.s.Settings().IDWindow, maxHoldTime)).UnixNano()
 	for _, m := range k.s.ix.Ingested() {
 		_, newest := m.End()
-		events[m.Segment], remembered[m.Segment] = m.Events, newest > since
+		events[m.Segment], inDedupWindow[m.Segment] = m.Events, newest > since
 	}
 	for i := range k.s.removed.load().hidden {
 		bytes += k.s.removed.load().hidden[i].Gone.Bytes()
 	}
-	behind := k.s.disk.Log.Behind(recentSegments)
-	maps.DeleteFunc(k.firstConsidered, func(segment uint64, _ time.Time) bool { return segment < behind })
+	firstRecent := k.s.disk.Log.Behind(recentSegments)
+	maps.DeleteFunc(k.firstConsidered, func(segment uint64, _ time.Time) bool { return segment < firstRecent })
 	return func(s seglog.Segment, list *event.List) bool {
-		if s.First >= behind && k.neededByFollower(s.Last) && k.waitedFor(s.First) < followerGracePeriod {
+		if s.First >= firstRecent && k.neededByFollower(s.Last) && k.waitedFor(s.First) < followerGracePeriod {
 			return false
 		}
 		erases := k.s.removed.load().awaitsErasure(s.First)
-		if list.Hold && !erases && bytes <= maxHiddenBytes && remembered[s.First] {
+		if list.Hold && !erases && bytes <= maxHiddenBytes && inDedupWindow[s.First] {
 			return false
 		}
 		return erases || bytes > maxHiddenBytes || 4*list.Gone.Len() >= events[s.First]

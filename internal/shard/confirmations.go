@@ -16,7 +16,7 @@ type confirmations struct {
 	out *Step // receives the completed results
 
 	confirm          uint64             // number of the newest round requested
-	parked           []*query           // barriers waiting for a leader
+	parked           []*readBarrier     // barriers waiting for a leader
 	followerBarriers []*followerBarrier // barriers that this follower has sent to the leader
 	replies          []*pendingReply    // replies and barriers that this leader has to confirm
 }
@@ -132,7 +132,7 @@ func (c *confirmations) failReplies(first int, err error) {
 }
 
 // askLeader starts a round in which this follower asks the leader for the commit index, on behalf of the barriers qs.
-func (c *confirmations) askLeader(qs []*query) {
+func (c *confirmations) askLeader(qs []*readBarrier) {
 	for _, q := range qs {
 		c.followerBarriers = append(c.followerBarriers, &followerBarrier{query: q, confirm: c.confirm + 1})
 	}
@@ -142,7 +142,7 @@ func (c *confirmations) askLeader(qs []*query) {
 // followerBarrier is a barrier on a follower. It asks the leader for the commit index and waits until that index is
 // applied locally.
 type followerBarrier struct {
-	query     *query
+	query     *readBarrier
 	confirm   uint64 // the first confirmation round requested for it
 	ticks     int    // ticks since the last request
 	index     uint64 // once confirmed, the index that must be applied
@@ -213,7 +213,7 @@ func (c *confirmations) retryConfirm() {
 
 // expireQueries fails the read barriers for whose deadline late returns true.
 func (c *confirmations) expireQueries(late func(time.Time) bool) {
-	expire := func(q *query) bool {
+	expire := func(q *readBarrier) bool {
 		if !late(q.deadline) {
 			return false
 		}
@@ -225,8 +225,8 @@ func (c *confirmations) expireQueries(late func(time.Time) bool) {
 	c.followerBarriers = slices.DeleteFunc(c.followerBarriers, func(r *followerBarrier) bool { return expire(r.query) })
 }
 
-// queries returns the read barriers that are waiting for a leader to be elected or to respond.
-func (c *confirmations) queries() []*query {
+// barriers returns the read barriers that are waiting for a leader to be elected or to respond.
+func (c *confirmations) barriers() []*readBarrier {
 	qs := slices.Clone(c.parked)
 	for _, r := range c.followerBarriers {
 		qs = append(qs, r.query)

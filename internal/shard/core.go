@@ -107,10 +107,10 @@ type completion interface{ finish() }
 type proposal struct {
 	index, term uint64
 	proposedAt  time.Time
-	tasks       []*task  // the appends in the entry
-	undo        []undo   // restores the pending stream heads if Raft rejects the entry
-	ids         []uint64 // hashes of the entry's event and command IDs
-	removal     *removal // set if the entry is a removal record
+	tasks       []*task       // the appends in the entry
+	undo        []pendingUndo // restores the pending stream heads if Raft rejects the entry
+	ids         []uint64      // hashes of the entry's event and command IDs
+	removal     *removal      // set if the entry is a removal record
 }
 
 // newCore returns a core for a loaded directory. It has no Raft replica yet; see openCore.

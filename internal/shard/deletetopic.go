@@ -50,7 +50,7 @@ func (s *Shard) CloseTopic(ctx context.Context, topic []byte, limit int) error {
 			if p.Offset > closed || x.Len() >= limit {
 				return false
 			}
-			if closed > before || !removals.gone(p.Offset) { // skip events that an earlier call has removed
+			if closed > before || !removals.isRemoved(p.Offset) { // skip events that an earlier call has removed
 				x.Add(s, topic, p)
 			}
 			next = p.Offset + 1

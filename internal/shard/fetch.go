@@ -66,7 +66,7 @@ func Fetch(ctx context.Context, f FetchOptions) error {
 	}
 	for i := range f.Manifest.Segments {
 		p := &f.Manifest.Segments[i]
-		if f.has(f.Dir, p) || f.has(in, p) {
+		if f.hasSegment(f.Dir, p) || f.hasSegment(in, p) {
 			continue
 		}
 		if err := f.fetchSegment(ctx, in, p); err != nil {
@@ -105,21 +105,21 @@ func (f *FetchOptions) sync(in string) error {
 	return diskError(errors.Join(f.FS.SyncDir(in), f.FS.SyncDir(f.Dir)), in)
 }
 
-// log returns the options with which package seglog reads this shard's segment files in dir.
-func (f *FetchOptions) log(dir string) seglog.Options {
+// logOptions returns the options with which package seglog reads this shard's segment files in dir.
+func (f *FetchOptions) logOptions(dir string) seglog.Options {
 	return seglog.Options{FS: f.FS, Dir: dir, Shard: uint64(f.Manifest.Shard)}
 }
 
-// has reports whether dir contains a sealed segment with the same entries as p, possibly of another generation.
-func (f *FetchOptions) has(dir string, p *Piece) bool {
-	s, err := seglog.Describe(f.log(dir), p.First)
-	return err == nil && f.fits(p, s)
+// hasSegment reports whether dir contains a sealed segment with the same entries as p, possibly of another generation.
+func (f *FetchOptions) hasSegment(dir string, p *Piece) bool {
+	s, err := seglog.Describe(f.logOptions(dir), p.First)
+	return err == nil && f.isAcceptableCopy(p, s)
 }
 
-// fits reports whether the file s is an acceptable copy of the manifest's segment p: it covers the same entries,
-// possibly in another generation. The removal record for that generation must be covered by the manifest, so that
-// events are never missing without the events that supersede them. Any outstanding compaction is repeated locally.
-func (f *FetchOptions) fits(p *Piece, s seglog.Segment) bool {
+// isAcceptableCopy reports whether the file s is an acceptable copy of the manifest's segment p: it covers the same
+// entries, possibly in another generation. The removal record for that generation must be covered by the manifest, so
+// that events are never missing without the events that supersede them. Any outstanding compaction is repeated locally.
+func (f *FetchOptions) isAcceptableCopy(p *Piece, s seglog.Segment) bool {
 	if s.Generation == p.Generation {
 		return s.Last == p.Last && s.Digest == p.Digest
 	}
@@ -150,8 +150,8 @@ func (f *FetchOptions) fetchFrom(ctx context.Context, src Source, in string, p *
 			return err
 		}
 		var s seglog.Segment
-		s, err = seglog.VerifySealed(f.log(in), p.First, name+partExt, func(int) error { return ctx.Err() })
-		if err == nil && !f.fits(p, s) {
+		s, err = seglog.VerifySealed(f.logOptions(in), p.First, name+partExt, func(int) error { return ctx.Err() })
+		if err == nil && !f.isAcceptableCopy(p, s) {
 			_ = f.FS.Remove(filepath.Join(in, name+partExt))
 			if s.Generation > f.Manifest.Index {
 				return errs.New(errs.Unavailable, "%s was compacted after the leader listed it for transfer; waiting for a new segment manifest", name)
@@ -211,24 +211,24 @@ func (f *FetchOptions) fetchTable(ctx context.Context, src Source, in string, p 
 // errHeaderComplete stops the transfer in fetchHeader once the whole header has arrived.
 var errHeaderComplete = errors.New("enough")
 
-// transfer downloads a segment into a partial file in the directory in. If an earlier attempt left a copy of the same
+// transfer downloads a segment into a partial file in dir. If an earlier attempt left a copy of the same
 // file, it resumes after that copy's intact prefix.
-func (f *FetchOptions) transfer(ctx context.Context, src Source, in string, p *Piece) error {
+func (f *FetchOptions) transfer(ctx context.Context, src Source, dir string, p *Piece) error {
 	name := seglog.Name(p.First)
 	page, err := f.fetchHeader(ctx, src, name)
 	if err != nil {
 		return err
 	}
-	size, err := seglog.FileSize(f.log(in), p.First, page)
+	size, err := seglog.FileSize(f.logOptions(dir), p.First, page)
 	if err != nil {
 		return err
 	}
-	w, whole, err := f.resume(in, p, page)
+	w, intact, err := f.resume(dir, p, page)
 	if err != nil {
 		return err
 	}
 	w.ctx, w.pace, w.size = ctx, f.Pace, size
-	if err = w.rewrite(whole); err == nil {
+	if err = w.rewrite(intact); err == nil {
 		err = src.Fetch(ctx, name, w.at, w.write)
 	}
 	if err == nil && w.at != size {
@@ -252,11 +252,11 @@ func (f *FetchOptions) fetchHeader(ctx context.Context, src Source, name string)
 	return page, err
 }
 
-// resume opens or creates a segment's partial file and truncates it to its intact prefix, whose length is whole. page
+// resume opens or creates a segment's partial file and truncates it to its intact prefix, whose length it returns. page
 // is the source file's header; if the partial file has a different one, nothing is kept.
-func (f *FetchOptions) resume(in string, p *Piece, page []byte) (w *incomingFile, whole int64, err error) {
+func (f *FetchOptions) resume(dir string, p *Piece, page []byte) (w *incomingFile, intact int64, err error) {
 	name := seglog.Name(p.First) + partExt
-	path := filepath.Join(in, name)
+	path := filepath.Join(dir, name)
 	file, err := f.FS.Open(path)
 	if errors.Is(err, fs.ErrNotExist) {
 		file, err = f.FS.Create(path)
@@ -265,18 +265,18 @@ func (f *FetchOptions) resume(in string, p *Piece, page []byte) (w *incomingFile
 		return nil, 0, diskError(err, path)
 	}
 	w = &incomingFile{file: file, path: path}
-	was := make([]byte, seglog.HeaderBytes)
-	if n, err := file.ReadAt(was, 0); n == len(was) && (err == nil || errors.Is(err, io.EOF)) && string(was) == string(page) {
-		if whole, err = seglog.SoundPrefix(f.log(in), p.First, name); err != nil {
+	localHeader := make([]byte, seglog.HeaderBytes)
+	if n, err := file.ReadAt(localHeader, 0); n == len(localHeader) && (err == nil || errors.Is(err, io.EOF)) && string(localHeader) == string(page) {
+		if intact, err = seglog.SoundPrefix(f.logOptions(dir), p.First, name); err != nil {
 			_ = file.Close()
 			return nil, 0, err
 		}
 	}
-	if err := file.Truncate(whole); err != nil {
+	if err := file.Truncate(intact); err != nil {
 		_ = file.Close()
 		return nil, 0, diskError(err, path)
 	}
-	return w, whole, nil
+	return w, intact, nil
 }
 
 // incomingFile is a file that is being downloaded from another replica.
@@ -344,10 +344,10 @@ func diskError(err error, path string) error {
 }
 
 // Pieces lists the shard's sealed segments, for a peer that compares or repairs its own.
-func (s *store) Pieces() []Piece { return pieces(s.Segments()) }
+func (s *store) Pieces() []Piece { return describeSealed(s.Segments()) }
 
-// pieces returns the descriptions of the sealed segments among segs.
-func pieces(segs []seglog.Segment) (all []Piece) {
+// describeSealed returns the descriptions of the sealed segments among segs.
+func describeSealed(segs []seglog.Segment) (all []Piece) {
 	for _, seg := range segs {
 		if seg.Sealed {
 			all = append(all, pieceOf(seg))

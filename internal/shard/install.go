@@ -54,11 +54,11 @@ func install(cfg Config, fsys vfs.FS, dir string, m Manifest, doubt uint64) erro
 	kept, fetched := map[string]bool{}, []string{}
 	for i := range m.Segments {
 		p := &m.Segments[i]
-		if f.has(in, p) {
+		if f.hasSegment(in, p) {
 			fetched = append(fetched, filepath.Base(IndexFile(dir, p.First)))
 			continue
 		}
-		if !f.has(dir, p) {
+		if !f.hasSegment(dir, p) {
 			return errs.New(errs.Unavailable, "segment %s is missing; fetch it again", seglog.Name(p.First))
 		}
 		kept[filepath.Base(IndexFile(dir, p.First))] = true

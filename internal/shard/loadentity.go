@@ -72,8 +72,8 @@ func (s *store) Revision(topic, key []byte) (uint64, error) {
 	return h.Revision, s.reportCorruption(err)
 }
 
-// Lookup fills in each lookup with its stream's newest revision and the outcomes of its command IDs. It is linearizable,
-// and uses a single read barrier for all of them.
+// Lookup fills in each lookup with its stream's newest revision and the outcomes of its command IDs. It is
+// linearizable, and uses a single read barrier for all of them.
 func (s *Shard) Lookup(ctx context.Context, lookups []*event.Lookup) error {
 	if err := s.Barrier(ctx); err != nil {
 		return err
@@ -192,7 +192,7 @@ func (l *loader) finishAtBase() error {
 	if !ok || err != nil {
 		return err
 	}
-	if p.Revision > l.Revision || l.r.s.removed.load().gone(p.Offset) {
+	if p.Revision > l.Revision || l.r.s.removed.load().isRemoved(p.Offset) {
 		return l.errTrimmed(max(p.Revision, l.Revision+1))
 	}
 	if l.Position = l.r.s.position(p.Offset); l.Deleted {
@@ -245,7 +245,7 @@ func (l *loader) isRetained(revision uint64) (bool, error) {
 		return true, nil // the common case
 	}
 	p, ok, err := l.r.s.postingAt(l.spec.Topic, l.spec.Key, revision)
-	return ok && p.Revision == revision && !removals.gone(p.Offset), err
+	return ok && p.Revision == revision && !removals.isRemoved(p.Offset), err
 }
 
 // state reads the snapshot record at loc, and checks that it belongs to this stream and revision.
@@ -298,7 +298,7 @@ func (l *loader) events() error {
 // retained filters out the postings of removed events that are still in the index.
 func (l *loader) retained(all []index.Posting) []index.Posting {
 	removals := l.r.s.removed.load()
-	return slices.DeleteFunc(all, func(p index.Posting) bool { return removals.gone(p.Offset) })
+	return slices.DeleteFunc(all, func(p index.Posting) bool { return removals.isRemoved(p.Offset) })
 }
 
 // errTrimmed returns the error for a state that depends on removed events. first is the oldest remaining revision. A
@@ -345,12 +345,12 @@ func (l *loader) firstReadable(from uint64) (uint64, error) {
 func (l *loader) firstState(from uint64) (revision uint64, loc index.Loc, ok bool, err error) {
 	for low, high := from, l.Head.Revision; low <= high; {
 		middle := low + (high-low)/2
-		at, there, some, err := l.r.s.ix.State(l.spec.Topic, l.spec.Key, middle)
+		at, foundLoc, found, err := l.r.s.ix.State(l.spec.Topic, l.spec.Key, middle)
 		if err != nil {
 			return 0, loc, false, err
 		}
-		if some && at >= from {
-			revision, loc, ok, high = at, there, true, at-1
+		if found && at >= from {
+			revision, loc, ok, high = at, foundLoc, true, at-1
 		} else {
 			low = middle + 1
 		}

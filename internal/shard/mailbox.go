@@ -25,7 +25,7 @@ type mailbox struct {
 type inbox struct {
 	tasks    []*task          // new appends
 	resolved []*task          // appends whose lookups were repeated
-	queries  []*query         // read barriers
+	barriers []*readBarrier   // read barriers
 	messages []*pb.Message    // Raft messages from peers
 	wrote    []*replica.Write // writes that are now durable
 	removals []*removal
@@ -54,8 +54,8 @@ func (m *mailbox) post(put func(*inbox)) {
 // wake makes the loop run another step, even without input.
 func (m *mailbox) wake() { wake(m.wakeCh) }
 
-// wrote posts the writes that the disk writer has made durable. A non-nil err stops the shard.
-func (m *mailbox) wrote(ws []*replica.Write, err error) {
+// postWritten posts the writes that the disk writer has made durable. A non-nil err stops the shard.
+func (m *mailbox) postWritten(ws []*replica.Write, err error) {
 	m.post(func(in *inbox) {
 		in.wrote = append(in.wrote, ws...)
 		if err != nil {
@@ -80,7 +80,7 @@ func (m *mailbox) reject(in inbox, err error) {
 		t.call.Err = err
 		m.admission.finish(t)
 	}
-	for _, q := range in.queries {
+	for _, q := range in.barriers {
 		q.err = err
 		q.finish()
 	}

@@ -106,7 +106,7 @@ func (l *mainLoop) feed(in inbox, fired bool) {
 		call(c.rep)
 	}
 	c.Submit(in.tasks)
-	for _, q := range in.queries {
+	for _, q := range in.barriers {
 		c.Query(q)
 	}
 	c.removals = append(c.removals, in.removals...)
@@ -222,7 +222,7 @@ func (l *mainLoop) halt(why error) {
 		r.err = why
 		r.finish()
 	}
-	for _, q := range l.core.confirms.queries() {
+	for _, q := range l.core.confirms.barriers() {
 		q.err = why
 		q.finish()
 	}

@@ -111,7 +111,7 @@ func newShard(o Options, core *Core) *Shard {
 		stop:      make(chan struct{}),
 	}
 	s.mail = mailbox{admission: &s.admission, wakeCh: make(chan struct{}, 1), halted: make(chan struct{})}
-	s.pump = replica.NewPump(s.disk, s.mail.wrote)
+	s.pump = replica.NewPump(s.disk, s.mail.postWritten)
 	s.pump.Full, s.pump.Turns = s.diskFull, o.Turns
 	s.maint = newMaintainer(&s.store, &s.admission, s.mail.halted)
 	return s

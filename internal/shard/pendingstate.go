@@ -6,45 +6,45 @@ package shard
 type pendingState struct {
 	lastOffset uint64
 	lastTime   int64
-	heads      map[string]head   // by streamKey
-	ids        map[uint64]uint64 // ID hash → entry index
-	scratch    []byte            // buffer for building keys of heads
+	heads      map[string]pendingHead // by streamKey
+	ids        map[uint64]uint64      // ID hash → entry index
+	scratch    []byte                 // buffer for building keys of heads
 }
 
-// head is a stream's newest proposed event: its revision, its ID hash, its entry, and whether it is a tombstone.
-type head struct {
+// pendingHead is a stream's newest proposed event: its revision, its ID hash, its entry, and whether it is a tombstone.
+type pendingHead struct {
 	revision uint64
 	id       uint64
 	entry    uint64
 	deleted  bool
 }
 
-// undo restores a stream's pending head if Raft rejects the entry that changed it.
-type undo struct {
+// pendingUndo restores a stream's pending head if Raft rejects the entry that changed it.
+type pendingUndo struct {
 	stream string // see streamKey
-	before head
+	before pendingHead
 	had    bool // the stream had a pending head, namely before
 }
 
 // reset discards all pending state and continues from the given applied offset and time.
 func (p *pendingState) reset(lastOffset uint64, lastTime int64) {
-	*p = pendingState{lastOffset: lastOffset, lastTime: lastTime, heads: map[string]head{}, ids: map[uint64]uint64{}}
+	*p = pendingState{lastOffset: lastOffset, lastTime: lastTime, heads: map[string]pendingHead{}, ids: map[uint64]uint64{}}
 }
 
 // head returns a stream's newest proposed event, or false if the stream has none in flight.
-func (p *pendingState) head(topic, key []byte) (head, bool) {
+func (p *pendingState) head(topic, key []byte) (pendingHead, bool) {
 	p.scratch = streamKey(p.scratch[:0], topic, key)
 	h, ok := p.heads[string(p.scratch)]
 	return h, ok
 }
 
 // setHead records a stream's newest proposed event, and returns the information needed to revert that.
-func (p *pendingState) setHead(topic, key []byte, h head) undo {
+func (p *pendingState) setHead(topic, key []byte, h pendingHead) pendingUndo {
 	p.scratch = streamKey(p.scratch[:0], topic, key)
 	s := string(p.scratch)
 	before, had := p.heads[s]
 	p.heads[s] = h
-	return undo{stream: s, before: before, had: had}
+	return pendingUndo{stream: s, before: before, had: had}
 }
 
 // applied drops an entry's pending state, now that the index has it.

@@ -243,7 +243,7 @@ func (r *reader) consider(payload []byte, v *eventwire.View, copied bool) error 
 	}
 	r.examined++
 	var wanted []byte
-	if !r.s.removed.load().gone(v.Offset) {
+	if !r.s.removed.load().isRemoved(v.Offset) {
 		var err error
 		if wanted, err = r.match(payload, v); err != nil {
 			return err

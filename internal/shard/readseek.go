@@ -157,7 +157,7 @@ func (r *reader) fromID(id []byte) error {
 	}
 	for _, offset := range offsets {
 		v, err := r.s.resolver.view(offset)
-		if isGone(err) || r.s.removed.load().gone(offset) {
+		if isGone(err) || r.s.removed.load().isRemoved(offset) {
 			continue
 		}
 		if err != nil {

@@ -56,14 +56,15 @@ func (s *watchers) remove(w *watcher) {
 		if list[i] == w {
 			list[i] = list[len(list)-1]
 			list[len(list)-1] = nil
-			s.keep(w.hash, list[:len(list)-1])
+			s.setList(w.hash, list[:len(list)-1])
 			return
 		}
 	}
 }
 
-// keep stores the remaining watchers of a hash, or deletes the map entry if there are none. The caller must hold s.mu.
-func (s *watchers) keep(hash uint64, list []*watcher) {
+// setList stores the remaining watchers of a hash, or deletes the map entry if there are none. The caller must hold
+// s.mu.
+func (s *watchers) setList(hash uint64, list []*watcher) {
 	if len(list) == 0 {
 		delete(s.by, hash)
 		return
@@ -125,7 +126,7 @@ func (s *watchers) wake(hash, offset uint64) {
 		w.hit <- struct{}{}
 	}
 	clear(list[len(left):])
-	s.keep(hash, left)
+	s.setList(hash, left)
 }
 
 // topicHash returns the key under which the watchers of a topic are registered.

@@ -69,7 +69,7 @@ func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.Li
 	now := *l.load()
 	now.Listed = listed
 	for i := range now.erasing {
-		now.erasing[i].Removal = 1 // the oldest outstanding removal is no longer known
+		now.erasing[i].Removal = 1 // The oldest removal that the file is missing is unknown, so assume the earliest possible entry, 1.
 	}
 	l.now.Store(&now)
 }
@@ -98,8 +98,8 @@ func (l *removalState) markCompacted(segment, removal uint64) {
 	l.now.Store(&next)
 }
 
-// restoreHidden hides a list's events again after their segment's file was replaced with a less compacted copy that
-// still contains them. It does nothing unless removal is the segment's newest removal record.
+// restoreHidden hides the removed events in list again after their segment's file was replaced with a less compacted
+// copy that still contains them. It does nothing unless removal is the segment's newest removal record.
 func (l *removalState) restoreHidden(removal uint64, list event.List) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -110,7 +110,7 @@ func (l *removalState) restoreHidden(removal uint64, list event.List) {
 	list.Again = false
 	next.hidden = append(slices.Clone(next.hidden), list)
 	slices.SortFunc(next.hidden, func(a, b event.List) int { return cmp.Compare(a.Segment, b.Segment) })
-	// the oldest outstanding removal is no longer known
+	// The oldest removal that the file is missing is unknown, so assume the earliest possible entry, 1.
 	next.erasing = erasingAfter(next.erasing, 1, &event.Removal{Lists: []event.List{list}})
 	l.now.Store(&next)
 }
@@ -133,9 +133,9 @@ func (l *removalView) hiddenIn(segment uint64) *event.List {
 	return &l.hidden[i]
 }
 
-// gone reports whether the event at an offset is trimmed or hidden. It may return false for an event that compaction
-// has already dropped from its file.
-func (l *removalView) gone(offset uint64) bool {
+// isRemoved reports whether the event at an offset is trimmed or hidden. It may return false for an event that
+// compaction has already dropped from its file.
+func (l *removalView) isRemoved(offset uint64) bool {
 	if offset < l.Offset {
 		return true
 	}

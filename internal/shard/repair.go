@@ -70,7 +70,7 @@ func repairGap(ctx context.Context, cfg Config, o ScrubOptions, log seglog.Optio
 	o.Logger.Error("segment is corrupt or missing; repairing it from another replica", "segment", seglog.Name(g.First), "error", g.Err)
 	err := fetchOne(ctx, o, Piece{First: g.First, Last: g.Last}, lastSealed(log, g), func(Piece) bool { return true })
 	if err == nil {
-		err = fill(log, g, filepath.Join(o.Dir, repairDir))
+		err = fillGap(log, g, filepath.Join(o.Dir, repairDir))
 	}
 	if err == nil || ctx.Err() != nil {
 		return err
@@ -85,9 +85,9 @@ func repairGap(ctx context.Context, cfg Config, o ScrubOptions, log seglog.Optio
 	return fmt.Errorf("%w; repair failed: %w", g.Err, err)
 }
 
-// fill moves a segment that was fetched into the directory from into the log's gap. It deletes the old index table,
+// fillGap moves a segment that was fetched into the directory from into the log's gap. It deletes the old index table,
 // which the next open rebuilds.
-func fill(log seglog.Options, g seglog.Gap, from string) error {
+func fillGap(log seglog.Options, g seglog.Gap, from string) error {
 	if err := seglog.Fill(log, g, from); err != nil {
 		return err
 	}
@@ -151,7 +151,7 @@ func (f *FetchOptions) repair(ctx context.Context, cfg Config, g seglog.Gap) err
 	}
 	// The log also lacks the later entries, so catch up like a replica that is far behind.
 	in := filepath.Join(f.Dir, incomingDir)
-	if p := f.Manifest.piece(g.First); p != nil && !f.has(in, p) {
+	if p := f.Manifest.piece(g.First); p != nil && !f.hasSegment(in, p) {
 		if err := f.prepareDir(in); err != nil {
 			return err
 		}
@@ -180,7 +180,7 @@ func (f *FetchOptions) repairPrefix(ctx context.Context, cfg Config, g seglog.Ga
 		if err := f.fetchSegment(ctx, in, p); err != nil {
 			return err
 		}
-		if err := fill(f.log(f.Dir), g, in); err != nil {
+		if err := fillGap(f.logOptions(f.Dir), g, in); err != nil {
 			return err
 		}
 	}

@@ -16,7 +16,7 @@ import (
 type resolver struct {
 	log        *seglog.Log
 	ix         *index.Index
-	tail       *tail
+	tail       *tailCache
 	tombstones *tombstoneCache
 	removed    *removalState
 	check      func(c *event.Commit, minSchemas uint64) (event.Checked, error)

@@ -170,7 +170,7 @@ func (r *resolver) outcome(cmd *event.Command, reply *event.Payload, walk *seglo
 		defer func() {
 			for _, s := range found.outcome.Streams {
 				// The reply is removed together with any of its events.
-				if removals.gone(s.FirstOffset) || removals.gone(s.LastOffset) {
+				if removals.isRemoved(s.FirstOffset) || removals.isRemoved(s.LastOffset) {
 					found.outcome.Reply = nil
 				}
 			}

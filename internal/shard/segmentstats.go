@@ -133,7 +133,7 @@ func (s *store) MeasureTopic(topic []byte, to uint64, w *TopicSize) (more bool, 
 				n = 0
 				break
 			}
-			if w.Next = p.Offset + 1; !w.RetainedOnly || !removals.gone(p.Offset) {
+			if w.Next = p.Offset + 1; !w.RetainedOnly || !removals.isRemoved(p.Offset) {
 				w.Events, w.Bytes = w.Events+1, w.Bytes+int64(p.Loc.Size)+seglog.RecordHeader
 			}
 		}

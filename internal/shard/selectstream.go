@@ -49,7 +49,7 @@ func (s *store) Extent(p Span) (e Extent, err error) {
 	var first, last uint64
 	removals := s.removed.load()
 	err = s.eachInSpan(p, func(at index.Posting) bool {
-		if removals.gone(at.Offset) {
+		if removals.isRemoved(at.Offset) {
 			return true
 		}
 		if e.Events++; first == 0 {

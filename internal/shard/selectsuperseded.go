@@ -135,7 +135,7 @@ func (c *supersededScan) selectPrevious(r *streamInSegment) error {
 	defer it.Close()
 	var one [1]index.Posting
 	n, err := it.Next(one[:])
-	if n == 1 && !c.s.removed.load().gone(one[0].Offset) {
+	if n == 1 && !c.s.removed.load().isRemoved(one[0].Offset) {
 		c.selected.add(c.s.disk.Log, r.topic, one[0])
 	}
 	return err
@@ -171,7 +171,7 @@ func (c *supersededScan) selectAllButNewest(ctx context.Context, all []streamInS
 			}
 			removals := c.s.removed.load()
 			for _, p := range some[:n] {
-				if p.Offset <= last && !newest.Has(p.Offset) && !removals.gone(p.Offset) {
+				if p.Offset <= last && !newest.Has(p.Offset) && !removals.isRemoved(p.Offset) {
 					c.selected.add(c.s.disk.Log, all[0].topic, p)
 				}
 			}
@@ -279,7 +279,7 @@ func (c *supersededScan) selectBefore(r *streamInSegment, revision uint64) error
 		}
 		found := c.selected.Len()
 		for _, p := range some[:n] {
-			if !removals.gone(p.Offset) {
+			if !removals.isRemoved(p.Offset) {
 				c.selected.add(c.s.disk.Log, r.topic, p)
 			}
 		}

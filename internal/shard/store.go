@@ -23,7 +23,7 @@ type store struct {
 	disk     *replica.Disk
 	ix       *index.Index
 	resolver *resolver
-	tail     *tail
+	tail     *tailCache
 	removed  *removalState
 	// status is the Core's state as last published by the main loop.
 	status atomic.Pointer[Status]

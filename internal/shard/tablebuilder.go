@@ -58,7 +58,7 @@ type asyncIndexer struct {
 // entryBatch is a batch of entries with a buffer for their data.
 type entryBatch struct {
 	entries []seglog.Entry
-	room    []byte
+	buf     []byte
 }
 
 // entryBatchBytes is the size of one entryBatch.
@@ -68,16 +68,16 @@ const entryBatchBytes = 256 << 10
 // of it.
 func (f *asyncIndexer) enqueue(e seglog.Entry, left []byte) error {
 	n := &f.next
-	if len(n.room)+len(left) > cap(n.room) {
+	if len(n.buf)+len(left) > cap(n.buf) {
 		if err := f.flush(); err != nil {
 			return err
 		}
-		n.room = slices.Grow(n.room, max(entryBatchBytes, len(left)))
+		n.buf = slices.Grow(n.buf, max(entryBatchBytes, len(left)))
 	}
 	if e.Type == seglog.TypeRecords && len(left) > 0 {
-		at := len(n.room)
-		n.room = append(n.room, left...)
-		e.Data = n.room[at:]
+		at := len(n.buf)
+		n.buf = append(n.buf, left...)
+		e.Data = n.buf[at:]
 		n.entries = append(n.entries, e)
 	}
 	if e.Index < f.segment.Last {
@@ -106,7 +106,7 @@ func (f *asyncIndexer) begin(work func() error) error {
 	if err := f.wait(); err != nil {
 		return err
 	}
-	f.next, f.indexing = entryBatch{f.indexing.entries[:0], f.indexing.room[:0]}, f.next
+	f.next, f.indexing = entryBatch{f.indexing.entries[:0], f.indexing.buf[:0]}, f.next
 	f.result = make(chan error, 1)
 	go func() { f.result <- work() }()
 	return nil

@@ -10,9 +10,9 @@ import (
 // reader at the tail never touches the disk.
 const tailBytes = 16 << 20
 
-// tail caches the newest applied entries for readers, and wakes the readers that wait for more. It is safe for
+// tailCache caches the newest applied entries for readers, and wakes the readers that wait for more. It is safe for
 // concurrent use.
-type tail struct {
+type tailCache struct {
 	mu      sync.Mutex
 	limit   int // maximum of bytes
 	bytes   int // total size of entries
@@ -32,13 +32,13 @@ type tailEntry struct {
 }
 
 // newTail returns an empty cache that keeps about limit bytes of entries.
-func newTail(limit int) *tail {
-	return &tail{limit: limit, grown: make(chan struct{}), ended: make(chan struct{}), watch: newWatchers()}
+func newTail(limit int) *tailCache {
+	return &tailCache{limit: limit, grown: make(chan struct{}), ended: make(chan struct{}), watch: newWatchers()}
 }
 
 // add appends an applied entry whose events have the offsets first to last, evicts the oldest entries beyond the size
 // limit, and wakes the waiting readers. An entry without events is not cached.
-func (t *tail) add(e replica.Entry, first, last uint64) {
+func (t *tailCache) add(e replica.Entry, first, last uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.last = last; first > last {
@@ -57,7 +57,7 @@ func (t *tail) add(e replica.Entry, first, last uint64) {
 }
 
 // drop evicts the entries before the given one.
-func (t *tail) drop(before uint64) {
+func (t *tailCache) drop(before uint64) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	n := 0
@@ -69,14 +69,14 @@ func (t *tail) drop(before uint64) {
 }
 
 // set initializes the last offset when the log is opened.
-func (t *tail) set(last uint64) {
+func (t *tailCache) set(last uint64) {
 	t.mu.Lock()
 	t.last = last
 	t.mu.Unlock()
 }
 
 // close wakes all waiting readers and reports to them that the shard has stopped.
-func (t *tail) close() {
+func (t *tailCache) close() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.closed {
@@ -88,7 +88,7 @@ func (t *tail) close() {
 
 // end returns the newest applied offset, a channel that is closed when a newer one is applied, and whether the shard
 // has stopped.
-func (t *tail) end() (last uint64, grown <-chan struct{}, closed bool) {
+func (t *tailCache) end() (last uint64, grown <-chan struct{}, closed bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.last, t.grown, t.closed
@@ -96,7 +96,7 @@ func (t *tail) end() (last uint64, grown <-chan struct{}, closed bool) {
 
 // from returns the entry that contains offset and all later ones, or nil if they are not all in memory. The entries are
 // not copied; their data is immutable.
-func (t *tail) from(offset uint64) []tailEntry {
+func (t *tailCache) from(offset uint64) []tailEntry {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.entries) == 0 || offset < t.entries[0].first {
@@ -114,7 +114,7 @@ func (t *tail) from(offset uint64) []tailEntry {
 }
 
 // entry returns an entry's data if it is in memory.
-func (t *tail) entry(index uint64) ([]byte, bool) {
+func (t *tailCache) entry(index uint64) ([]byte, bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	lo, hi := 0, len(t.entries)

@@ -57,7 +57,7 @@ type task struct {
 // streamEnd is a stream's newest event as validation sees it: either a proposed event, or the applied event at an
 // offset.
 type streamEnd struct {
-	head
+	pendingHead
 	offset uint64 // 0 if the head is proposed or the stream is empty
 	// floor is, for an empty stream, the revision after which it starts. It is not 0 if whole streams of the topic were
 	// deleted, so that revisions are never reused.
@@ -84,15 +84,15 @@ func (t *task) baseRevision(i int) uint64 {
 	return max(t.ends[i].revision, t.ends[i].floor)
 }
 
-// query is a read barrier. It completes once every previously acknowledged write is applied.
-type query struct {
+// readBarrier is a request that completes once every previously acknowledged write is applied.
+type readBarrier struct {
 	deadline time.Time
 	err      error
 	done     func(error)
 }
 
 // finish delivers the barrier's result to its caller.
-func (q *query) finish() { q.done(q.err) }
+func (q *readBarrier) finish() { q.done(q.err) }
 
 // streamKey appends a stream's map key to dst. The separator is safe because a topic never contains a zero byte.
 func streamKey(dst []byte, topic, key []byte) []byte {

@@ -87,8 +87,8 @@ func (e *tombstoneCache) put(number uint64, p *tombstoneBlock) {
 	e.n += len(p.at)
 }
 
-// at reports whether the event at an offset is a tombstone. known is false if its block must be loaded first.
-func (e *tombstoneCache) at(offset uint64) (deleted, known bool) {
+// isTombstone reports whether the event at an offset is a tombstone. known is false if its block must be loaded first.
+func (e *tombstoneCache) isTombstone(offset uint64) (deleted, known bool) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	p := e.blocks[offset/blockSize]
@@ -122,7 +122,7 @@ func (r *resolver) resolveTombstones(t *task) error {
 // isTombstone reports whether the event at an offset is a tombstone. It uses the cached block if possible and otherwise
 // reads the event.
 func (r *resolver) isTombstone(offset uint64) (bool, error) {
-	deletes, known := r.tombstones.at(offset)
+	deletes, known := r.tombstones.isTombstone(offset)
 	if known {
 		return deletes, nil
 	}
@@ -131,7 +131,7 @@ func (r *resolver) isTombstone(offset uint64) (bool, error) {
 			r.tombstones.drop(p, offset/blockSize)
 			return false, err
 		}
-		if deletes, known = r.tombstones.at(offset); known {
+		if deletes, known = r.tombstones.isTombstone(offset); known {
 			return deletes, nil
 		}
 	}
@@ -172,7 +172,7 @@ func (r *resolver) loadBlock(p *tombstoneBlock, number uint64) error {
 		more = rest
 		for _, posting := range at[:n] {
 			if posting.Offset <= last {
-				r.tombstones.found(p, posting.Offset)
+				r.tombstones.addLoaded(p, posting.Offset)
 			}
 		}
 		// The index has no list here, because most events match or their types were not indexed. Read each event.
@@ -184,7 +184,7 @@ func (r *resolver) loadBlock(p *tombstoneBlock, number uint64) error {
 				if deletes, err := r.readIsTombstone(first); err != nil {
 					return err
 				} else if deletes {
-					r.tombstones.found(p, first)
+					r.tombstones.addLoaded(p, first)
 				}
 			}
 		}
@@ -219,8 +219,8 @@ func (e *tombstoneCache) drop(p *tombstoneBlock, number uint64) {
 	}
 }
 
-// found adds the offset of a tombstone to the block p, which is being loaded.
-func (e *tombstoneCache) found(p *tombstoneBlock, offset uint64) {
+// addLoaded adds the offset of a tombstone to the block p, which is being loaded.
+func (e *tombstoneCache) addLoaded(p *tombstoneBlock, offset uint64) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if n := p.add(uint32(offset % blockSize)); e.blocks[offset/blockSize] == p {
@@ -254,7 +254,7 @@ func (a *appliedState) endsInTombstone(t *task, i int) (deleted, known bool) {
 	case t.heads[i].Offset:
 		return t.deletes[i], true
 	default:
-		deleted, known = a.tombstones.at(e.offset)
+		deleted, known = a.tombstones.isTombstone(e.offset)
 		return deleted, known && !deleted // a tombstone must be read to learn whether it ends the stream
 	}
 }

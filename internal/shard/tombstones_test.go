@@ -110,7 +110,7 @@ func TestTombstoneCacheIsBounded(t *testing.T) {
 	if kept := len(e.blocks); kept > 18 || e.n != kept*maxTombstones/16 {
 		t.Errorf("%d blocks with %d tombstones", kept, e.n)
 	}
-	if deleted, known := e.at(39*blockSize + 7); !deleted || !known {
+	if deleted, known := e.isTombstone(39*blockSize + 7); !deleted || !known {
 		t.Error("the newest block was evicted")
 	}
 }

@@ -100,8 +100,8 @@ func (s *store) checkSystemStream(topic, key []byte, head index.Head, segment, f
 // stateIsBefore reports whether a system stream's newest event or newest snapshot precedes a segment, whose first
 // offset is firstKept.
 func (s *store) stateIsBefore(topic, key []byte, head index.Head, segment, firstKept uint64) (bool, error) {
-	_, loc, carries, err := s.ix.State(topic, key, ^uint64(0))
-	return head.Offset < firstKept || carries && loc.Entry < segment, err
+	_, loc, hasSnapshot, err := s.ix.State(topic, key, ^uint64(0))
+	return head.Offset < firstKept || hasSnapshot && loc.Entry < segment, err
 }
 
 // firstOffset returns the offset of the first event at or after an entry, or the offset that the next event will get.

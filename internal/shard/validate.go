@@ -28,7 +28,7 @@ func (c *Core) validateQueue() {
 		c.rejectIfFollower()
 		return
 	}
-	if c.lingering() {
+	if c.shouldLinger() {
 		return
 	}
 	var b *builder
@@ -45,7 +45,7 @@ func (c *Core) validateQueue() {
 			if t.call.Try {
 				c.out.Done = append(c.out.Done, t)
 			} else {
-				b = c.include(b, t)
+				b = c.addToEntry(b, t)
 			}
 		case wait:
 			c.propose(b)
@@ -291,7 +291,7 @@ func (c *Core) readEnds(t *task) {
 	for i := range t.call.Commit.Streams {
 		s := &t.call.Commit.Streams[i]
 		if h, ok := c.proposed.head(s.Topic, s.Key); ok {
-			t.ends = append(t.ends, streamEnd{head: h})
+			t.ends = append(t.ends, streamEnd{pendingHead: h})
 			t.baseMatches = t.baseMatches || i == 0 && h.id == t.baseID
 			continue
 		}
@@ -300,7 +300,7 @@ func (c *Core) readEnds(t *task) {
 			h = t.heads[i]
 		}
 		h = c.removed.load().liveHead(s.Topic, h)
-		t.ends = append(t.ends, streamEnd{head: head{revision: h.Revision}, offset: h.Offset})
+		t.ends = append(t.ends, streamEnd{pendingHead: pendingHead{revision: h.Revision}, offset: h.Offset})
 		if h.Revision == 0 {
 			t.ends[i].floor = c.removed.load().forTopic(s.Topic).Floor
 		}

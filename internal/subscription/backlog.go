@@ -99,7 +99,7 @@ func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *subsc
 	if err != nil || passed || found && !m.flushLimiter.due(at) {
 		return c, err
 	}
-	if s.exact() {
+	if s.isTransactional() {
 		if there, known := m.sinkCheckpoint(ctx, at); known && there.Position.Offset != c.Position.Offset {
 			return there, m.copyCheckpoint(ctx, lane, log, there)
 		}

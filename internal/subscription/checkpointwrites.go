@@ -15,13 +15,13 @@ const (
 	writeOffsets = 100_000
 )
 
-// writes decides when the checkpoint is written.
-type writes struct {
-	pending
-	since    time.Time // time of the first unwritten change
-	at       uint64    // the last position written
-	inFlight uint64    // ID of the write in flight, or 0
-	taken    pending   // the changes that this write covers
+// writeScheduler decides when the checkpoint is written.
+type writeScheduler struct {
+	pendingChanges
+	since    time.Time      // time of the first unwritten change
+	at       uint64         // the last position written
+	inFlight uint64         // ID of the write in flight, or 0
+	taken    pendingChanges // the changes that this write covers
 
 	failing      int
 	failingSince time.Time // time of the first consecutive failure; err is the most recent one
@@ -29,8 +29,8 @@ type writes struct {
 	retry        time.Time
 }
 
-// pending summarizes the changes that no write covers yet.
-type pending struct {
+// pendingChanges summarizes the changes that no write covers yet.
+type pendingChanges struct {
 	must    bool // the checkpoint must be written before the next delivery
 	dirty   bool
 	handled int // number of completed events
@@ -43,14 +43,14 @@ type Write struct {
 }
 
 // changed records that the checkpoint differs from the stored one.
-func (w *writes) changed(now time.Time) {
+func (w *writeScheduler) changed(now time.Time) {
 	if !w.dirty {
 		w.dirty, w.since = true, now
 	}
 }
 
-// handle records n completed events that the next write must cover.
-func (w *writes) handle(now time.Time, n int) {
+// addCompleted records n completed events that the next write must cover.
+func (w *writeScheduler) addCompleted(now time.Time, n int) {
 	w.handled += n
 	w.changed(now)
 }
@@ -59,7 +59,7 @@ func (w *writes) handle(now time.Time, n int) {
 const staleAfter = time.Minute
 
 // stale returns a status message if checkpoint writes have been failing for staleAfter, and "" otherwise.
-func (w *writes) stale(now time.Time) string {
+func (w *writeScheduler) stale(now time.Time) string {
 	if w.failing == 0 || now.Sub(w.failingSince) < staleAfter {
 		return ""
 	}
@@ -68,23 +68,23 @@ func (w *writes) stale(now time.Time) string {
 }
 
 // settled reports whether all mandatory writes have completed.
-func (w *writes) settled() bool { return !w.must && !(w.inFlight != 0 && w.taken.must) }
+func (w *writeScheduler) settled() bool { return !w.must && !(w.inFlight != 0 && w.taken.must) }
 
 // due reports whether a write should start now, given the checkpoint's current offset.
-func (w *writes) due(now time.Time, position uint64) bool {
+func (w *writeScheduler) due(now time.Time, position uint64) bool {
 	return w.inFlight == 0 && !w.retry.After(now) &&
 		(w.must || w.handled >= writeEvents || w.dirty && !now.Before(w.since.Add(writeAfter)) || position-w.at >= writeOffsets)
 }
 
 // begin records the start of a write, which covers all pending changes.
-func (w *writes) begin(id uint64) {
-	w.inFlight, w.taken, w.pending = id, w.pending, pending{}
+func (w *writeScheduler) begin(id uint64) {
+	w.inFlight, w.taken, w.pendingChanges = id, w.pendingChanges, pendingChanges{}
 }
 
 // end records the result of a write of the given offset. The changes of a failed write become pending again.
-func (w *writes) end(now time.Time, position uint64, stored bool) {
+func (w *writeScheduler) end(now time.Time, position uint64, stored bool) {
 	taken := w.taken
-	if w.inFlight, w.taken = 0, (pending{}); stored {
+	if w.inFlight, w.taken = 0, (pendingChanges{}); stored {
 		w.at = position
 		return
 	}

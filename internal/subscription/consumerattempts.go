@@ -22,7 +22,7 @@ type attempt struct {
 	consumer string
 	until    time.Time // when the lease expires
 	lane     *groupSink
-	suspect  bool      // the event must be delivered in isolation
+	isolated bool      // the event must be delivered in isolation
 	since    time.Time // when a consumer took the event
 }
 

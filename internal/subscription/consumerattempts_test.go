@@ -72,13 +72,13 @@ func TestRestartReclaimsEvents(t *testing.T) {
 		w, stop := start(t, ordersOf(Source{Sink: &groupSink{hub: h, ending: make(chan struct{})}}), log)
 		defer stop()
 		synctest.Wait()
-		before := h.give("c", 5, time.Minute)
+		before := h.lease("c", 5, time.Minute)
 		err := w.execute(t.Context(), func(c *Core) error { c.Restart(time.Now(), position.Position{}); return nil })
 		if err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		after := h.give("c", 5, time.Minute)
+		after := h.lease("c", 5, time.Minute)
 		if len(before) != 1 || len(after) != 1 || h.settle(before[0].name, nil) || !h.settle(after[0].name, nil) {
 			t.Errorf("%d events in flight before the restart, %d after", len(before), len(after))
 		}
@@ -361,11 +361,11 @@ func TestShortLeaseWithLongLease(t *testing.T) {
 		for range 2 {
 			h.put(Event{}, nil, func(error) {})
 		}
-		h.give("long", 1, time.Hour)
+		h.lease("long", 1, time.Hour)
 		<-time.After(time.Second)
 		var lost error
 		h.due[0].ended = func(err error) { lost = err }
-		h.give("short", 1, streamLease)
+		h.lease("short", 1, streamLease)
 		<-time.After(streamLease + 2*expiryInterval)
 		synctest.Wait()
 		if lost == nil {

@@ -105,8 +105,8 @@ func (h *hub) withdrawIfQueued(t *attempt) bool {
 	return true
 }
 
-// give leases up to limit events to a consumer.
-func (h *hub) give(consumer string, limit int, lease time.Duration) []*attempt {
+// lease assigns up to limit events to a consumer for the duration of a lease.
+func (h *hub) lease(consumer string, limit int, lease time.Duration) []*attempt {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	now := time.Now()

@@ -8,8 +8,8 @@ import "slices"
 
 // isolation tracks the events that must be delivered in isolation, and how many of them are available.
 type isolation struct {
-	events map[eventRef]bool
-	due    int // how many of them are waiting for a consumer
+	events    map[eventRef]bool
+	available int // how many of them are waiting for a consumer
 	// busy contains the consumers that hold an isolated event. waiting is the consumer that is draining its other
 	// events in order to take the next one.
 	busy    map[string]bool
@@ -34,17 +34,18 @@ func newIsolation() isolation { return isolation{events: map[eventRef]bool{}, bu
 // ref returns the identity of the attempt's event, which is the same for all of its attempts.
 func (t *attempt) ref() eventRef { return eventRef{t.lane, t.event.View.Offset} }
 
-// offered records that an attempt has become available, and marks it if its event must be isolated.
+// offered is called when an attempt becomes available to consumers. If its event may have crashed a consumer, it marks
+// the attempt as isolated and counts it.
 func (a *isolation) offered(t *attempt) {
-	if t.suspect = a.events[t.ref()]; t.suspect {
-		a.due++
+	if t.isolated = a.events[t.ref()]; t.isolated {
+		a.available++
 	}
 }
 
 // dequeued records that an attempt is no longer available.
 func (a *isolation) dequeued(t *attempt) {
-	if t.suspect {
-		a.due--
+	if t.isolated {
+		a.available--
 	}
 }
 
@@ -56,12 +57,12 @@ func (a *isolation) add(t *attempt) {
 	a.events[t.ref()] = true
 }
 
-// forget clears the suspicion on an event whose consumer survived to return a verdict.
+// forget stops isolating the attempt's event. Its consumer returned a verdict, so the event did not crash it.
 func (a *isolation) forget(t *attempt) { delete(a.events, t.ref()) }
 
 // ended records the end of an attempt, after which its consumer may be eligible for other events.
 func (a *isolation) ended(t *attempt) {
-	a.changed = a.changed || a.busy[t.consumer] || a.due > 0
+	a.changed = a.changed || a.busy[t.consumer] || a.available > 0
 	delete(a.busy, t.consumer)
 }
 
@@ -77,7 +78,7 @@ func (a *attempts) choose(consumer string, limit int) (taken []*attempt) {
 		return []*attempt{first}
 	case !others:
 		return nil
-	case a.isolation.due == 0:
+	case a.isolation.available == 0:
 		n := 0
 		for n < min(limit, len(a.due)) && f.tryAdd(a.due[n]) {
 			n++
@@ -88,7 +89,7 @@ func (a *attempts) choose(consumer string, limit int) (taken []*attempt) {
 		return taken
 	}
 	a.due = slices.DeleteFunc(a.due, func(t *attempt) bool {
-		take := len(taken) < limit && !t.suspect && f.tryAdd(t)
+		take := len(taken) < limit && !t.isolated && f.tryAdd(t)
 		if take {
 			taken = append(taken, t)
 		}
@@ -119,11 +120,11 @@ func (a *attempts) nextIsolated(consumer string) (first *attempt, others bool) {
 		return nil, false
 	}
 	switch {
-	case a.isolation.due == 0:
+	case a.isolation.available == 0:
 		return nil, true
 	case a.perConsumer[consumer] == 0:
 		a.isolation.waiting = ""
-		return a.due[slices.IndexFunc(a.due, func(t *attempt) bool { return t.suspect })], false
+		return a.due[slices.IndexFunc(a.due, func(t *attempt) bool { return t.isolated })], false
 	case a.perConsumer[a.isolation.waiting] == 0: // no consumer is draining, or the draining one has left
 		a.isolation.waiting = consumer
 	}
@@ -133,5 +134,5 @@ func (a *attempts) nextIsolated(consumer string) (first *attempt, others bool) {
 // isDue reports whether an event is available to the consumer.
 func (a *attempts) isDue(consumer string) bool {
 	first, others := a.nextIsolated(consumer)
-	return first != nil || others && slices.ContainsFunc(a.due, func(t *attempt) bool { return !t.suspect })
+	return first != nil || others && slices.ContainsFunc(a.due, func(t *attempt) bool { return !t.isolated })
 }

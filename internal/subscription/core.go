@@ -63,7 +63,7 @@ type Core struct {
 	retries    retries
 	deliveries deliveries
 	health     health
-	writes     writes
+	writes     writeScheduler
 
 	sent   uint64 // the highest offset that has been sent
 	seq    uint64 // sequence number for deliveries and failures
@@ -137,7 +137,7 @@ func (c *Core) Loaded(now time.Time, at Cursor, row Row, history uint64) {
 		return
 	}
 	c.reset(at)
-	c.known, c.writes = row, writes{at: at.Position.Offset}
+	c.known, c.writes = row, writeScheduler{at: at.Position.Offset}
 	c.loads++
 	if h := at.Position.History; h != 0 && h != history {
 		c.cursor.Restart = c.cursor.nextRestart(c.now)
@@ -209,21 +209,21 @@ func (c *Core) Next(now time.Time) Work {
 		w.Load = c.load == ioNeeded
 		c.load = ioPending
 	case c.load == ioDone && !blocked:
-		c.health.widen(c.now, c.set.Concurrency)
+		c.health.raiseConcurrency(c.now, c.set.Concurrency)
 		w.Streams = c.retries.replaysDue(c.now, c.cursor.Position.Offset, c.epoch)
 		w.Deliver = c.deliver()
 	}
 	if c.load == ioDone {
 		w.Write = c.write()
 	}
-	w.End, w.Wake = c.deliveries.skipping, c.wake()
+	w.End, w.Wake = c.deliveries.skipping, c.nextWake()
 	return w
 }
 
 // deliver returns all deliveries that can start now.
 func (c *Core) deliver() (all []*Delivery) {
 	for c.mayDeliver() {
-		if d := c.next(); d != nil {
+		if d := c.nextDelivery(); d != nil {
 			all = append(all, d)
 		} else if !c.expireSuspect() {
 			break
@@ -244,8 +244,8 @@ func (c *Core) mayDeliver() bool {
 	return len(c.deliveries.inFlight) < c.health.concurrency && c.writes.settled()
 }
 
-// wake returns the next time at which the core has work without new input, or zero if there is none.
-func (c *Core) wake() (at time.Time) {
+// nextWake returns the next time at which the core has work without new input, or zero if there is none.
+func (c *Core) nextWake() (at time.Time) {
 	consider := func(t time.Time, counts bool) {
 		if counts && t.After(c.now) && t.Before(farFuture) && (at.IsZero() || t.Before(at)) {
 			at = t
@@ -261,8 +261,8 @@ func (c *Core) wake() (at time.Time) {
 	return at
 }
 
-// next builds the next delivery from the window or from a replay. It returns nil if there is nothing to send.
-func (c *Core) next() *Delivery {
+// nextDelivery builds the next delivery from the window or from a replay. It returns nil if there is nothing to send.
+func (c *Core) nextDelivery() *Delivery {
 	c.turn = !c.turn
 	d := &Delivery{failures: c.health.failures}
 	if c.turn {
@@ -379,7 +379,7 @@ func (c *Core) succeeded(d *Delivery) {
 		c.counts.Delivered += uint64(n)
 		c.rate.add(c.now, n)
 		if !c.set.Exact { // a TxSink has already stored its checkpoint with the events
-			c.writes.handle(c.now, n)
+			c.writes.addCompleted(c.now, n)
 		}
 		c.markHealthy(d)
 	}

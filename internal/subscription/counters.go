@@ -7,15 +7,15 @@ type totals struct {
 	delivered, attempts, failures, skipped, filterErrors atomic.Uint64
 }
 
-// counted holds the counts that a worker has already added to the totals.
-type counted struct {
+// reportedCounts holds the counts that a worker has already added to the totals.
+type reportedCounts struct {
 	Counts
 	filterErrors uint64
 }
 
 // count adds the worker's activity since the last call to the totals.
 func (w *worker) count() {
-	now := counted{w.core.counts, w.src.filterErrors().Count}
+	now := reportedCounts{w.core.counts, w.src.filterErrors().Count}
 	t, before := w.src.totals, w.counted
 	if t == nil || now == before {
 		return

@@ -9,35 +9,35 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 )
 
-// change is the stored form of a checkpoint. It is JSON, so that operators can read it in the row or the log. The same
-// format holds both deltas and full checkpoints: a full checkpoint is a delta from the empty one.
-type change struct {
+// storedCheckpoint is the stored form of a checkpoint. It is JSON, so that operators can read it in the row or the log.
+// The same format holds both deltas and full checkpoints: a full checkpoint is a delta from the empty one.
+type storedCheckpoint struct {
 	// Whole marks a full checkpoint, which replaces all earlier state.
-	Whole    bool     `json:"whole,omitempty"`
-	Position string   `json:"position"`
-	Ahead    []uint64 `json:"ahead,omitempty"`
-	Restart  int64    `json:"restart,omitempty"`
-	Repeated uint64   `json:"repeated,omitempty"`
-	Reached  uint64   `json:"reached,omitempty"`
-	Held     []held   `json:"held,omitempty"`
+	Whole    bool         `json:"whole,omitempty"`
+	Position string       `json:"position"`
+	Ahead    []uint64     `json:"ahead,omitempty"`
+	Restart  int64        `json:"restart,omitempty"`
+	Repeated uint64       `json:"repeated,omitempty"`
+	Reached  uint64       `json:"reached,omitempty"`
+	Held     []storedHold `json:"held,omitempty"`
 	// Freed lists the holds that have been released.
 	Freed []HoldKey `json:"freed,omitempty"`
 }
 
-// held is the stored form of one hold.
-type held struct {
+// storedHold is the stored form of one hold.
+type storedHold struct {
 	HoldKey
 	Hold
 }
 
 // Encode returns the full checkpoint in its stored form.
 func (c *Cursor) Encode() []byte {
-	return c.encode(change{Whole: true}, nil)
+	return c.encode(storedCheckpoint{Whole: true}, nil)
 }
 
 // Changes returns the encoded delta from an earlier checkpoint to c.
 func (c *Cursor) Changes(since *Cursor) []byte {
-	ch := change{}
+	ch := storedCheckpoint{}
 	for p := range since.Holds {
 		if _, ok := c.Holds[p]; !ok {
 			ch.Freed = append(ch.Freed, p)
@@ -48,14 +48,14 @@ func (c *Cursor) Changes(since *Cursor) []byte {
 }
 
 // encode completes ch with the cursor's fields and with the holds that differ from known, and returns it as JSON.
-func (c *Cursor) encode(ch change, known map[HoldKey]Hold) []byte {
+func (c *Cursor) encode(ch storedCheckpoint, known map[HoldKey]Hold) []byte {
 	ch.Position, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached = c.Position.String(), c.Ahead, c.Restart, c.Repeated, c.Reached
 	for p, h := range c.Holds {
 		if k, ok := known[p]; !ok || k != h {
-			ch.Held = append(ch.Held, held{p, h})
+			ch.Held = append(ch.Held, storedHold{p, h})
 		}
 	}
-	slices.SortFunc(ch.Held, func(a, b held) int { return compareHoldKeys(a.HoldKey, b.HoldKey) })
+	slices.SortFunc(ch.Held, func(a, b storedHold) int { return compareHoldKeys(a.HoldKey, b.HoldKey) })
 	b, err := json.Marshal(ch)
 	if err != nil {
 		panic("cannot encode checkpoint: " + err.Error())
@@ -70,7 +70,7 @@ func compareHoldKeys(a, b HoldKey) int {
 
 // Fold applies the output of Encode or Changes to c.
 func (c *Cursor) Fold(data []byte) error {
-	var ch change
+	var ch storedCheckpoint
 	if err := json.Unmarshal(data, &ch); err != nil {
 		return fmt.Errorf("invalid checkpoint: %w", err)
 	}

@@ -40,8 +40,8 @@ func (s subscription) forLane(lane int) subscription {
 	return s
 }
 
-// same reports whether a worker that was started for s can continue to run for o.
-func (s *subscription) same(o *subscription) bool {
+// canKeepWorker reports whether a worker that was started for s can continue to run for o.
+func (s *subscription) canKeepWorker(o *subscription) bool {
 	return s.change == o.change && s.schemaMark == o.schemaMark && s.paused == o.paused && s.policySuspended == o.policySuspended
 }
 
@@ -92,8 +92,8 @@ func (s *subscription) hasStatements() bool {
 	return t != nil && len(t.Statements) > 0
 }
 
-// exact reports whether the sink is transactional and stores the checkpoint.
-func (s *subscription) exact() bool {
+// isTransactional reports whether the sink is transactional and stores the checkpoint.
+func (s *subscription) isTransactional() bool {
 	return s.spec.To.Rows() != nil || s.spec.To.Kafka != nil && s.spec.To.Kafka.Exact()
 }
 

@@ -134,7 +134,7 @@ func firstOffset(ctx context.Context, log Log, spec event.ReadSpec) (uint64, err
 // giveRemaining is like give, but drops events that were deleted while they were queued.
 func (h *hub) giveRemaining(ctx context.Context, consumer string, limit int, lease time.Duration) []*attempt {
 	for {
-		given := h.give(consumer, limit, lease)
+		given := h.lease(consumer, limit, lease)
 		var names []string
 		var verdicts []error
 		taken := slices.DeleteFunc(slices.Clone(given), func(t *attempt) bool {

@@ -9,10 +9,10 @@ import (
 
 // Removes reports whether the event is a tombstone that deletes its stream's history. Such an event has no data, and is
 // delivered regardless of the subscription's types, tags and filter.
-func (e *Event) Removes() bool { return removes(&e.View) }
+func (e *Event) Removes() bool { return deletesHistory(&e.View) }
 
-// removes reports whether an event is a tombstone that deletes its stream's history.
-func removes(v *eventwire.View) bool {
+// deletesHistory reports whether an event is a tombstone that deletes its stream's history.
+func deletesHistory(v *eventwire.View) bool {
 	return string(v.Type) == event.Tombstone && event.RemovesHistory(v.Event)
 }
 
@@ -51,17 +51,17 @@ func copyEvents(recorded [][]byte, keep func(*eventwire.View) bool) (events []Ev
 }
 
 // filterRecorded returns the encoded events that keep accepts.
-func filterRecorded(recorded [][]byte, keep func(*eventwire.View) bool) (some [][]byte, err error) {
+func filterRecorded(recorded [][]byte, keep func(*eventwire.View) bool) (kept [][]byte, err error) {
 	for _, r := range recorded {
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(r, &v); err != nil {
 			return nil, err
 		}
 		if keep(&v) {
-			some = append(some, r)
+			kept = append(kept, r)
 		}
 	}
-	return some, nil
+	return kept, nil
 }
 
 // foldRecorded applies an event of a checkpoint stream to c.

@@ -60,7 +60,7 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 	switch {
 	case !c.all && !c.readsTopic(v.Topic):
 		return false, nil
-	case c.removals && removes(v):
+	case c.removals && deletesHistory(v):
 		return c.keep == nil || c.keep(v), nil
 	case c.migrator != nil && !c.migrator.wants(v):
 		return false, nil
@@ -80,7 +80,7 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 	if errs.AsPanic(err) != nil {
 		return false, err
 	}
-	if err != nil && !removes(v) { // a tombstone has no data, so errors are expected
+	if err != nil && !deletesHistory(v) { // a tombstone has no data, so errors are expected
 		c.recordError(v, err)
 	}
 	return ok && err == nil, nil

@@ -354,7 +354,7 @@ func (c *Core) skipHeld(p HoldKey) {
 	c.retries.endReplay(p)
 	h := c.cursor.Holds[p]
 	if c.writes.changed(c.now); p.Alone != 0 {
-		c.free(p)
+		c.releaseHold(p)
 		return
 	}
 	c.cursor.Holds[p] = Hold{Revision: h.Revision + 1, Offset: h.Offset, Recorded: h.Recorded, Next: c.now.UnixMilli()}
@@ -367,8 +367,8 @@ func (h *health) stop(why string) { h.stopped = why }
 // thenResume is the remedy that ends the reason for a stop.
 const thenResume = "; fix the cause, then run `gesta subscriptions resume`"
 
-// widen doubles the concurrency, up to limit, after a period without failures.
-func (h *health) widen(now time.Time, limit int) {
+// raiseConcurrency doubles the concurrency, up to limit, after a period without failures.
+func (h *health) raiseConcurrency(now time.Time, limit int) {
 	if h.sinkDown || h.concurrency >= limit || h.widenAt.After(now) {
 		return
 	}

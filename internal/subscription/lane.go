@@ -48,7 +48,7 @@ func (r *laneRunner) definition() subscription {
 // under that definition.
 func (r *laneRunner) adopt(next subscription) bool {
 	r.currentName.Store(&next.name)
-	return next.same(&r.sub)
+	return next.canKeepWorker(&r.sub)
 }
 
 // state returns the lane's worker, if it has one, and the reason why it is not delivering, if one is known. Both are

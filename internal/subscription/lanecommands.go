@@ -121,7 +121,7 @@ func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.Lis
 		want := startIn(upTo, r.lane.Shard).Offset
 		if len(upTo) == 0 {
 			var err error
-			if want, err = m.newest(ctx, r); err != nil {
+			if want, err = m.newestOffset(ctx, r); err != nil {
 				return err
 			}
 		}

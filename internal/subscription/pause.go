@@ -20,13 +20,13 @@ func (m *Subscriptions) Pause(ctx context.Context, name string, lane *uint32) er
 	err := m.setPaused(ctx, name, lane, true)
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
-	for m.working(name, lane) && retry.Sleep(ctx, minPollInterval) == nil { // the caller may restart the subscription immediately
+	for m.pausePending(name, lane) && retry.Sleep(ctx, minPollInterval) == nil { // the caller may restart the subscription immediately
 	}
 	return err
 }
 
-// working reports whether any selected lane has not yet applied a pause.
-func (m *Subscriptions) working(name string, lane *uint32) bool {
+// pausePending reports whether any selected lane has not yet applied a pause.
+func (m *Subscriptions) pausePending(name string, lane *uint32) bool {
 	return slices.ContainsFunc(inLane(m.localLanes(name, nil), lane), func(r *laneRunner) bool { return !r.sub.paused })
 }
 
@@ -42,7 +42,7 @@ func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) e
 		return failed
 	}
 	for _, r := range inLane(lanes, lane) {
-		if failed != nil && r.sub.exact() {
+		if failed != nil && r.sub.isTransactional() {
 			continue
 		}
 		// A lane that was removed meanwhile needs nothing, because its next worker loads the checkpoint afresh.
@@ -77,7 +77,7 @@ func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32
 	ctx, cancel := context.WithTimeout(ctx, pauseTimeout)
 	defer cancel()
 	for _, r := range inLane(m.localLanes(name, nil), lane) {
-		if !r.sub.exact() {
+		if !r.sub.isTransactional() {
 			continue
 		}
 		err := m.withTxSink(r, func(ledger TxSink) error { return ledger.Pause(ctx, r.lane, paused) })
@@ -113,7 +113,7 @@ func (m *Subscriptions) idleWorker(r *laneRunner) (w *worker, leave func(), err 
 		return nil, nil, err
 	}
 	var to Receiver
-	if of.exact() {
+	if of.isTransactional() {
 		if to, err = m.open(&of); err != nil {
 			return nil, nil, err
 		}

@@ -82,7 +82,7 @@ func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events ui
 		return 0, nil, errNoLanes(name)
 	}
 	for i, r := range lanes {
-		newest, err := m.newest(ctx, r)
+		newest, err := m.newestOffset(ctx, r)
 		if err != nil {
 			return 0, nil, err
 		}
@@ -135,7 +135,7 @@ func validateRebuild(live *resource.Resource, all []resource.Resource) error {
 	switch _, is := rebuildTarget(live.Name); {
 	case is:
 		return refuse("is itself a rebuild of another subscription; specify that subscription instead")
-	case !of.exact():
+	case !of.isTransactional():
 		return refuse("does not write to a table; use `gesta subscriptions restart` to redeliver events")
 	case of.hasStatements():
 		return refuse("uses custom statements and cannot be rebuilt; create another subscription that writes " +
@@ -194,7 +194,7 @@ func (m *Subscriptions) startReplacing(ctx context.Context, r *laneRunner, w *wo
 	var done sync.WaitGroup
 	done.Go(func() {
 		defer errs.Contain(ctx)
-		m.replace(ctx, r, w)
+		m.switchTable(ctx, r, w)
 	})
 	return func() {
 		cancel()
@@ -202,10 +202,10 @@ func (m *Subscriptions) startReplacing(ctx context.Context, r *laneRunner, w *wo
 	}
 }
 
-// replace repeatedly tries to switch from the live table to the rebuilt one.
-func (m *Subscriptions) replace(ctx context.Context, r *laneRunner, w *worker) {
+// switchTable repeatedly tries to switch from the live table to the rebuilt one.
+func (m *Subscriptions) switchTable(ctx context.Context, r *laneRunner, w *worker) {
 	for pause := rebuildInterval; retry.Sleep(ctx, pause) == nil; {
-		err := m.tryReplace(ctx, r, w)
+		err := m.trySwitchTable(ctx, r, w)
 		if errs.Escalate(ctx, err) {
 			return
 		}
@@ -219,9 +219,9 @@ func (m *Subscriptions) replace(ctx context.Context, r *laneRunner, w *worker) {
 	}
 }
 
-// tryReplace makes one attempt to switch the live table to the rebuild that the lane fills. It abandons a rebuild that
-// no longer matches the live subscription. It returns nil if the rebuild has not caught up yet.
-func (m *Subscriptions) tryReplace(ctx context.Context, r *laneRunner, w *worker) error {
+// trySwitchTable makes one attempt to switch the live table to the rebuild that the lane fills. It abandons a rebuild
+// that no longer matches the live subscription. It returns nil if the rebuild has not caught up yet.
+func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *worker) error {
 	name, _ := rebuildTarget(r.name())
 	live, declared := m.o.Store.Resource(resource.KindSubscription, name)
 	rebuild, there := m.o.Store.Resource(resource.KindSubscription, r.name())

@@ -48,7 +48,7 @@ func (c *Core) continueReplay(r *replay) {
 		r.read = ioNeeded
 		return
 	}
-	c.free(r.key)
+	c.releaseHold(r.key)
 }
 
 // replayed advances a hold past a successful delivery.
@@ -57,7 +57,7 @@ func (c *Core) replayed(d *Delivery) {
 	r.queue = r.queue[len(d.items):]
 	c.cursor.advance(r.key, last)
 	if c.writes.changed(c.now); r.key.Alone != 0 {
-		c.free(r.key)
+		c.releaseHold(r.key)
 		return
 	}
 	if len(r.queue) == 0 {
@@ -76,8 +76,8 @@ func (c *Cursor) advance(p HoldKey, last *item) {
 	c.Holds[p] = Hold{Revision: v.Revision + 1, Offset: v.Offset, Recorded: v.Recorded, Next: h.Next}
 }
 
-// free releases a hold, so that its stream rejoins the window.
-func (c *Core) free(p HoldKey) {
+// releaseHold releases a hold, so that its stream rejoins the window.
+func (c *Core) releaseHold(p HoldKey) {
 	delete(c.cursor.Holds, p)
 	c.retries.endReplay(p)
 	c.writes.changed(c.now)

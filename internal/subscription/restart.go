@@ -73,7 +73,7 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 	if err != nil {
 		return 0, err
 	}
-	newest, err := m.newest(ctx, r)
+	newest, err := m.newestOffset(ctx, r)
 	if err != nil {
 		return 0, err
 	}

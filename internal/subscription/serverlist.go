@@ -128,14 +128,14 @@ func laneMessage(l *Status) *gestav1.SubscriptionLane {
 	for _, h := range l.Held {
 		m.Held = append(m.Held, &gestav1.HeldStream{
 			Topic: h.Topic, Key: h.Key, Revision: h.Revision, Alone: h.Alone != 0, Parked: h.Parked(), Tries: uint32(h.Tries),
-			Since: timeMessage(milli(h.Since)), Next: timeMessage(milli(h.Next)), Reason: h.Reason,
+			Since: timeMessage(fromUnixMilli(h.Since)), Next: timeMessage(fromUnixMilli(h.Next)), Reason: h.Reason,
 		})
 	}
 	return m
 }
 
-// milli converts Unix milliseconds to a time, and 0 to the zero time.
-func milli(at int64) time.Time {
+// fromUnixMilli converts Unix milliseconds to a time, and 0 to the zero time.
+func fromUnixMilli(at int64) time.Time {
 	if at == 0 {
 		return time.Time{}
 	}

@@ -194,7 +194,7 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	ctx, cancel := context.WithTimeout(ctx, statusWait)
 	defer cancel()
 	s := Status{State: Starting}
-	head, lost := m.newest(ctx, r)
+	head, lost := m.newestOffset(ctx, r)
 	if lost == nil {
 		r.head.Store(head)
 	}
@@ -235,9 +235,9 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	return s
 }
 
-// newest returns the offset of the shard's newest user event. If the shard may be led by another node, it asks the
-// leader.
-func (m *Subscriptions) newest(ctx context.Context, r *laneRunner) (uint64, error) {
+// newestOffset returns the offset of the shard's newest user event. If the shard may be led by another node, it asks
+// the leader.
+func (m *Subscriptions) newestOffset(ctx context.Context, r *laneRunner) (uint64, error) {
 	if !r.remote {
 		newest, _ := m.o.Shard(r.lane.Shard)
 		return newest, nil

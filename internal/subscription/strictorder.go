@@ -121,7 +121,7 @@ func (c *Core) SkipFailing(now time.Time) error {
 	if c.now = now; c.needsResume() {
 		return errNeedsResume
 	}
-	it := c.failing()
+	it := c.blockingItem()
 	switch {
 	case it != nil && it.state == inFlight:
 		c.deliveries.skipInFlight(it)
@@ -146,8 +146,8 @@ func (c *Core) SkipFailing(now time.Time) error {
 // reports the delay.
 const slowResponse = 10 * time.Second
 
-// failing returns the event that blocks the lane because it failed or has had no response for too long, or nil.
-func (c *Core) failing() *item {
+// blockingItem returns the event that blocks the lane because it failed or has had no response for too long, or nil.
+func (c *Core) blockingItem() *item {
 	for _, it := range c.window.items {
 		if it.state == done || it.stream.held {
 			continue

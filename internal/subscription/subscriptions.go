@@ -92,7 +92,8 @@ type Subscriptions struct {
 	prunedVersion uint64 // the newest resource version passed to pruneDeleted
 }
 
-// NewSubscriptions returns a Subscriptions with no lanes. Call Lead and Follow to run them.
+// NewSubscriptions returns a Subscriptions with no lanes. Lead runs the lanes of a shard that this node leads, and
+// Follow runs those that write to this node's SQLite files.
 func NewSubscriptions(o Options) *Subscriptions {
 	return &Subscriptions{
 		o: o, memory: newMemory(o.Memory), totals: map[string]*totals{},
@@ -143,7 +144,7 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 		Plan: plan,
 		Keep: (*laneRunner).adopt,
 		BeforeStop: func(r *laneRunner, next subscription) {
-			if next.change != r.sub.change || next.schemaMark != r.sub.schemaMark || next.paused && !r.sub.paused && !r.sub.exact() {
+			if next.change != r.sub.change || next.schemaMark != r.sub.schemaMark || next.paused && !r.sub.paused && !r.sub.isTransactional() {
 				r.flushCheckpoint(ctx)
 			}
 		},

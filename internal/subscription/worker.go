@@ -57,15 +57,15 @@ type worker struct {
 	done     chan struct{} // closed when the loop has ended
 	group    sync.WaitGroup
 	commands []*command
-	// follower reads the log for the current epoch until stopReading is called.
+	// reader reads the log for the current epoch until stopReading is called.
 	epoch         uint64
-	follower      *follower
+	reader        *logReader
 	stopReading   context.CancelFunc
 	groupCtx      context.Context // context of the current epoch's consumer group deliveries
 	cancelGroup   context.CancelFunc
 	statusWaiters []chan<- Status // pending status requests
 	copies        checkpointCopy
-	counted       counted // counts already added to the subscription's totals
+	counted       reportedCounts // counts already added to the subscription's totals
 	account       memoryAccount
 	pool          deliveryPool
 	trimCheckedAt time.Time // time of the last checkTrimmed
@@ -284,7 +284,7 @@ func (w *worker) write(ctx context.Context, k *Write) {
 	w.post(func() { w.core.Written(time.Now(), k, err) })
 }
 
-// read starts a new follower when the epoch changes, and signals it when the window has room.
+// read starts a new log reader when the epoch changes, and signals it when the window has room.
 func (w *worker) read(ctx context.Context) {
 	w.account.count(w.core.window.bytes)
 	at, epoch, ok := w.core.From()
@@ -293,19 +293,19 @@ func (w *worker) read(ctx context.Context) {
 		w.cancelGroup()
 		w.groupCtx, w.cancelGroup = context.WithCancel(ctx)
 		ctx, cancel := context.WithCancel(ctx)
-		f := &follower{w: w, epoch: epoch, at: at, room: make(chan struct{}, 1)}
-		w.epoch, w.stopReading, w.follower = epoch, cancel, f
+		f := &logReader{w: w, epoch: epoch, at: at, room: make(chan struct{}, 1)}
+		w.epoch, w.stopReading, w.reader = epoch, cancel, f
 		w.spawn(func() { f.run(ctx) })
 	}
 	if ok && w.core.Wants() {
 		select {
-		case w.follower.room <- struct{}{}: // the follower checks the node's memory budget itself
+		case w.reader.room <- struct{}{}: // the log reader checks the node's memory budget itself
 		default:
 		}
 	}
 }
 
-// onRead passes the follower's events to the core. live is set if they reach the end of the log, in which case the
+// onRead passes the log reader's events to the core. live is set if they reach the end of the log, in which case the
 // lane's position is current and pending status requests are answered.
 func (w *worker) onRead(epoch uint64, events []Event, upTo position.Position, live bool) {
 	if w.core.Read(time.Now(), epoch, events, upTo); live {
@@ -314,13 +314,13 @@ func (w *worker) onRead(epoch uint64, events []Event, upTo position.Position, li
 }
 
 // status returns the lane's current status, given that the shard ends at head. If the lane appears to lag, it first
-// asks the follower to report its position.
+// asks the log reader to report its position.
 func (w *worker) status(ctx context.Context, head uint64) Status {
 	got := make(chan Status, 1)
 	w.post(func() {
 		w.statusWaiters = append(w.statusWaiters, got)
-		if at, _, ok := w.core.From(); ok && at.Offset < head && w.core.Wants() && w.account.free() > 0 && w.follower != nil {
-			w.follower.requestProgress()
+		if at, _, ok := w.core.From(); ok && at.Offset < head && w.core.Wants() && w.account.free() > 0 && w.reader != nil {
+			w.reader.requestProgress()
 		} else {
 			w.answerStatus()
 		}

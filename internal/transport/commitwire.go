@@ -86,18 +86,18 @@ func appendCommit(c *wire.Codec, commit *event.Commit) {
 		for j := range s.Events {
 			size += len(s.Events[j].Bytes) + 2
 		}
-		c.BeginStream(alias(s.Topic), alias(s.Key), s.Expect.OnWire(), size)
+		c.BeginStream(unsafeString(s.Topic), unsafeString(s.Key), s.Expect.OnWire(), size)
 		c.BeginAt(s.FirstRevision)
 		for j := range s.Events {
 			c.Part(4, &s.Events[j].Bytes)
 		}
 		c.Close()
 	}
-	c.EndAppend(alias(commit.CommandID), commit.NoCreate, false)
+	c.EndAppend(unsafeString(commit.CommandID), commit.NoCreate, false)
 }
 
-// alias returns b as a string without copying. The bytes must not be modified afterward.
-func alias(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
+// unsafeString returns b as a string without copying. The bytes must not be modified afterward.
+func unsafeString(b []byte) string { return unsafe.String(unsafe.SliceData(b), len(b)) }
 
 // maxCallsPerFrame limits the calls in a frame, because each uses memory in addition to its bytes.
 const maxCallsPerFrame = 65_536

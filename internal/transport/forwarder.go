@@ -149,8 +149,8 @@ func (f *forwarder) remove(match func(*outgoingCall) bool) (taken []*outgoingCal
 }
 
 // fail completes calls that got no reply. Those that were sent may have been written, so they fail with UnknownOutcome.
-func (f *forwarder) fail(left []*outgoingCall, reason error) {
-	for _, p := range left {
+func (f *forwarder) fail(calls []*outgoingCall, reason error) {
+	for _, p := range calls {
 		err := f.notSent(reason)
 		if p.sent {
 			err = errs.New(errs.UnknownOutcome, "%s did not respond; the write may have been committed, so retry with the same ID: %w", f.peerDesc, reason)
@@ -260,7 +260,7 @@ func (f *forwarder) receive(stream grpc.ClientStream, closing chan struct{}) err
 		} else if err != nil {
 			return unwrapStatus(err)
 		}
-		f.link.heard(time.Now())
+		f.link.noteReceived(time.Now())
 		more, err := decodeReplies(in.Bytes(), f.handleReply)
 		in.Free()
 		if err != nil {

@@ -16,7 +16,7 @@ func (n *lane) onPong(number uint64, unixNanos int64) {
 	took := now.Sub(n.sent)
 	n.pingPendingSince = time.Time{}
 	n.mu.Unlock()
-	n.link.heard(now)
+	n.link.noteReceived(now)
 	if newest && n.class == Control {
 		n.link.roundTrip(took, unixNanos)
 	}

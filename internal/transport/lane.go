@@ -88,7 +88,7 @@ func (n *lane) put(group uint32, m *raftpb.Message) {
 	}
 	n.mu.Unlock()
 	if full {
-		n.link.t.dropped(n.link.to, n.class, e)
+		n.link.t.noteDropped(n.link.to, n.class, e)
 		return
 	}
 	n.wakeUp()
@@ -99,9 +99,9 @@ func (n *lane) run() {
 	defer n.link.wg.Done()
 	backoff := retry.Backoff{Min: minBackoff, Max: maxBackoff}
 	for n.link.ctx.Err() == nil {
-		accepted, err := n.attempt()
-		n.down(accepted, err)
-		if errors.Is(err, errUnknown) {
+		accepted, err := n.connectAndSend()
+		n.onDisconnected(accepted, err)
+		if errors.Is(err, errUnknownPeer) {
 			n.link.t.retire(n.link)
 		}
 		if accepted {
@@ -116,20 +116,20 @@ func (n *lane) run() {
 
 // Reasons why a connection attempt or a stream ended.
 var (
-	errNoAnswer = errors.New("peer did not respond in time")
-	errSilent   = errors.New("peer stopped sending heartbeats")
-	errUnknown  = errors.New("node is not a member, or its address is unknown")
-	errClosed   = errors.New("connection closed locally")
-	errEnded    = errors.New("peer closed the connection")
-	errStopping = errors.New("node is shutting down")
-	errMoved    = errors.New("peer advertised a new address")
+	errNoAnswer    = errors.New("peer did not respond in time")
+	errSilent      = errors.New("peer stopped sending heartbeats")
+	errUnknownPeer = errors.New("node is not a member, or its address is unknown")
+	errClosed      = errors.New("connection closed locally")
+	errEnded       = errors.New("peer closed the connection")
+	errStopping    = errors.New("node is shutting down")
+	errMoved       = errors.New("peer advertised a new address")
 )
 
-// attempt connects and sends until the stream breaks. It reports whether the peer accepted the stream.
-func (n *lane) attempt() (accepted bool, err error) {
+// connectAndSend connects and sends until the stream breaks. It reports whether the peer accepted the stream.
+func (n *lane) connectAndSend() (accepted bool, err error) {
 	addr, ok := n.link.address()
 	if !ok {
-		return false, errUnknown
+		return false, errUnknownPeer
 	}
 	n.mu.Lock()
 	n.addr = addr
@@ -141,16 +141,16 @@ func (n *lane) attempt() (accepted bool, err error) {
 	defer func() { _ = conn.Close() }()
 	ctx, cancel := context.WithCancelCause(n.link.ctx)
 	defer cancel(errClosed)
-	late := time.AfterFunc(handshakeTimeout, func() { cancel(errNoAnswer) })
-	defer late.Stop()
+	handshakeTimer := time.AfterFunc(handshakeTimeout, func() { cancel(errNoAnswer) })
+	defer handshakeTimer.Stop()
 	stream, err := n.link.open(ctx, conn, peerv1.Peer_Exchange_FullMethodName, nil)
 	if err != nil {
 		return false, causeOr(ctx, err)
 	}
-	if !late.Stop() {
+	if !handshakeTimer.Stop() {
 		return false, causeOr(ctx, errNoAnswer)
 	}
-	n.up(cancel)
+	n.onConnected(cancel)
 	received := make(chan struct{})
 	go func() {
 		defer close(received)
@@ -170,9 +170,9 @@ func causeOr(ctx context.Context, err error) error {
 	return err
 }
 
-// up records that the peer has accepted a stream, which cancel ends. On the control lane, it also queues a health
-// report.
-func (n *lane) up(cancel context.CancelCauseFunc) {
+// onConnected records that the peer has accepted a stream, which cancel ends. On the control lane, it also queues a
+// health report.
+func (n *lane) onConnected(cancel context.CancelCauseFunc) {
 	var health []byte
 	if n.class == Control {
 		health = n.link.t.health()
@@ -185,9 +185,9 @@ func (n *lane) up(cancel context.CancelCauseFunc) {
 	n.link.onConnected(n.class)
 }
 
-// down handles the end of a stream or a failed attempt, and reports the messages that may have been lost. accepted is
-// true if the peer had accepted the stream.
-func (n *lane) down(accepted bool, err error) {
+// onDisconnected handles the end of a stream or a failed attempt, and reports the messages that may have been lost.
+// accepted is true if the peer had accepted the stream.
+func (n *lane) onDisconnected(accepted bool, err error) {
 	n.mu.Lock()
 	n.cancel, n.ping, n.health = nil, 0, nil
 	entries, snapshots := n.entries, n.snapshots
@@ -212,7 +212,7 @@ func (n *lane) clear() {
 	n.dropped += uint64(len(queue))
 	n.mu.Unlock()
 	if len(queue) > 0 {
-		n.link.t.dropped(n.link.to, n.class, queue...)
+		n.link.t.noteDropped(n.link.to, n.class, queue...)
 	}
 }
 

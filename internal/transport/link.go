@@ -90,7 +90,7 @@ func (l *link) address() (addr string, ok bool) {
 func (l *link) conn(class Class) (*grpc.ClientConn, error) {
 	addr, ok := l.address()
 	if !ok {
-		return nil, errs.New(errs.Unavailable, "cannot connect to the node with incarnation %s (its data directory ID): %w", hex(l.to), errUnknown)
+		return nil, errs.New(errs.Unavailable, "cannot connect to the node with incarnation %s (its data directory ID): %w", hex(l.to), errUnknownPeer)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -213,8 +213,8 @@ func endedByPeer(err error) bool {
 	return errors.Is(err, errEnded) || errors.As(err, &coded)
 }
 
-// heard records that something was received from the peer.
-func (l *link) heard(now time.Time) { l.t.noteHeard(l.to, now) }
+// noteReceived records that something was received from the peer.
+func (l *link) noteReceived(now time.Time) { l.t.noteHeard(l.to, now) }
 
 // heartbeat pings the lanes and expires calls; see lane.heartbeat for the arguments. If the control lane times out, all
 // connections to the peer are closed.

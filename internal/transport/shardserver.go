@@ -73,8 +73,8 @@ func streamHead(h event.StreamHead) *peerv1.StreamHead {
 	return &peerv1.StreamHead{Key: h.Key, Revision: h.Revision, Offset: h.Offset, UnixNanos: uint64(h.Time)}
 }
 
-// streamOverhead is the encoded size of a listed stream, excluding its key.
-const streamOverhead = 48
+// listedStreamOverhead is the size allowed for each event stream in a stream listing, in addition to its key.
+const listedStreamOverhead = 48
 
 // serveStreams lists as many streams as fit in one response.
 func serveStreams(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
@@ -85,7 +85,7 @@ func serveStreams(_ context.Context, s event.Log, q *peerv1.ShardQuestion) (*pee
 	a := &peerv1.ShardAnswer{More: more}
 	size := 0
 	for _, h := range list {
-		if size += len(h.Key) + streamOverhead; size > maxBodyBytes {
+		if size += len(h.Key) + listedStreamOverhead; size > maxBodyBytes {
 			a.More = true
 			break
 		}

@@ -180,7 +180,7 @@ func (t *Transport) requireLink(to uint64) (*link, error) {
 	if l := t.link(to); l != nil {
 		return l, nil
 	}
-	return nil, errs.New(errs.Unavailable, "cannot connect to the node with incarnation %s (its data directory ID): %w", hex(to), errUnknown)
+	return nil, errs.New(errs.Unavailable, "cannot connect to the node with incarnation %s (its data directory ID): %w", hex(to), errUnknownPeer)
 }
 
 // Send sends Raft messages to their addressees and never blocks. Like a network, it drops messages if a queue is full
@@ -189,7 +189,7 @@ func (t *Transport) Send(group uint32, ms []*raftpb.Message) {
 	for _, m := range ms {
 		l := t.link(m.GetTo())
 		if l == nil {
-			t.dropped(m.GetTo(), classOf(m), envelope{group: group, m: m})
+			t.noteDropped(m.GetTo(), classOf(m), envelope{group: group, m: m})
 			continue
 		}
 		if classOf(m) == Log {
@@ -200,8 +200,8 @@ func (t *Transport) Send(group uint32, ms []*raftpb.Message) {
 	}
 }
 
-// dropped counts messages that were not sent, and reports lost entries among them.
-func (t *Transport) dropped(to uint64, class Class, es ...envelope) {
+// noteDropped counts messages that were not sent, and reports lost entries among them.
+func (t *Transport) noteDropped(to uint64, class Class, es ...envelope) {
 	if notify := t.opts.Listener.Dropped; notify != nil {
 		notify(to, class, len(es))
 	}

@@ -242,8 +242,8 @@ var List = []Mutation{
 	{
 		Rule: "log: a torn tail is not cleared",
 		File: "internal/seglog/open.go",
-		Old:  "l.clear(l.tail, sc.rest)",
-		New:  "l.clear(l.tail, 0)",
+		Old:  "l.zeroTail(l.tail, sc.dataEnd)",
+		New:  "l.zeroTail(l.tail, 0)",
 		Test: "./internal/seglog -run .",
 		Why:  "the rest of a torn batch is detected as torn again, and the next batch overwrites its start",
 	},
@@ -268,7 +268,7 @@ var List = []Mutation{
 	{
 		Rule: "segments: a fetched file is not checked against its digest",
 		File: "internal/shard/fetch.go",
-		Old:  "		if err == nil && !f.fits(p, s) {",
+		Old:  "		if err == nil && !f.isAcceptableCopy(p, s) {",
 		New:  "		if false {",
 		Test: "./internal/shard -run Fetch|Repair|Scrub|Install",
 		Why:  "links flip bits, which the file's own checksums detect; an intact but different file implies a bug or a forgery",
@@ -276,7 +276,7 @@ var List = []Mutation{
 	{
 		Rule: "segments: a fetched file is not verified",
 		File: "internal/shard/fetch.go",
-		Old:  "		s, err = seglog.VerifySealed(f.log(in), p.First, name+partExt, func(int) error { return ctx.Err() })\n		if err == nil && !f.fits(p, s) {",
+		Old:  "		s, err = seglog.VerifySealed(f.logOptions(in), p.First, name+partExt, func(int) error { return ctx.Err() })\n		if err == nil && !f.isAcceptableCopy(p, s) {",
 		New:  "		if false {\n			_ = s",
 	},
 	{

@@ -12,9 +12,9 @@ import (
 	"github.com/gesta-db/gesta/internal/retry"
 )
 
-// follower reads the log for a worker during one epoch of its core. It keeps a reader open only while it is reading or
+// logReader reads the log for a worker during one epoch of its core. It keeps a reader open only while it is reading or
 // waiting at the end of the log, because readers of segment files hold memory.
-type follower struct {
+type logReader struct {
 	w          *worker
 	epoch      uint64
 	at         position.Position
@@ -35,7 +35,7 @@ const (
 var errReaderIdle = errors.New("the reader is idle")
 
 // run reads the log until ctx is done. It reopens the reader after a failure and after requestProgress.
-func (f *follower) run(ctx context.Context) {
+func (f *logReader) run(ctx context.Context) {
 	for ctx.Err() == nil {
 		reading, cancel := context.WithCancel(ctx)
 		f.cancelRead.Store(&cancel)
@@ -61,17 +61,17 @@ func (f *follower) run(ctx context.Context) {
 	}
 }
 
-// requestProgress makes the follower report its position by reopening the reader. A reader reports when it opens and
+// requestProgress makes the log reader report its position by reopening the reader. A reader reports when it opens and
 // rarely afterwards, so that idle subscriptions cost almost nothing.
-func (f *follower) requestProgress() {
+func (f *logReader) requestProgress() {
 	if end := f.cancelRead.Load(); end != nil {
 		(*end)()
 	}
 }
 
-// read opens one reader at the follower's position and forwards its batches to the worker. It returns errReaderIdle
+// read opens one reader at the log reader's position and forwards its batches to the worker. It returns errReaderIdle
 // when the reader should be closed to free its memory.
-func (f *follower) read(ctx context.Context) error {
+func (f *logReader) read(ctx context.Context) error {
 	if err := f.waitForRoom(ctx, nil); err != nil {
 		return err
 	}
@@ -112,7 +112,7 @@ func (f *follower) read(ctx context.Context) error {
 }
 
 // forwardBatch passes a batch to the worker, split as necessary to stay within the memory budget.
-func (f *follower) forwardBatch(ctx context.Context, b *event.Batch) error {
+func (f *logReader) forwardBatch(ctx context.Context, b *event.Batch) error {
 	for left := b.Events; ; {
 		n, size := f.w.account.take(left)
 		events, last, err := f.w.src.take(left[:n], f.w.src.Keep)
@@ -136,7 +136,7 @@ func (f *follower) forwardBatch(ctx context.Context, b *event.Batch) error {
 }
 
 // postEvents passes the worker events for which size bytes of memory have been reserved.
-func (f *follower) postEvents(events []Event, size int, upTo position.Position, live bool) {
+func (f *logReader) postEvents(events []Event, size int, upTo position.Position, live bool) {
 	taken := f.w.post(func() {
 		f.w.onRead(f.epoch, events, upTo, live)
 		f.w.account.count(f.w.core.window.bytes)
@@ -149,13 +149,13 @@ func (f *follower) postEvents(events []Event, size int, upTo position.Position, 
 
 // shouldYield returns a function that reports whether a blocked reader should be closed, either because it has waited
 // too long or because other lanes are waiting to read.
-func (f *follower) shouldYield() func() bool {
+func (f *logReader) shouldYield() func() bool {
 	began := time.Now()
 	return func() bool { return f.w.account.budget.hasWaiters() || time.Since(began) > readerIdleTimeout }
 }
 
 // waitForRoom blocks until the worker can accept more events. It returns errReaderIdle if shouldYield reports true.
-func (f *follower) waitForRoom(ctx context.Context, shouldYield func() bool) error {
+func (f *logReader) waitForRoom(ctx context.Context, shouldYield func() bool) error {
 	var ticks <-chan time.Time
 	if shouldYield != nil {
 		ticker := time.NewTicker(yieldAfter)

@@ -70,7 +70,7 @@ func (s *Stepped) Submit(calls ...*event.Call) error {
 
 // Barrier calls done once every previously acknowledged write is applied locally.
 func (s *Stepped) Barrier(deadline time.Time, done func(error)) {
-	s.core.Query(&query{deadline: deadline, done: done})
+	s.core.Query(&readBarrier{deadline: deadline, done: done})
 }
 
 // Receive processes a Raft message from a peer.
@@ -164,7 +164,7 @@ func (s *Stepped) Free() error {
 }
 
 // Gone reports whether an applied removal covers the event at an offset.
-func (s *Stepped) Gone(offset uint64) bool { return s.core.removed.load().gone(offset) }
+func (s *Stepped) Gone(offset uint64) bool { return s.core.removed.load().isRemoved(offset) }
 
 // Head returns the newest applied head of a stream.
 func (s *Stepped) Head(topic, key []byte) (event.Head, error) {
@@ -235,7 +235,7 @@ func (s *Stepped) Cut() *seglog.Cut { return s.disk.Cut }
 func (s *Stepped) Segments() []seglog.Segment { return s.disk.Log.Segments() }
 
 // Pieces lists the sealed segments, for a peer that compares or repairs its own.
-func (s *Stepped) Pieces() []Piece { return pieces(s.disk.Log.Segments()) }
+func (s *Stepped) Pieces() []Piece { return describeSealed(s.disk.Log.Segments()) }
 
 // FirstRetainedEntry returns the index of the first untrimmed entry, or 0 if nothing was trimmed.
 func (s *Stepped) FirstRetainedEntry() uint64 { return s.core.removed.load().Entry }
