@@ -49,7 +49,7 @@ type attachment struct {
 	mu             sync.Mutex
 	runners        map[*runner]struct{}
 	idle           int // number of runners waiting for a frame
-	all            sync.WaitGroup
+	runnersWG      sync.WaitGroup
 	done           chan struct{} // closed when no more frames will arrive
 	err            error
 	draining       bool
@@ -77,15 +77,15 @@ func (a *attachment) run(ctx, life context.Context, open connectFunc) error {
 	connCtx, cancel := context.WithCancel(life)
 	a.cancel, a.runners, a.done = cancel, map[*runner]struct{}{}, make(chan struct{})
 	defer cancel()
-	stopDialling := context.AfterFunc(ctx, cancel) // before the handshake, there is nothing to drain
-	defer stopDialling()
-	l, w, from, err := open(connCtx)
+	stopDialing := context.AfterFunc(ctx, cancel) // before the handshake, there is nothing to drain
+	defer stopDialing()
+	l, welcome, from, err := open(connCtx)
 	if err != nil {
 		return err
 	}
 	a.conn, a.welcomed = l, true
-	a.service.Logger.Info("handler attached", "node", w.GetNodeId(), "addr", from, "process", w.GetProcess())
-	if !stopDialling() {
+	a.service.Logger.Info("handler attached", "node", welcome.GetNodeId(), "addr", from, "process", welcome.GetProcess())
+	if !stopDialing() {
 		return ctx.Err()
 	}
 	defer context.AfterFunc(ctx, func() { a.startDrain(true) })()
@@ -96,7 +96,7 @@ func (a *attachment) run(ctx, life context.Context, open connectFunc) error {
 		a.startRunner(nil)
 	}
 	if a.service.OnAttach != nil {
-		a.service.OnAttach(w.GetNodeId())
+		a.service.OnAttach(welcome.GetNodeId())
 	}
 	<-a.done
 	close(stopWatch)
@@ -113,7 +113,7 @@ func (a *attachment) run(ctx, life context.Context, open connectFunc) error {
 // waitForRunners waits briefly for the runners to exit. It does not wait for stalled ones.
 func (a *attachment) waitForRunners() {
 	settled := make(chan struct{})
-	go func() { defer close(settled); a.all.Wait() }()
+	go func() { defer close(settled); a.runnersWG.Wait() }()
 	late := time.NewTimer(drainQuietPeriod)
 	defer late.Stop()
 	select {

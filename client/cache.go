@@ -92,23 +92,23 @@ type entityCopy[S any] struct {
 const copyOverhead = 256
 
 // weigh returns the estimated memory usage of the copy in bytes.
-func (h *entityCopy[S]) weigh() int64 {
-	return copyOverhead + int64(len(h.key)) + h.stateBytes + h.foldedBytes
+func (c *entityCopy[S]) weigh() int64 {
+	return copyOverhead + int64(len(c.key)) + c.stateBytes + c.foldedBytes
 }
 
 // acquire returns the copy that a task operates on and marks it busy. It returns nil if no usable copy is cached.
-func (b *entityWorker[S, C, E]) acquire(t *handling.Task) *entityCopy[S] {
-	b.cache.mu.Lock()
-	defer b.cache.mu.Unlock()
-	old := b.copies[t.Key]
+func (ew *entityWorker[S, C, E]) acquire(t *handling.Task) *entityCopy[S] {
+	ew.cache.mu.Lock()
+	defer ew.cache.mu.Unlock()
+	old := ew.copies[t.Key]
 	if t.Base == handling.Cold {
 		h := &entityCopy[S]{session: t.Session}
-		h.busy, h.key, h.owner = true, strings.Clone(t.Key), b // the key points into a frame buffer
+		h.busy, h.key, h.owner = true, strings.Clone(t.Key), ew // the key points into a frame buffer
 		if old != nil {
-			b.drop(old)
+			ew.drop(old)
 		}
 		if t.Session != 0 {
-			b.copies[h.key] = h
+			ew.copies[h.key] = h
 		}
 		return h
 	}
@@ -120,45 +120,45 @@ func (b *entityWorker[S, C, E]) acquire(t *handling.Task) *entityCopy[S] {
 }
 
 // release ends a task's use of a copy. The copy stays cached if keep is true and it has not been replaced.
-func (b *entityWorker[S, C, E]) release(h *entityCopy[S], keep bool) {
+func (ew *entityWorker[S, C, E]) release(h *entityCopy[S], keep bool) {
 	weight := h.weigh()
-	b.cache.mu.Lock()
-	defer b.cache.mu.Unlock()
+	ew.cache.mu.Lock()
+	defer ew.cache.mu.Unlock()
 	h.busy = false
-	if b.copies[h.key] != h {
+	if ew.copies[h.key] != h {
 		return
 	}
 	if !keep {
-		b.drop(h)
+		ew.drop(h)
 		return
 	}
-	b.cache.put(&h.cacheEntry, weight)
+	ew.cache.put(&h.cacheEntry, weight)
 }
 
 // drop removes a copy from the cache. The cache's lock must be held.
-func (b *entityWorker[S, C, E]) drop(h *entityCopy[S]) {
-	b.cache.remove(&h.cacheEntry)
-	delete(b.copies, h.key)
+func (ew *entityWorker[S, C, E]) drop(h *entityCopy[S]) {
+	ew.cache.remove(&h.cacheEntry)
+	delete(ew.copies, h.key)
 }
 
 // dropped removes an entry that the cache has evicted. The cache's lock must be held.
-func (b *entityWorker[S, C, E]) dropped(p *cacheEntry) { delete(b.copies, p.key) }
+func (ew *entityWorker[S, C, E]) dropped(p *cacheEntry) { delete(ew.copies, p.key) }
 
 // evict removes the copy for key if it belongs to session.
-func (b *entityWorker[S, C, E]) evict(key string, session uint64) {
-	b.cache.mu.Lock()
-	defer b.cache.mu.Unlock()
-	if h := b.copies[key]; h != nil && h.session == session {
-		b.drop(h)
+func (ew *entityWorker[S, C, E]) evict(key string, session uint64) {
+	ew.cache.mu.Lock()
+	defer ew.cache.mu.Unlock()
+	if h := ew.copies[key]; h != nil && h.session == session {
+		ew.drop(h)
 	}
 }
 
 // clear removes all copies when their attachment has ended. Copies in use are discarded when they are released.
-func (b *entityWorker[S, C, E]) clear() {
-	b.cache.mu.Lock()
-	defer b.cache.mu.Unlock()
-	for _, h := range b.copies {
-		b.cache.remove(&h.cacheEntry)
+func (ew *entityWorker[S, C, E]) clear() {
+	ew.cache.mu.Lock()
+	defer ew.cache.mu.Unlock()
+	for _, h := range ew.copies {
+		ew.cache.remove(&h.cacheEntry)
 	}
-	b.copies = map[string]*entityCopy[S]{}
+	ew.copies = map[string]*entityCopy[S]{}
 }

@@ -46,29 +46,29 @@ func (p *callPool) get() *call {
 
 // recycle returns the call to its pool. It must be used only after the server has responded, because until then the
 // sender may still be reading the request.
-func (k *call) recycle() {
-	if cap(k.request) > maxPooledRequest {
-		k.request = nil
+func (cl *call) recycle() {
+	if cap(cl.request) > maxPooledRequest {
+		cl.request = nil
 	}
-	*k = call{pool: k.pool, request: k.request[:0], done: k.done}
-	k.pool.pool.Put(k)
+	*cl = call{pool: cl.pool, request: cl.request[:0], done: cl.done}
+	cl.pool.pool.Put(cl)
 }
 
-// encode encodes an AppendRequest into k.request.
-func (k *call) encode(ctx context.Context, streams []Append, opts []AppendOption) *Error {
+// encode encodes an AppendRequest into cl.request.
+func (cl *call) encode(ctx context.Context, streams []Append, opts []AppendOption) *Error {
 	var o appendOptions
 	for _, opt := range opts {
 		opt(&o)
 	}
-	k.request = appendRequest(k.request[:0], streams, o, traceparentOf(ctx))
-	if len(k.request) > maxRequest {
-		return tooLarge(len(k.request))
+	cl.request = appendRequest(cl.request[:0], streams, o, traceparentOf(ctx))
+	if len(cl.request) > maxRequest {
+		return tooLarge(len(cl.request))
 	}
 	return nil
 }
 
 // weight returns the number of bytes that the call counts against maxInFlightBytes.
-func (k *call) weight() int { return len(k.request) }
+func (cl *call) weight() int { return len(cl.request) }
 
 // framePool recycles the buffers of outgoing frames. gRPC returns a buffer once the transport has written it.
 var framePool = &frameBufferPool{}

@@ -88,7 +88,7 @@ type Client struct {
 	appends       *lanes
 	executes      *lane
 	calls         callPool
-	once          sync.Once
+	closeOnce     sync.Once
 }
 
 // New returns a client that connects on first use. It returns [CodeInvalid] for invalid options.
@@ -160,7 +160,7 @@ func newWithConns(o Options, affinity *clusterAffinity, tokens *tokenCache, conn
 // Close closes the client and waits for its goroutines to exit. Appends and commands in flight fail with
 // [CodeUnknownOutcome] if they were sent, and with [CodeUnavailable] otherwise. Open reads fail.
 func (c *Client) Close() error {
-	c.once.Do(func() {
+	c.closeOnce.Do(func() {
 		c.stop()
 		c.appends.close()
 		c.executes.close()

@@ -28,29 +28,29 @@ type clusterAffinity struct {
 }
 
 // pin records the cluster ID, unless one is already known.
-func (b *clusterAffinity) pin(cluster string) { b.cluster.CompareAndSwap(nil, &cluster) }
+func (a *clusterAffinity) pin(cluster string) { a.cluster.CompareAndSwap(nil, &cluster) }
 
 // succeeded records that a call succeeded, which ends a period of wrong-cluster rejections.
-func (b *clusterAffinity) succeeded() {
-	if b.rejectedSince.Load() != 0 {
-		b.rejectedSince.Store(0)
+func (a *clusterAffinity) succeeded() {
+	if a.rejectedSince.Load() != 0 {
+		a.rejectedSince.Store(0)
 	}
 }
 
 // expire records that a node of another cluster rejected a call. If such rejections have lasted for
 // clusterSwitchTimeout, it forgets the cluster ID and returns true.
-func (b *clusterAffinity) expire() bool {
+func (a *clusterAffinity) expire() bool {
 	now := int64(time.Since(monotonicEpoch))
-	if b.rejectedSince.CompareAndSwap(0, now) || time.Duration(now-b.rejectedSince.Load()) < clusterSwitchTimeout {
+	if a.rejectedSince.CompareAndSwap(0, now) || time.Duration(now-a.rejectedSince.Load()) < clusterSwitchTimeout {
 		return false
 	}
-	b.cluster.Store(nil)
+	a.cluster.Store(nil)
 	return true
 }
 
 // annotate adds the cluster ID, if it is known, to the outgoing metadata of ctx.
-func (b *clusterAffinity) annotate(ctx context.Context) context.Context {
-	if id := b.cluster.Load(); id != nil {
+func (a *clusterAffinity) annotate(ctx context.Context) context.Context {
+	if id := a.cluster.Load(); id != nil {
 		return metadata.AppendToOutgoingContext(ctx, eventwire.Cluster, *id)
 	}
 	return ctx
@@ -61,12 +61,12 @@ type internalCall struct{}
 
 // checkError returns the error to report for a call that ended with err. That is err itself, unless err is a
 // wrong-cluster rejection that makes the client switch clusters. The returned error then says so and is not retried.
-func (b *clusterAffinity) checkError(ctx context.Context, method string, err error) error {
+func (a *clusterAffinity) checkError(ctx context.Context, method string, err error) error {
 	if err == nil || ctx.Value(internalCall{}) != nil {
 		return err
 	}
 	e, fromServer := errorOf("", err)
-	if !fromServer || e.Details["reason"] != eventwire.Cluster || !b.expire() || method == gestav1.Runtime_Attach_FullMethodName {
+	if !fromServer || e.Details["reason"] != eventwire.Cluster || !a.expire() || method == gestav1.Runtime_Attach_FullMethodName {
 		return err // a handler may serve any cluster, so it simply reattaches
 	}
 	e.final = true
@@ -75,17 +75,17 @@ func (b *clusterAffinity) checkError(ctx context.Context, method string, err err
 }
 
 // interceptUnary is a gRPC interceptor that sends the cluster ID and passes errors through checkError.
-func (b *clusterAffinity) interceptUnary(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
-	return b.checkError(ctx, method, invoke(b.annotate(ctx), method, req, reply, conn, opts...))
+func (a *clusterAffinity) interceptUnary(ctx context.Context, method string, req, reply any, conn *grpc.ClientConn, invoke grpc.UnaryInvoker, opts ...grpc.CallOption) error {
+	return a.checkError(ctx, method, invoke(a.annotate(ctx), method, req, reply, conn, opts...))
 }
 
 // interceptStream is like interceptUnary, for streaming calls.
-func (b *clusterAffinity) interceptStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	s, err := open(b.annotate(ctx), desc, conn, method, opts...)
+func (a *clusterAffinity) interceptStream(ctx context.Context, desc *grpc.StreamDesc, conn *grpc.ClientConn, method string, open grpc.Streamer, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	s, err := open(a.annotate(ctx), desc, conn, method, opts...)
 	if err != nil {
-		return nil, b.checkError(ctx, method, err)
+		return nil, a.checkError(ctx, method, err)
 	}
-	return &affinityStream{s, b, method}, nil
+	return &affinityStream{s, a, method}, nil
 }
 
 // affinityStream passes the errors of a stream through checkError.

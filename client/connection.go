@@ -53,34 +53,34 @@ func newConnection(addr string, o Options, affinity *clusterAffinity, tokens *to
 }
 
 // Target returns the address in gRPC's target syntax.
-func (w *connection) Target() string { return w.conn.Load().Target() }
+func (c *connection) Target() string { return c.conn.Load().Target() }
 
 // GetState returns the state of the current gRPC connection.
-func (w *connection) GetState() connectivity.State { return w.conn.Load().GetState() }
+func (c *connection) GetState() connectivity.State { return c.conn.Load().GetState() }
 
 // Connect starts connecting if the connection is idle.
-func (w *connection) Connect() { w.conn.Load().Connect() }
+func (c *connection) Connect() { c.conn.Load().Connect() }
 
 // Close fails the calls in flight and all later calls.
-func (w *connection) Close() error {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.closed = true
-	return w.conn.Load().Close()
+func (c *connection) Close() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.closed = true
+	return c.conn.Load().Close()
 }
 
 // Invoke makes a unary call.
-func (w *connection) Invoke(ctx context.Context, method string, request, response any, opts ...grpc.CallOption) error {
-	return w.withCause(w.conn.Load().Invoke(ctx, method, request, response, opts...))
+func (c *connection) Invoke(ctx context.Context, method string, request, response any, opts ...grpc.CallOption) error {
+	return c.withCause(c.conn.Load().Invoke(ctx, method, request, response, opts...))
 }
 
 // NewStream starts a streaming call.
-func (w *connection) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
-	s, err := w.conn.Load().NewStream(ctx, desc, method, opts...)
+func (c *connection) NewStream(ctx context.Context, desc *grpc.StreamDesc, method string, opts ...grpc.CallOption) (grpc.ClientStream, error) {
+	s, err := c.conn.Load().NewStream(ctx, desc, method, opts...)
 	if err != nil {
-		return nil, w.withCause(err)
+		return nil, c.withCause(err)
 	}
-	return &connStream{s, w}, nil
+	return &connStream{s, c}, nil
 }
 
 // connStream adds the cause of a connection failure to the errors of a stream.
@@ -100,23 +100,23 @@ func (s *connStream) RecvMsg(m any) error {
 
 // renew replaces the gRPC connection with a new one if the node responds on it before ctx is done. Calls on the old
 // connection then fail as if it had broken.
-func (w *connection) renew(ctx context.Context) {
-	w.mu.Lock()
-	busy := w.renewing || w.closed
-	w.renewing = true
-	w.mu.Unlock()
+func (c *connection) renew(ctx context.Context) {
+	c.mu.Lock()
+	busy := c.renewing || c.closed
+	c.renewing = true
+	c.mu.Unlock()
 	if busy {
 		return
 	}
-	fresh, err := grpc.NewClient(passthrough+w.addr, w.options...)
+	fresh, err := grpc.NewClient(passthrough+c.addr, c.options...)
 	answers := err == nil && respondsOn(ctx, fresh)
-	w.mu.Lock()
-	w.renewing = false
+	c.mu.Lock()
+	c.renewing = false
 	spare := fresh
-	if answers && !w.closed {
-		spare = w.conn.Swap(fresh)
+	if answers && !c.closed {
+		spare = c.conn.Swap(fresh)
 	}
-	w.mu.Unlock()
+	c.mu.Unlock()
 	if spare != nil {
 		spare.Close() // fails only if already closed
 	}
@@ -140,13 +140,13 @@ type connError struct {
 }
 
 // GRPCStatus returns the status, for use by package status.
-func (b *connError) GRPCStatus() *status.Status { return status.Convert(b.error) }
+func (e *connError) GRPCStatus() *status.Status { return status.Convert(e.error) }
 
 // Unwrap returns the connection error.
-func (b *connError) Unwrap() error { return b.cause }
+func (e *connError) Unwrap() error { return e.cause }
 
 // withCause attaches the last connection error to an Unavailable status that gRPC generated.
-func (w *connection) withCause(err error) error {
+func (c *connection) withCause(err error) error {
 	if err == nil {
 		return nil
 	}
@@ -154,11 +154,11 @@ func (w *connection) withCause(err error) error {
 	if err == grpc.ErrClientConnClosing { // the connection was replaced or the client closed; no context was canceled
 		return status.Error(codes.Unavailable, "connection closed")
 	}
-	cause := w.cause.Load()
+	cause := c.cause.Load()
 	if cause == nil || status.Code(err) != codes.Unavailable {
 		return err
 	}
-	if _, fromServer := errorOf(w.addr, err); fromServer {
+	if _, fromServer := errorOf(c.addr, err); fromServer {
 		return err
 	}
 	return &connError{err, *cause}
@@ -166,9 +166,9 @@ func (w *connection) withCause(err error) error {
 
 // recordFailure stores the reason why the node is unreachable. It ignores a normal close, because callers would mistake
 // a wrapped io.EOF for the end of a read.
-func (w *connection) recordFailure(err error) {
+func (c *connection) recordFailure(err error) {
 	if err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, net.ErrClosed) && !errors.Is(err, context.Canceled) {
-		w.cause.Store(&err)
+		c.cause.Store(&err)
 	}
 }
 

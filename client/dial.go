@@ -11,10 +11,10 @@ import (
 )
 
 // dial connects to addr with the configured dialer and records any failure.
-func (w *connection) dial(ctx context.Context, addr string) (net.Conn, error) {
-	conn, err := w.dialer(ctx, addr)
+func (c *connection) dial(ctx context.Context, addr string) (net.Conn, error) {
+	conn, err := c.dialer(ctx, addr)
 	if err != nil {
-		w.recordFailure(err)
+		c.recordFailure(err)
 	}
 	return conn, err
 }

@@ -106,22 +106,22 @@ func (c *Client) dial(addr string) *node {
 }
 
 // update reconciles the known nodes with the cluster's members. It returns the nodes that are no longer members.
-func (s *nodes) update(status ClusterStatus, dial func(addr string) *node) (dropped []*node) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
+func (ns *nodes) update(status ClusterStatus, dial func(addr string) *node) (dropped []*node) {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	if ns.closed {
 		return nil
 	}
 	member := map[string]bool{}
 	for _, t := range status.Nodes {
 		member[t.GRPCAddress] = true
-		if s.find(t.GRPCAddress) == nil && len(s.all) < maxNodes {
+		if ns.find(t.GRPCAddress) == nil && len(ns.all) < maxNodes {
 			if n := dial(t.GRPCAddress); n != nil {
-				s.all = append(s.all, n)
+				ns.all = append(ns.all, n)
 			}
 		}
 	}
-	s.all = slices.DeleteFunc(s.all, func(n *node) bool {
+	ns.all = slices.DeleteFunc(ns.all, func(n *node) bool {
 		gone := n.discovered && !member[n.addr]
 		if gone {
 			n.removed.Store(true)
@@ -130,23 +130,23 @@ func (s *nodes) update(status ClusterStatus, dial func(addr string) *node) (drop
 		return gone
 	})
 	for _, n := range dropped {
-		if s.inUse == n {
-			s.inUse = s.all[0]
+		if ns.inUse == n {
+			ns.inUse = ns.all[0]
 		}
-		if s.leader == n {
-			s.leader = nil
+		if ns.leader == n {
+			ns.leader = nil
 		}
 	}
-	for _, n := range s.all {
+	for _, n := range ns.all {
 		n.conn.Connect() // connect in advance, for fast failover
 	}
 	return dropped
 }
 
-// find returns the node with the given address, or nil. s.mu must be held.
-func (s *nodes) find(addr string) *node {
-	if i := slices.IndexFunc(s.all, func(n *node) bool { return n.addr == addr }); i >= 0 {
-		return s.all[i]
+// find returns the node with the given address, or nil. ns.mu must be held.
+func (ns *nodes) find(addr string) *node {
+	if i := slices.IndexFunc(ns.all, func(n *node) bool { return n.addr == addr }); i >= 0 {
+		return ns.all[i]
 	}
 	return nil
 }
@@ -173,10 +173,10 @@ func (c *Client) verifyNodes(ctx context.Context, status ClusterStatus) {
 }
 
 // unverified returns the discovered node at addr if its identity has not been verified yet, and nil otherwise.
-func (s *nodes) unverified(addr string) *node {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if n := s.find(addr); n != nil && n.discovered && !n.verified {
+func (ns *nodes) unverified(addr string) *node {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	if n := ns.find(addr); n != nil && n.discovered && !n.verified {
 		return n
 	}
 	return nil
@@ -184,14 +184,14 @@ func (s *nodes) unverified(addr string) *node {
 
 // updateLeaders records the shard leaders and returns the usable ones. all is false if any shard's leader is unknown or
 // unusable.
-func (s *nodes) updateLeaders(status ClusterStatus) (leaders map[uint32]*node, all bool) {
+func (ns *nodes) updateLeaders(status ClusterStatus) (leaders map[uint32]*node, all bool) {
 	led := leadersOf(status)
-	s.mu.Lock()
-	was := s.leader
+	ns.mu.Lock()
+	was := ns.leader
 	moved := false
 	leaders, all = map[uint32]*node{}, len(led) > 0
 	for shard, addr := range led {
-		n := s.find(addr)
+		n := ns.find(addr)
 		if n == nil || !n.usable() {
 			all = false
 			continue
@@ -200,16 +200,16 @@ func (s *nodes) updateLeaders(status ClusterStatus) (leaders map[uint32]*node, a
 		moved = moved || !n.leads
 		n.leads = true
 	}
-	for _, n := range s.all {
+	for _, n := range ns.all {
 		n.leads = n.leads && contains(leaders, n)
 	}
-	if n := s.find(mainLeader(led)); n != nil && n.usable() {
-		s.leader = n
+	if n := ns.find(mainLeader(led)); n != nil && n.usable() {
+		ns.leader = n
 	}
-	moved = moved || s.leader != was
-	s.mu.Unlock()
+	moved = moved || ns.leader != was
+	ns.mu.Unlock()
 	if moved {
-		s.onLeaderChange()
+		ns.onLeaderChange()
 	}
 	return leaders, all
 }

@@ -41,7 +41,8 @@
 // An [Entity] consists of two pure functions, Decide and Fold, over your own types, plus settings for the server.
 // [Client.Serve] attaches it to a server, which streams batches of commands along with any state that the process
 // lacks, and receives the decisions. A decision has no side effects: its events, reply or rejection are only data until
-// the server has stored them. [Client.Execute] sends a command.
+// the server has stored them. [Client.Execute] sends a command. An entity is identified by its kind, which is also the
+// topic of its events, and its key.
 //
 // # Read models
 //

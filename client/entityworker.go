@@ -71,25 +71,25 @@ func (p panicError) Error() string {
 }
 
 // recoverPanic reports a panic and converts it to an error. It must be called by defer.
-func (b *entityWorker[S, C, E]) recoverPanic(w *scratch, h *entityCopy[S], where string, err *error) {
+func (ew *entityWorker[S, C, E]) recoverPanic(w *scratch, h *entityCopy[S], where string, err *error) {
 	if value := recover(); value != nil {
-		p := panicError{b.Kind, h.key, where, value, debug.Stack()}
+		p := panicError{ew.Kind, h.key, where, value, debug.Stack()}
 		w.report(p)
 		*err = p
 	}
 }
 
 // begin implements kindWorker.
-func (b *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error) {
-	h := b.acquire(t)
+func (ew *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error) {
+	h := ew.acquire(t)
 	if h == nil {
 		return nil, nil
 	}
 	if t.Base != handling.Cold {
 		return h, nil
 	}
-	if err := b.restore(w, h, t); err != nil {
-		b.release(h, false)
+	if err := ew.restore(w, h, t); err != nil {
+		ew.release(h, false)
 		return nil, err
 	}
 	return h, nil
@@ -97,14 +97,14 @@ func (b *entityWorker[S, C, E]) begin(w *scratch, t *handling.Task) (any, error)
 
 // restore sets the initial state of a copy that the server sends from scratch (a cold task), using the task's snapshot
 // if it has one.
-func (b *entityWorker[S, C, E]) restore(w *scratch, h *entityCopy[S], t *handling.Task) (err error) {
-	defer b.recoverPanic(w, h, "state decoding", &err)
+func (ew *entityWorker[S, C, E]) restore(w *scratch, h *entityCopy[S], t *handling.Task) (err error) {
+	defer ew.recoverPanic(w, h, "state decoding", &err)
 	s := t.Carried
 	if s == nil {
-		h.state = b.initialState()
+		h.state = ew.initialState()
 		return nil
 	}
-	if h.state, err = b.readState(s.Type, s.Version, s.ContentType, s.Data); err != nil {
+	if h.state, err = ew.readState(s.Type, s.Version, s.ContentType, s.Data); err != nil {
 		return err
 	}
 	h.revision, h.stateBytes = t.CarriedAt, int64(len(s.Data))
@@ -112,12 +112,12 @@ func (b *entityWorker[S, C, E]) restore(w *scratch, h *entityCopy[S], t *handlin
 }
 
 // abandon implements kindWorker.
-func (b *entityWorker[S, C, E]) abandon(copy any) { b.release(copy.(*entityCopy[S]), false) }
+func (ew *entityWorker[S, C, E]) abandon(copy any) { ew.release(copy.(*entityCopy[S]), false) }
 
 // fold implements kindWorker.
-func (b *entityWorker[S, C, E]) fold(w *scratch, copy any, events [][]byte) (err error) {
+func (ew *entityWorker[S, C, E]) fold(w *scratch, copy any, events [][]byte) (err error) {
 	h := copy.(*entityCopy[S])
-	defer b.recoverPanic(w, h, "Fold", &err)
+	defer ew.recoverPanic(w, h, "Fold", &err)
 	for _, raw := range events {
 		r := &w.recorded
 		if err := eventwire.AliasRecorded(raw, r); err != nil {
@@ -126,7 +126,7 @@ func (b *entityWorker[S, C, E]) fold(w *scratch, copy any, events [][]byte) (err
 		if r.Revision <= h.revision {
 			continue // already included in the snapshot
 		}
-		if err := b.foldRecorded(h, r); err != nil {
+		if err := ew.foldRecorded(h, r); err != nil {
 			return err
 		}
 		h.revision = r.Revision
@@ -136,43 +136,43 @@ func (b *entityWorker[S, C, E]) fold(w *scratch, copy any, events [][]byte) (err
 }
 
 // foldRecorded applies one stored event to the copy. A tombstone resets the state.
-func (b *entityWorker[S, C, E]) foldRecorded(h *entityCopy[S], r *Recorded) error {
+func (ew *entityWorker[S, C, E]) foldRecorded(h *entityCopy[S], r *Recorded) error {
 	if r.Type == tombstone {
-		h.state, h.stateBytes, h.foldedBytes = b.initialState(), 0, 0
+		h.state, h.stateBytes, h.foldedBytes = ew.initialState(), 0, 0
 		return nil
 	}
-	if b.ignores(r.Type, r.SchemaVersion) {
+	if ew.ignores(r.Type, r.SchemaVersion) {
 		return nil
 	}
-	e, err := b.readEvent(r)
+	e, err := ew.readEvent(r)
 	if err != nil {
 		return err
 	}
-	h.state = b.Fold(h.state, e)
+	h.state = ew.Fold(h.state, e)
 	return nil
 }
 
 // finish implements kindWorker.
-func (b *entityWorker[S, C, E]) finish(w *scratch, copy any, t *handling.Task, a *resultBuffer) *handling.Result {
+func (ew *entityWorker[S, C, E]) finish(w *scratch, copy any, t *handling.Task, a *resultBuffer) *handling.Result {
 	h := copy.(*entityCopy[S])
 	if h.revision != t.Revision {
-		b.release(h, false)
+		ew.release(h, false)
 		return a.failed(fmt.Errorf("cannot load the entity: the server's task is for revision %d, but its snapshot and events end at revision %d", t.Revision, h.revision))
 	}
 	if t.WantState {
 		var err error
-		if a.State, err = b.writeState(w, h, a); err != nil {
-			b.release(h, false)
+		if a.State, err = ew.writeState(w, h, a); err != nil {
+			ew.release(h, false)
 			return a.failed(err)
 		}
 		a.StateRevision = h.revision
 	}
-	valid := b.decideAll(w, h, t, a)
+	valid := ew.decideAll(w, h, t, a)
 	if a.Kept = valid && t.Session != 0; a.Kept {
 		a.Revision = h.revision
 	}
-	b.measure(w, h)
-	b.release(h, a.Kept)
+	ew.measure(w, h)
+	ew.release(h, a.Kept)
 	w.reset()
 	return &a.Result
 }
@@ -181,11 +181,11 @@ func (b *entityWorker[S, C, E]) finish(w *scratch, copy any, t *handling.Task, a
 const measureAfter = 16 << 10
 
 // measure encodes the state to update its size estimate if many events have been folded since it was last encoded.
-func (b *entityWorker[S, C, E]) measure(w *scratch, h *entityCopy[S]) {
+func (ew *entityWorker[S, C, E]) measure(w *scratch, h *entityCopy[S]) {
 	if h.foldedBytes < measureAfter+2*h.stateBytes {
 		return
 	}
-	if err := b.stateData(w, h); err != nil {
+	if err := ew.stateData(w, h); err != nil {
 		h.stateBytes, h.foldedBytes = h.stateBytes+h.foldedBytes, 0 // fall back to an estimate
 	}
 }
@@ -193,9 +193,9 @@ func (b *entityWorker[S, C, E]) measure(w *scratch, h *entityCopy[S]) {
 // decideAll decides each command of a task. valid is false if the copy must be discarded because the entity was deleted
 // or its state is unreliable. The remaining commands are then returned for a retry, since only the server knows the
 // entity's true state.
-func (b *entityWorker[S, C, E]) decideAll(w *scratch, h *entityCopy[S], t *handling.Task, a *resultBuffer) (valid bool) {
+func (ew *entityWorker[S, C, E]) decideAll(w *scratch, h *entityCopy[S], t *handling.Task, a *resultBuffer) (valid bool) {
 	valid = true
-	want := wantedStates{at: t.StateAt, every: t.EveryState, budget: maxStateBytes}
+	want := wantedStates{fromRevision: t.StateAt, everyEvent: t.EveryState, budget: maxStateBytes}
 	for _, c := range t.Commands {
 		a.Decisions = append(a.Decisions, handling.Decision{})
 		d := &a.Decisions[len(a.Decisions)-1]
@@ -203,29 +203,29 @@ func (b *entityWorker[S, C, E]) decideAll(w *scratch, h *entityCopy[S], t *handl
 			*d = retryDecision(minRetryDelay, "the previous command deleted the entity or invalidated its state")
 			continue
 		}
-		valid = b.decide(w, h, c, &want, a, d)
+		valid = ew.decide(w, h, c, &want, a, d)
 	}
 	return valid
 }
 
 // decide decides one command, stores the decision in into, and attaches the resulting states if they were requested.
 // valid is false if the copy must be discarded.
-func (b *entityWorker[S, C, E]) decide(
+func (ew *entityWorker[S, C, E]) decide(
 	w *scratch, h *entityCopy[S], c *handling.Command, want *wantedStates, a *resultBuffer, into *handling.Decision,
 ) (valid bool) {
-	d, err := b.callDecide(w, h, c)
+	d, err := ew.callDecide(w, h, c)
 	if err != nil {
 		*into = errorDecision(err)
 		return true
 	}
-	if err := b.encodeDecision(w, h, &d, a, into); err != nil {
+	if err := ew.encodeDecision(w, h, &d, a, into); err != nil {
 		*into = failedDecision(err)
 		return true
 	}
-	err = b.apply(w, h, &d, want, a, into)
+	err = ew.apply(w, h, &d, want, a, into)
 	if err == nil && (c.ReturnState || want.wantsFinalState(len(d.Events), h.revision)) {
 		into.StateRevision = h.revision
-		into.State, err = b.writeState(w, h, a)
+		into.State, err = ew.writeState(w, h, a)
 		want.record(into.State, h.revision)
 	}
 	if err != nil {
@@ -237,9 +237,9 @@ func (b *entityWorker[S, C, E]) decide(
 }
 
 // callDecide decodes a command and calls the user's Decide function.
-func (b *entityWorker[S, C, E]) callDecide(w *scratch, h *entityCopy[S], c *handling.Command) (d Decision[E], err error) {
-	defer b.recoverPanic(w, h, "Decide", &err)
-	name, command, err := b.readCommand(c)
+func (ew *entityWorker[S, C, E]) callDecide(w *scratch, h *entityCopy[S], c *handling.Command) (d Decision[E], err error) {
+	defer ew.recoverPanic(w, h, "Decide", &err)
+	name, command, err := ew.readCommand(c)
 	if err != nil {
 		return d, err
 	}
@@ -247,8 +247,8 @@ func (b *entityWorker[S, C, E]) callDecide(w *scratch, h *entityCopy[S], c *hand
 	if !w.buffer.retained { // the strings point into a frame buffer that will be reused
 		name, id = strings.Clone(name), strings.Clone(id)
 	}
-	w.about = About{Kind: b.Kind, Key: h.key, Command: name, ID: id, Revision: h.revision, Metadata: mapOf(c.Metadata), Received: time.Unix(0, c.Received).UTC()}
-	return b.Decide(h.state, command, &w.about)
+	w.about = About{Kind: ew.Kind, Key: h.key, Command: name, ID: id, Revision: h.revision, Metadata: mapOf(c.Metadata), Received: time.Unix(0, c.Received).UTC()}
+	return ew.Decide(h.state, command, &w.about)
 }
 
 func mapOf(pairs []handling.Pair) map[string]string {
@@ -263,14 +263,14 @@ func mapOf(pairs []handling.Pair) map[string]string {
 }
 
 // apply folds the decided events, and attaches the intermediate states if they were requested.
-func (b *entityWorker[S, C, E]) apply(
+func (ew *entityWorker[S, C, E]) apply(
 	w *scratch, h *entityCopy[S], d *Decision[E], want *wantedStates, a *resultBuffer, into *handling.Decision,
 ) (err error) {
-	defer b.recoverPanic(w, h, "Fold", &err)
+	defer ew.recoverPanic(w, h, "Fold", &err)
 	for i, e := range d.Events {
-		h.state = b.Fold(h.state, e)
-		if want.every && want.budget > 0 && i+1 < len(d.Events) {
-			b.addIntermediateState(w, h, want, a, into)
+		h.state = ew.Fold(h.state, e)
+		if want.everyEvent && want.budget > 0 && i+1 < len(d.Events) {
+			ew.addIntermediateState(w, h, want, a, into)
 		}
 	}
 	if len(into.EarlierStates)+1 < len(d.Events) {
@@ -284,48 +284,48 @@ func (b *entityWorker[S, C, E]) apply(
 }
 
 // encodeDecision encodes the events and the reply of a decision.
-func (b *entityWorker[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d *Decision[E], a *resultBuffer, into *handling.Decision) (err error) {
-	defer b.recoverPanic(w, h, "Envelope", &err)
+func (ew *entityWorker[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d *Decision[E], buf *resultBuffer, into *handling.Decision) (err error) {
+	defer ew.recoverPanic(w, h, "Envelope", &err)
 	into.Verdict = handling.Accepted
-	from := len(a.blobs)
+	from := len(buf.blobs)
 	for i := range d.Events {
-		if err := b.envelope(w, d.Events[i]); err != nil {
+		if err := ew.envelope(w, d.Events[i]); err != nil {
 			return err
 		}
-		a.blobs = append(a.blobs, a.claim(eventwire.AppendEvent(a.reserve(eventwire.SizeEvent(&w.event)), &w.event)))
+		buf.blobs = append(buf.blobs, buf.claim(eventwire.AppendEvent(buf.reserve(eventwire.SizeEvent(&w.event)), &w.event)))
 		h.foldedBytes += int64(len(w.data))
 	}
-	into.Events = a.blobs[from:len(a.blobs):len(a.blobs)]
+	into.Events = buf.blobs[from:len(buf.blobs):len(buf.blobs)]
 	if d.Reply == nil {
 		return nil
 	}
-	f, err := cachedCodec(reflect.TypeOf(d.Reply))
+	codec, err := cachedCodec(reflect.TypeOf(d.Reply))
 	if err != nil {
 		return err
 	}
-	if w.data, err = f.append(w.data[:0], d.Reply); err != nil {
+	if w.data, err = codec.append(w.data[:0], d.Reply); err != nil {
 		return fmt.Errorf("cannot encode reply: %w", err)
 	}
-	into.Reply = a.addPayload(handling.Payload{ContentType: f.content, Type: f.name(), Data: a.copyBytes(w.data)})
+	into.Reply = buf.addPayload(handling.Payload{ContentType: codec.content, Type: codec.name(), Data: buf.copyBytes(w.data)})
 	return nil
 }
 
 // envelope encodes e into w.event and calls the user's Envelope function.
-func (b *entityWorker[S, C, E]) envelope(w *scratch, e E) (err error) {
+func (ew *entityWorker[S, C, E]) envelope(w *scratch, e E) (err error) {
 	w.event = Event{}
-	if w.data, err = b.writeEvent(e, &w.event, w.data[:0]); err != nil {
+	if w.data, err = ew.writeEvent(e, &w.event, w.data[:0]); err != nil {
 		return err
 	}
-	if b.Envelope != nil {
-		b.Envelope(e, &w.about, &w.event)
+	if ew.Envelope != nil {
+		ew.Envelope(e, &w.about, &w.event)
 	}
 	return nil
 }
 
 // addIntermediateState attaches the state after an event other than the decision's last. A state that cannot be encoded
 // or does not fit is omitted; the server then computes it from the events.
-func (b *entityWorker[S, C, E]) addIntermediateState(w *scratch, h *entityCopy[S], want *wantedStates, a *resultBuffer, into *handling.Decision) {
-	s, err := b.writeState(w, h, a)
+func (ew *entityWorker[S, C, E]) addIntermediateState(w *scratch, h *entityCopy[S], want *wantedStates, a *resultBuffer, into *handling.Decision) {
+	s, err := ew.writeState(w, h, a)
 	if err != nil {
 		want.budget = 0
 		return
@@ -335,17 +335,17 @@ func (b *entityWorker[S, C, E]) addIntermediateState(w *scratch, h *entityCopy[S
 }
 
 // writeState encodes the state into the result buffer.
-func (b *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *resultBuffer) (*handling.State, error) {
-	if err := b.stateData(w, h); err != nil {
+func (ew *entityWorker[S, C, E]) writeState(w *scratch, h *entityCopy[S], a *resultBuffer) (*handling.State, error) {
+	if err := ew.stateData(w, h); err != nil {
 		return nil, err
 	}
-	return &handling.State{Version: b.StateVersion, Payload: handling.Payload{Type: b.stateType(), ContentType: b.state.content, Data: a.copyBytes(w.data)}}, nil
+	return &handling.State{Version: ew.StateVersion, Payload: handling.Payload{Type: ew.stateType(), ContentType: ew.state.content, Data: a.copyBytes(w.data)}}, nil
 }
 
 // stateData encodes the state into w.data and updates its size estimate.
-func (b *entityWorker[S, C, E]) stateData(w *scratch, h *entityCopy[S]) (err error) {
-	defer b.recoverPanic(w, h, "state encoding", &err)
-	if w.data, err = b.state.append(w.data[:0], h.state); err != nil {
+func (ew *entityWorker[S, C, E]) stateData(w *scratch, h *entityCopy[S]) (err error) {
+	defer ew.recoverPanic(w, h, "state encoding", &err)
+	if w.data, err = ew.state.append(w.data[:0], h.state); err != nil {
 		return fmt.Errorf("cannot encode state: %w", err)
 	}
 	h.stateBytes, h.foldedBytes = int64(len(w.data)), 0

@@ -80,15 +80,15 @@ func (c *Client) Execute(ctx context.Context, command Command) (Outcome, error) 
 	return *out, nil
 }
 
-// encodeCommand encodes an ExecuteRequest into k.request.
-func (k *call) encodeCommand(ctx context.Context, c *Command) error {
+// encodeCommand encodes an ExecuteRequest into cl.request.
+func (cl *call) encodeCommand(ctx context.Context, c *Command) error {
 	if c.Expect.rule == ruleExists {
 		return &Error{Code: CodeInvalid, Message: "the expected revision \"exists\" is not supported for commands; use a revision, none or any", Details: map[string]string{"field": "expected_revision"}}
 	}
-	k.request = appendExecute(k.request[:0], c, traceparentOf(ctx))
-	if len(k.request) > maxRequest {
+	cl.request = appendExecute(cl.request[:0], c, traceparentOf(ctx))
+	if len(cl.request) > maxRequest {
 		return &Error{
-			Code: CodeTooLarge, Message: fmt.Sprintf("command of %d bytes exceeds the client's limit of %d", len(k.request), maxRequest),
+			Code: CodeTooLarge, Message: fmt.Sprintf("command of %d bytes exceeds the client's limit of %d", len(cl.request), maxRequest),
 			Details: map[string]string{"limit": fmt.Sprint(maxRequest)},
 		}
 	}

@@ -56,17 +56,17 @@ func (w *worker) exited(d *scratch, f *frame, task int) (r *handling.Result, cre
 }
 
 // exited discards the partially loaded copy after runtime.Goexit, and consumes the remaining parts.
-func (l *multipartTask) exited(w *worker, d *scratch) (r *handling.Result, credit int) {
-	l.mu.Lock()
-	part := l.current
-	if l.err = errExited; l.copy != nil {
-		l.kind.abandon(l.copy)
-		l.copy = nil
+func (mt *multipartTask) exited(w *worker, d *scratch) (r *handling.Result, credit int) {
+	mt.mu.Lock()
+	part := mt.current
+	if mt.err = errExited; mt.copy != nil {
+		mt.kind.abandon(mt.copy)
+		mt.copy = nil
 	}
-	l.busy = false
-	l.mu.Unlock()
+	mt.busy = false
+	mt.mu.Unlock()
 	if part.More {
-		return w.doParts(d, l)
+		return w.doParts(d, mt)
 	}
 	if d.buffer.TaskID != part.ID {
 		d.buffer = d.buffer.reset(part.ID)
@@ -76,15 +76,15 @@ func (l *multipartTask) exited(w *worker, d *scratch) (r *handling.Result, credi
 
 // exited sets the result of a task that called runtime.Goexit. Earlier decisions stand, and later commands are returned
 // for a retry on an intact copy.
-func (a *resultBuffer) exited(commands int) *handling.Result {
-	n := len(a.Decisions)
+func (rb *resultBuffer) exited(commands int) *handling.Result {
+	n := len(rb.Decisions)
 	if n == 0 {
-		return a.failed(errExited)
+		return rb.failed(errExited)
 	}
-	a.Decisions[n-1] = failedDecision(errExited)
+	rb.Decisions[n-1] = failedDecision(errExited)
 	for range commands - n {
-		a.Decisions = append(a.Decisions, retryDecision(minRetryDelay, "the previous command invalidated the entity's state"))
+		rb.Decisions = append(rb.Decisions, retryDecision(minRetryDelay, "the previous command invalidated the entity's state"))
 	}
-	a.Kept, a.State = false, nil
-	return &a.Result
+	rb.Kept, rb.State = false, nil
+	return &rb.Result
 }

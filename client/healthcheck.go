@@ -37,43 +37,43 @@ func newHealthChecker(c *Client) *healthChecker {
 
 // watch monitors n until stop is called, and calls cancel if n is unresponsive. cancel may be called more than once,
 // and after stop.
-func (a *healthChecker) watch(n *node, cancel func()) (stop func()) {
+func (h *healthChecker) watch(n *node, cancel func()) (stop func()) {
 	w := &watcher{n, cancel}
-	a.mu.Lock()
-	a.waiting[w] = struct{}{}
-	a.mu.Unlock()
+	h.mu.Lock()
+	h.waiting[w] = struct{}{}
+	h.mu.Unlock()
 	select {
-	case a.woken <- struct{}{}:
+	case h.woken <- struct{}{}:
 	default:
 	}
 	return func() {
-		a.mu.Lock()
-		defer a.mu.Unlock()
-		delete(a.waiting, w)
+		h.mu.Lock()
+		defer h.mu.Unlock()
+		delete(h.waiting, w)
 	}
 }
 
 // run probes the watched nodes until the client is closed. It sleeps while there are none.
-func (a *healthChecker) run() {
+func (h *healthChecker) run() {
 	tick := time.NewTicker(healthCheckInterval)
 	defer tick.Stop()
-	for a.client.ctx.Err() == nil {
-		nodes := a.nodes()
+	for h.client.ctx.Err() == nil {
+		nodes := h.nodes()
 		if len(nodes) == 0 {
 			select {
-			case <-a.client.ctx.Done():
-			case <-a.woken:
+			case <-h.client.ctx.Done():
+			case <-h.woken:
 			}
 			tick.Reset(healthCheckInterval)
 		}
 		select {
-		case <-a.client.ctx.Done():
+		case <-h.client.ctx.Done():
 		case <-tick.C:
 		}
 		var asked sync.WaitGroup
 		for _, n := range nodes {
 			if n.lastResponse.since() > healthCheckInterval/2 {
-				asked.Go(func() { a.probe(n) })
+				asked.Go(func() { h.probe(n) })
 			}
 		}
 		asked.Wait()
@@ -81,11 +81,11 @@ func (a *healthChecker) run() {
 }
 
 // nodes returns the nodes that have a watcher.
-func (a *healthChecker) nodes() (all []*node) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
+func (h *healthChecker) nodes() (all []*node) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
 	seen := map[*node]bool{}
-	for w := range a.waiting {
+	for w := range h.waiting {
 		if !seen[w.node] {
 			seen[w.node] = true
 			all = append(all, w.node)
@@ -95,25 +95,25 @@ func (a *healthChecker) nodes() (all []*node) {
 }
 
 // probe sends a health check to n, and cancels its watchers if it does not respond.
-func (a *healthChecker) probe(n *node) {
-	if a.client.responds(n) {
+func (h *healthChecker) probe(n *node) {
+	if h.client.responds(n) {
 		return
 	}
-	a.client.nodes.markFailed(n)
-	if a.client.nodes.current() != n {
-		a.cancelWatchers(n) // resume on another node without waiting for the reconnect
-		a.client.reconnect(n)
+	h.client.nodes.markFailed(n)
+	if h.client.nodes.current() != n {
+		h.cancelWatchers(n) // resume on another node without waiting for the reconnect
+		h.client.reconnect(n)
 		return
 	}
-	a.client.reconnect(n)
-	a.cancelWatchers(n)
+	h.client.reconnect(n)
+	h.cancelWatchers(n)
 }
 
 // cancelWatchers cancels all streams that are waiting for n.
-func (a *healthChecker) cancelWatchers(n *node) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	for w := range a.waiting {
+func (h *healthChecker) cancelWatchers(n *node) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	for w := range h.waiting {
 		if w.node == n {
 			w.cancel()
 		}
@@ -153,8 +153,8 @@ type atomicTime struct{ at atomic.Int64 }
 var monotonicEpoch = time.Now()
 
 // touch sets the timestamp to the current time.
-func (m *atomicTime) touch() { m.at.Store(int64(time.Since(monotonicEpoch))) }
+func (a *atomicTime) touch() { a.at.Store(int64(time.Since(monotonicEpoch))) }
 
-func (m *atomicTime) since() time.Duration {
-	return time.Since(monotonicEpoch) - time.Duration(m.at.Load())
+func (a *atomicTime) since() time.Duration {
+	return time.Since(monotonicEpoch) - time.Duration(a.at.Load())
 }

@@ -26,7 +26,7 @@ type multipartTask struct {
 }
 
 // add queues a copy of a part, because the part may be executed after its frame has been reused.
-func (l *multipartTask) add(t *handling.Task) {
+func (mt *multipartTask) add(t *handling.Task) {
 	p := *t
 	p.Events = append([][]byte(nil), t.Events...)
 	p.Commands = make([]*handling.Command, len(t.Commands))
@@ -38,45 +38,45 @@ func (l *multipartTask) add(t *handling.Task) {
 		}
 		p.Commands[i] = &own
 	}
-	l.mu.Lock()
-	l.parts = append(l.parts, &p)
-	l.mu.Unlock()
+	mt.mu.Lock()
+	mt.parts = append(mt.parts, &p)
+	mt.mu.Unlock()
 }
 
 // next returns the next part, or nil if there is none or another runner is executing the task. mine is true if the
 // caller executed the previous part.
-func (l *multipartTask) next(mine bool) *handling.Task {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.busy && !mine {
+func (mt *multipartTask) next(mine bool) *handling.Task {
+	mt.mu.Lock()
+	defer mt.mu.Unlock()
+	if mt.busy && !mine {
 		return nil
 	}
-	if l.ended {
-		l.abandon()
+	if mt.ended {
+		mt.abandon()
 	}
-	if l.busy = len(l.parts) > 0; !l.busy {
+	if mt.busy = len(mt.parts) > 0; !mt.busy {
 		return nil
 	}
-	p := l.parts[0]
-	l.parts = l.parts[1:]
+	p := mt.parts[0]
+	mt.parts = mt.parts[1:]
 	return p
 }
 
 // end cancels the task. Its state is discarded as soon as no runner is executing it.
-func (l *multipartTask) end() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.ended = true; !l.busy {
-		l.abandon()
+func (mt *multipartTask) end() {
+	mt.mu.Lock()
+	defer mt.mu.Unlock()
+	if mt.ended = true; !mt.busy {
+		mt.abandon()
 	}
 }
 
-// abandon discards the queued parts and the entity copy. l.mu must be held.
-func (l *multipartTask) abandon() {
-	l.parts = nil
-	if l.copy != nil {
-		l.kind.abandon(l.copy)
-		l.copy = nil
+// abandon discards the queued parts and the entity copy. mt.mu must be held.
+func (mt *multipartTask) abandon() {
+	mt.parts = nil
+	if mt.copy != nil {
+		mt.kind.abandon(mt.copy)
+		mt.copy = nil
 	}
 }
 
@@ -112,16 +112,16 @@ func (w *worker) foldPart(d *scratch, l *multipartTask, p *handling.Task) {
 }
 
 // finish decides the commands of the last part.
-func (l *multipartTask) finish(d *scratch, p *handling.Task) *handling.Result {
+func (mt *multipartTask) finish(d *scratch, p *handling.Task) *handling.Result {
 	d.buffer = d.buffer.reset(p.ID)
 	switch {
-	case l.err != nil:
-		return d.buffer.failed(l.err)
-	case l.missing:
+	case mt.err != nil:
+		return d.buffer.failed(mt.err)
+	case mt.missing:
 		return d.buffer.missing()
 	}
-	t := l.first
+	t := mt.first
 	t.StateAt, t.WantState, t.Commands = max(t.StateAt, p.StateAt), t.WantState || p.WantState, p.Commands
 	t.EveryState = t.EveryState || p.EveryState
-	return l.kind.finish(d, l.copy, &t, d.buffer)
+	return mt.kind.finish(d, mt.copy, &t, d.buffer)
 }

@@ -55,75 +55,75 @@ type nodes struct {
 }
 
 // addSeed adds a node from Options.Addrs.
-func (s *nodes) addSeed(addr string, conn Conn) {
+func (ns *nodes) addSeed(addr string, conn Conn) {
 	n := &node{addr: addr, conn: conn}
-	if s.all = append(s.all, n); s.inUse == nil {
-		s.inUse = n
-		s.refresh = make(chan struct{}, 1)
+	if ns.all = append(ns.all, n); ns.inUse == nil {
+		ns.inUse = n
+		ns.refresh = make(chan struct{}, 1)
 	}
 }
 
-func (s *nodes) count() int {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return len(s.all)
+func (ns *nodes) count() int {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	return len(ns.all)
 }
 
 // current returns the node to which calls are sent.
-func (s *nodes) current() *node {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.inUse
+func (ns *nodes) current() *node {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	return ns.inUse
 }
 
 // writeTarget returns the node for appends and commands. It chooses preferred (which may be nil) if that is reachable
 // and leads a shard, then the leader if that is known and reachable, and then the current node.
-func (s *nodes) writeTarget(preferred *node) *node {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (ns *nodes) writeTarget(preferred *node) *node {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
 	if preferred != nil && preferred.leads && preferred.usable() && preferred.conn.GetState() != connectivity.TransientFailure {
 		return preferred
 	}
-	if s.leader != nil && s.leader.usable() && s.leader.conn.GetState() != connectivity.TransientFailure {
-		return s.leader
+	if ns.leader != nil && ns.leader.usable() && ns.leader.conn.GetState() != connectivity.TransientFailure {
+		return ns.leader
 	}
-	return s.inUse
+	return ns.inUse
 }
 
 // markFailed stops using a failed node and requests a cluster refresh. It is idempotent.
-func (s *nodes) markFailed(n *node) {
-	s.stopUsing(n)
-	s.requestRefresh()
+func (ns *nodes) markFailed(n *node) {
+	ns.stopUsing(n)
+	ns.requestRefresh()
 }
 
 // stopUsing moves calls away from n, and stops treating it as a leader.
-func (s *nodes) stopUsing(n *node) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (ns *nodes) stopUsing(n *node) {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
 	n.leads = false
-	if s.leader == n {
-		s.leader = nil
+	if ns.leader == n {
+		ns.leader = nil
 	}
-	if s.inUse == n {
-		s.inUse = s.after(n)
+	if ns.inUse == n {
+		ns.inUse = ns.after(n)
 	}
 }
 
 // skip switches to another node without marking n as failed.
-func (s *nodes) skip(n *node) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.inUse == n {
-		s.inUse = s.after(n)
+func (ns *nodes) skip(n *node) {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	if ns.inUse == n {
+		ns.inUse = ns.after(n)
 	}
 }
 
 // after returns the node to try after n, preferring one whose connection has not failed.
-func (s *nodes) after(n *node) *node {
-	at := slices.Index(s.all, n)
+func (ns *nodes) after(n *node) *node {
+	at := slices.Index(ns.all, n)
 	next := n
-	for i := range s.all {
-		m := s.all[(at+1+i+len(s.all))%len(s.all)]
+	for i := range ns.all {
+		m := ns.all[(at+1+i+len(ns.all))%len(ns.all)]
 		if m == n || !m.usable() {
 			continue
 		}
@@ -139,20 +139,20 @@ func (s *nodes) after(n *node) *node {
 }
 
 // alternative returns a usable node other than n, or nil if there is none.
-func (s *nodes) alternative(n *node) *node {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if m := s.after(n); m != n {
+func (ns *nodes) alternative(n *node) *node {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	if m := ns.after(n); m != n {
 		return m
 	}
 	return nil
 }
 
 // others returns the connected nodes other than n. It starts connecting to idle nodes, so a later call may return more.
-func (s *nodes) others(n *node) (reached []*node) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, m := range s.all {
+func (ns *nodes) others(n *node) (reached []*node) {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	for _, m := range ns.all {
 		if m == n || m.discovered && !m.verified {
 			continue
 		}
@@ -165,19 +165,19 @@ func (s *nodes) others(n *node) (reached []*node) {
 }
 
 // requestRefresh schedules a cluster refresh.
-func (s *nodes) requestRefresh() {
+func (ns *nodes) requestRefresh() {
 	select {
-	case s.refresh <- struct{}{}:
+	case ns.refresh <- struct{}{}:
 	default:
 	}
 }
 
 // close closes all connections.
-func (s *nodes) close() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.closed = true
-	for _, n := range s.all {
+func (ns *nodes) close() {
+	ns.mu.Lock()
+	defer ns.mu.Unlock()
+	ns.closed = true
+	for _, n := range ns.all {
 		n.conn.Close() // fails only if already closed
 	}
 }

@@ -66,16 +66,16 @@ func codecOf(t reflect.Type) (valueCodec, error) {
 }
 
 // name returns the full name of the Protobuf message, or "" for other types.
-func (f *valueCodec) name() string {
-	if f.message == nil {
+func (c *valueCodec) name() string {
+	if c.message == nil {
 		return ""
 	}
-	return string(f.message.FullName())
+	return string(c.message.FullName())
 }
 
-// append appends the encoding of v, which must have type f.typ, to dst.
-func (f *valueCodec) append(dst []byte, v any) ([]byte, error) {
-	switch f.encoding {
+// append appends the encoding of v, which must have type c.typ, to dst.
+func (c *valueCodec) append(dst []byte, v any) ([]byte, error) {
+	switch c.encoding {
 	case asProtobuf:
 		return proto.MarshalOptions{Deterministic: true}.MarshalAppend(dst, v.(proto.Message))
 	case asBytes:
@@ -86,25 +86,25 @@ func (f *valueCodec) append(dst []byte, v any) ([]byte, error) {
 }
 
 // read decodes a value that shares no memory with data. Empty data decodes to the zero value, or a pointer to it.
-func (f *valueCodec) read(contentType string, data []byte) (any, error) {
-	if f.encoding == asBytes {
-		return reflect.ValueOf(bytes.Clone(data)).Convert(f.typ).Interface(), nil
+func (c *valueCodec) read(contentType string, data []byte) (any, error) {
+	if c.encoding == asBytes {
+		return reflect.ValueOf(bytes.Clone(data)).Convert(c.typ).Interface(), nil
 	}
-	into := reflect.New(f.elem)
-	err := f.fill(contentType, data, into.Interface())
+	into := reflect.New(c.elem)
+	err := c.fill(contentType, data, into.Interface())
 	if err != nil {
 		return nil, err
 	}
-	if f.typ != f.elem {
+	if c.typ != c.elem {
 		return into.Interface(), nil
 	}
 	return into.Elem().Interface(), nil
 }
 
 // fill decodes data into the pointer into.
-func (f *valueCodec) fill(contentType string, data []byte, into any) error {
+func (c *valueCodec) fill(contentType string, data []byte, into any) error {
 	isJSON := contentType == "" || jsondata.IsType(contentType)
-	if f.encoding == asProtobuf {
+	if c.encoding == asProtobuf {
 		if isJSON && len(data) > 0 {
 			// Ignore fields added by a newer program, as binary Protobuf and encoding/json do.
 			return protojson.UnmarshalOptions{DiscardUnknown: true}.Unmarshal(data, into.(proto.Message))

@@ -67,7 +67,7 @@ func (c *sniffedConn) Write(b []byte) (int, error) {
 	case <-c.first:
 	case <-time.After(sniffTimeout):
 	}
-	return n, fmt.Errorf(unconnected+": %w", err)
+	return n, fmt.Errorf(connectionErrorPrefix+": %w", err)
 }
 
 var (
@@ -76,10 +76,10 @@ var (
 )
 
 // wantsTLS reports whether a server that silently closed a plaintext connection accepts TLS.
-func (w *connection) wantsTLS() bool {
+func (c *connection) wantsTLS() bool {
 	ctx, cancel := context.WithTimeout(context.Background(), sniffTimeout)
 	defer cancel()
-	conn, err := dialProxied(ctx, w.addr)
+	conn, err := dialProxied(ctx, c.addr)
 	if err != nil {
 		return false
 	}

@@ -22,6 +22,7 @@ type Scope struct {
 	shard uint32
 }
 
+// scopeKind specifies whether a Scope selects a shard, a topic or a stream.
 type scopeKind uint8
 
 const (
@@ -116,7 +117,7 @@ type Reader struct {
 	others       position.List
 	before       string
 	fresh        bool
-	tried        attempts
+	attempts     attempts
 	outage       outage
 	token        *secret // the token with which the stream was opened
 	authFailures authFailures

@@ -81,7 +81,7 @@ func (r *Reader) fill() error {
 		r.responded = true
 		r.client.nodes.requestRefresh() // discover the other nodes, for failover
 	}
-	r.tried, r.quietSince, r.authFailures, r.accepted = attempts{}, time.Time{}, 0, true
+	r.attempts, r.quietSince, r.authFailures, r.accepted = attempts{}, time.Time{}, 0, true
 	return r.accept(r.in.data)
 }
 
@@ -153,7 +153,7 @@ func (r *Reader) open() *Error {
 		r.closeStream()
 		r.cancel()
 		e, _ := errorOf(n.addr, err)
-		e.final = e.final || e.Code == CodeUnavailable && !r.client.everConnected.Load() && r.tried.n+1 >= r.client.nodes.count()
+		e.final = e.final || e.Code == CodeUnavailable && !r.client.everConnected.Load() && r.attempts.n+1 >= r.client.nodes.count()
 		r.node = n
 		return e
 	}
@@ -202,7 +202,7 @@ func (r *Reader) handleFailure(e *Error) error {
 	case r.client.ctx.Err() != nil:
 		return closedError("")
 	case late:
-		return r.tried.finalError(&Error{
+		return r.attempts.finalError(&Error{
 			Code: CodeUnavailable, cause: context.DeadlineExceeded, final: true,
 			Message: fmt.Sprintf("%s did not respond within %v, possibly because it has no leader; retry, or use a stale read", r.node.addr, r.client.opts.Timeout),
 		})
@@ -219,16 +219,16 @@ func (r *Reader) handleFailure(e *Error) error {
 	if r.quietSince.IsZero() {
 		r.quietSince = time.Now()
 	}
-	r.tried.failed(e)
-	if r.client.wrongServer(e, r.tried.n) {
+	r.attempts.failed(e)
+	if r.client.wrongServer(e, r.attempts.n) {
 		return e
 	}
 	if !r.opts.Follow && time.Since(r.quietSince) > r.client.opts.Timeout {
-		return r.tried.finalError(abandonedError(false, context.DeadlineExceeded))
+		return r.attempts.finalError(abandonedError(false, context.DeadlineExceeded))
 	}
 	r.client.nodes.markFailed(r.node)
-	if nodes := r.client.nodes.count(); r.tried.n%nodes == 0 {
-		r.backOff(e, r.tried.n/nodes)
+	if nodes := r.client.nodes.count(); r.attempts.n%nodes == 0 {
+		r.backOff(e, r.attempts.n/nodes)
 	}
 	return nil
 }
@@ -251,7 +251,7 @@ func (r *Reader) topicMissing(e *Error) bool {
 // awaitTopic waits briefly for the topic to be created. A read from the end then begins at the start, because all
 // events of the new topic are newer than the read.
 func (r *Reader) awaitTopic(e *Error) error {
-	if r.tried, r.quietSince = (attempts{}), (time.Time{}); r.from == "end" {
+	if r.attempts, r.quietSince = (attempts{}), (time.Time{}); r.from == "end" {
 		r.from = "start"
 	}
 	if !r.live {

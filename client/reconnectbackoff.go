@@ -18,19 +18,19 @@ const (
 // outage tracks backoff and logging for a caller that is waiting for a server, such as a reader with Follow, a handler
 // or a lane.
 type outage struct {
-	tries  int
-	tried  time.Time // end of the last attempt
-	logged string    // last logged message
+	tries       int
+	lastAttempt time.Time // end of the last attempt
+	logged      string    // last logged message
 }
 
 // failed records a failed attempt. It logs the first failure of an outage as a warning, and later ones at debug level.
 func (o *outage) failed(log *slog.Logger, message string, cause error) {
 	level := slog.LevelDebug
-	if o.tries == 0 || time.Since(o.tried) > outageResetInterval || message != o.logged {
+	if o.tries == 0 || time.Since(o.lastAttempt) > outageResetInterval || message != o.logged {
 		o.tries, o.logged, level = 0, message, slog.LevelWarn
 	}
 	log.Log(context.Background(), level, message, "reason", reasonOf(cause))
-	o.tries, o.tried = o.tries+1, time.Now()
+	o.tries, o.lastAttempt = o.tries+1, time.Now()
 }
 
 // wait records a failed attempt and sleeps with exponential backoff. It returns ctx.Err() if ctx is done first.
@@ -38,6 +38,6 @@ func (o *outage) wait(ctx context.Context, log *slog.Logger, message string, cau
 	o.failed(log, message, cause)
 	d := min(minBackoff<<min(o.tries-1, 16), maxOutageBackoff)
 	err := sleep(ctx, d/2+rand.N(d/2))
-	o.tried = time.Now()
+	o.lastAttempt = time.Now()
 	return err
 }

@@ -64,19 +64,19 @@ type ApplyOption func(*applyOptions)
 
 // applyOptions is the result of applying ApplyOptions.
 type applyOptions struct {
-	dry, force, now bool
-	expect          *uint64
-	attached        []*gestav1.ResourceFile
+	dryRun, force, immediately bool
+	expect                     *uint64
+	attached                   []*gestav1.ResourceFile
 }
 
 // DryRun reports the effects without changing anything.
-func DryRun() ApplyOption { return func(a *applyOptions) { a.dry = true } }
+func DryRun() ApplyOption { return func(a *applyOptions) { a.dryRun = true } }
 
 // ExpectChange makes the call fail with CodeConflict unless n is the latest change to any resource.
 func ExpectChange(n uint64) ApplyOption { return func(a *applyOptions) { a.expect = &n } }
 
 // Immediately enforces retention policies without the one-hour grace period or any delay after a clock jump.
-func Immediately() ApplyOption { return func(a *applyOptions) { a.now = true } }
+func Immediately() ApplyOption { return func(a *applyOptions) { a.immediately = true } }
 
 // Force applies resources even if they cannot work yet, for example because a secret is missing or an external system
 // is unreachable.
@@ -106,7 +106,7 @@ func applyOptionsOf(opts []ApplyOption) (a applyOptions) {
 // CodeUnavailable; CodeUnknownOutcome, after which it is safe to apply the same resources again.
 func (c *Client) Apply(ctx context.Context, texts []Declarations, opts ...ApplyOption) ([]ResourceEffect, uint64, error) {
 	a := applyOptionsOf(opts)
-	req := &gestav1.ApplyResourcesRequest{DryRun: a.dry, Force: a.force, Now: a.now, Expect: a.expect, Attachments: a.attached}
+	req := &gestav1.ApplyResourcesRequest{DryRun: a.dryRun, Force: a.force, Now: a.immediately, Expect: a.expect, Attachments: a.attached}
 	for _, t := range texts {
 		req.Files = append(req.Files, &gestav1.ResourceFile{Name: t.Name, Text: t.Text})
 	}
@@ -170,7 +170,7 @@ func (c *Client) ResourceVersions(ctx context.Context, kind, name string) ([]Res
 // is 0. Errors: CodeNotFound, CodeConflict.
 func (c *Client) RollbackResource(ctx context.Context, kind, name string, change uint64, opts ...ApplyOption) (ResourceEffect, uint64, error) {
 	a := applyOptionsOf(opts)
-	req := &gestav1.RollbackResourceRequest{Kind: kind, Name: name, Change: change, DryRun: a.dry, Expect: a.expect}
+	req := &gestav1.RollbackResourceRequest{Kind: kind, Name: name, Change: change, DryRun: a.dryRun, Expect: a.expect}
 	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.RollbackResourceResponse, error) {
 		return gestav1.NewResourcesClient(conn).RollbackResource(ctx, req)
 	})

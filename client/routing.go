@@ -52,8 +52,8 @@ func newLanes(c *Client) *lanes {
 
 // lane returns the lane for a commit. If one of its streams has calls from Client.Start in flight, it returns their
 // lane and ordered is true. Otherwise it returns the lane to the shard's leader.
-func (s *lanes) lane(ctx context.Context, streams []Append) (l *lane, ordered bool) {
-	for _, one := range *s.all.Load() {
+func (ls *lanes) lane(ctx context.Context, streams []Append) (l *lane, ordered bool) {
+	for _, one := range *ls.all.Load() {
 		if one.queueCount.Load() == 0 || !one.ordered(streams) {
 			continue
 		}
@@ -66,60 +66,60 @@ func (s *lanes) lane(ctx context.Context, streams []Append) (l *lane, ordered bo
 	if l != nil {
 		return l, true
 	}
-	return s.pick(streams), false
+	return ls.pick(streams), false
 }
 
 // pick returns the lane to the leader of a commit's shard, or the default lane if that is unknown.
-func (s *lanes) pick(streams []Append) *lane {
-	p := s.routes.Load()
+func (ls *lanes) pick(streams []Append) *lane {
+	p := ls.routes.Load()
 	if p == nil || len(streams) == 0 {
-		return s.defaultLane
+		return ls.defaultLane
 	}
 	t := p.topics[streams[0].Topic]
 	if t == nil {
-		s.requestLookup(streams[0].Topic)
-		return s.defaultLane
+		ls.requestLookup(streams[0].Topic)
+		return ls.defaultLane
 	}
 	if !t.used.Load() {
 		t.used.Store(true)
 	}
 	if len(t.shards) == 0 {
-		return s.defaultLane
+		return ls.defaultLane
 	}
 	if l := p.lanes[t.shards[partition.Of([]byte(streams[0].Key), len(t.shards))]]; l != nil {
 		return l
 	}
-	return s.defaultLane
+	return ls.defaultLane
 }
 
 // requestLookup schedules a lookup of a topic's layout.
-func (s *lanes) requestLookup(topic string) {
-	s.mu.Lock()
-	first := len(s.wanted) == 0
-	if len(s.wanted) < maxTopicLookups {
-		s.wanted[topic] = struct{}{}
+func (ls *lanes) requestLookup(topic string) {
+	ls.mu.Lock()
+	first := len(ls.wanted) == 0
+	if len(ls.wanted) < maxTopicLookups {
+		ls.wanted[topic] = struct{}{}
 	}
-	s.mu.Unlock()
+	ls.mu.Unlock()
 	if first {
-		s.client.nodes.requestRefresh()
+		ls.client.nodes.requestRefresh()
 	}
 }
 
 // updateRoutes rebuilds the routing table for the given shard leaders, and looks up topics on n. It is called only by
 // refreshCluster, so calls are serialized.
-func (s *lanes) updateRoutes(ctx context.Context, n *node, leaders map[uint32]*node) {
+func (ls *lanes) updateRoutes(ctx context.Context, n *node, leaders map[uint32]*node) {
 	if !multipleLeaders(leaders) {
-		s.routes.Store(nil)
+		ls.routes.Store(nil)
 		return
 	}
 	p := &routingTable{lanes: map[uint32]*lane{}, topics: map[string]*topicLayout{}}
 	for shard, n := range leaders {
-		if l := s.laneTo(n); l != nil {
+		if l := ls.laneTo(n); l != nil {
 			p.lanes[shard] = l
 		}
 	}
-	s.lookUpTopics(ctx, n, p)
-	s.routes.Store(p)
+	ls.lookUpTopics(ctx, n, p)
+	ls.routes.Store(p)
 }
 
 // multipleLeaders reports whether more than one node leads a shard.
@@ -135,8 +135,8 @@ func multipleLeaders(leaders map[uint32]*node) bool {
 }
 
 // laneTo returns the lane to n, reusing the lane of a removed node if possible. It returns nil if the client is closed.
-func (s *lanes) laneTo(n *node) *lane {
-	all := *s.all.Load()
+func (ls *lanes) laneTo(n *node) *lane {
+	all := *ls.all.Load()
 	var free *lane
 	for _, l := range all[1:] {
 		switch home := l.preferred.Load(); {
@@ -150,26 +150,26 @@ func (s *lanes) laneTo(n *node) *lane {
 		free.preferred.Store(n)
 		return free
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.closed {
+	ls.mu.Lock()
+	defer ls.mu.Unlock()
+	if ls.closed {
 		return nil
 	}
-	l := newLane(s.client, &appendRPC)
+	l := newLane(ls.client, &appendRPC)
 	l.preferred.Store(n)
 	all = append(all[:len(all):len(all)], l)
-	s.all.Store(&all)
+	ls.all.Store(&all)
 	return l
 }
 
 // lookUpTopics fills in p.topics with the cached topics that are still in use and the newly requested ones.
-func (s *lanes) lookUpTopics(ctx context.Context, n *node, p *routingTable) {
-	s.mu.Lock()
-	wanted := s.wanted
-	s.wanted = map[string]struct{}{}
-	s.mu.Unlock()
+func (ls *lanes) lookUpTopics(ctx context.Context, n *node, p *routingTable) {
+	ls.mu.Lock()
+	wanted := ls.wanted
+	ls.wanted = map[string]struct{}{}
+	ls.mu.Unlock()
 	now := time.Now()
-	if was := s.routes.Load(); was != nil {
+	if was := ls.routes.Load(); was != nil {
 		for name, t := range was.topics {
 			age := now.Sub(t.fetchedAt)
 			switch {
@@ -194,26 +194,26 @@ func (s *lanes) lookUpTopics(ctx context.Context, n *node, p *routingTable) {
 }
 
 // wakeSenders makes every lane check its target node.
-func (s *lanes) wakeSenders() {
-	for _, l := range *s.all.Load() {
+func (ls *lanes) wakeSenders() {
+	for _, l := range *ls.all.Load() {
 		l.wakeSender()
 	}
 }
 
 // busy reports whether any lane has been used since the previous call of busy.
-func (s *lanes) busy() (busy bool) {
-	for _, l := range *s.all.Load() {
+func (ls *lanes) busy() (busy bool) {
+	for _, l := range *ls.all.Load() {
 		busy = l.busy() || busy
 	}
 	return busy
 }
 
 // close closes all lanes.
-func (s *lanes) close() {
-	s.mu.Lock()
-	s.closed = true
-	s.mu.Unlock()
-	for _, l := range *s.all.Load() {
+func (ls *lanes) close() {
+	ls.mu.Lock()
+	ls.closed = true
+	ls.mu.Unlock()
+	for _, l := range *ls.all.Load() {
 		l.close()
 	}
 }

@@ -15,11 +15,11 @@ type runner struct {
 	scratch scratch
 	job     *job
 
-	doing atomic.Pointer[job] // nil while waiting for a frame
+	current atomic.Pointer[job] // nil while waiting for a frame
 
 	// The fields below are owned by the watchdog.
-	seen      int64
-	idleTicks int // watchdog ticks without progress
+	lastProgress int64
+	idleTicks    int // watchdog ticks without progress
 }
 
 // job is a frame in progress. Results accumulate in the job, so that the watchdog can send them if its runner stalls.
@@ -53,11 +53,11 @@ func (o *outbox) drop() {
 func (a *attachment) startRunner(j *job) {
 	r := &runner{a: a, scratch: scratch{buffer: newResultBuffer(a.conn.retainsResults())}}
 	r.scratch.report = a.report
-	r.doing.Store(j)
+	r.current.Store(j)
 	a.mu.Lock()
 	a.runners[r] = struct{}{}
 	a.mu.Unlock()
-	a.all.Add(1)
+	a.runnersWG.Add(1)
 	go r.run(j)
 }
 
@@ -69,7 +69,7 @@ func (a *attachment) report(p panicError) {
 // run finishes j, if it is not nil, and then executes frames until the connection closes or the runner is surplus.
 func (r *runner) run(j *job) {
 	a := r.a
-	defer a.all.Done()
+	defer a.runnersWG.Done()
 	if j != nil {
 		r.finish(j)
 	}
@@ -78,7 +78,7 @@ func (r *runner) run(j *job) {
 		if !a.next(&j.frame) {
 			break
 		}
-		r.doing.Store(j)
+		r.current.Store(j)
 		r.finish(j)
 	}
 	a.mu.Lock()
@@ -116,7 +116,7 @@ func (r *runner) finish(j *job) {
 		}
 	}
 	a.flush(j)
-	r.doing.Store(nil)
+	r.current.Store(nil)
 }
 
 // claim returns the index of the next task, or -1 if there is none.
@@ -177,14 +177,14 @@ func (a *attachment) flush(j *job) {
 
 // watch is the watchdog. It replaces stalled runners, and sends Goodbye when a draining handler is idle.
 func (a *attachment) watch(stop <-chan struct{}) {
-	every := time.NewTicker(watchdogInterval)
-	defer every.Stop()
+	ticker := time.NewTicker(watchdogInterval)
+	defer ticker.Stop()
 	quiet := time.Duration(0)
 	for {
 		select {
 		case <-stop:
 			return
-		case <-every.C:
+		case <-ticker.C:
 		}
 		busy := a.checkRunners()
 		draining, serverDraining := a.drainState()
@@ -209,7 +209,7 @@ func (a *attachment) checkRunners() (busy bool) {
 	var hung, left []*job // left has one entry per new runner: its job, or nil if it only waits for frames
 	a.mu.Lock()
 	for r := range a.runners {
-		j := r.doing.Load()
+		j := r.current.Load()
 		busy = busy || j != nil
 		if j == nil || !r.stalled(j) || len(a.runners)+len(left) >= maxRunners {
 			continue
@@ -237,14 +237,15 @@ func (r *runner) stalled(j *job) bool {
 	j.mu.Lock()
 	moved := j.progress
 	j.mu.Unlock()
-	if moved != r.seen {
-		r.seen, r.idleTicks = moved, 0
+	if moved != r.lastProgress {
+		r.lastProgress, r.idleTicks = moved, 0
 		return false
 	}
 	r.idleTicks++
 	return r.idleTicks == 2
 }
 
+// hasRemaining reports whether the job has tasks that no runner has claimed yet.
 func (j *job) hasRemaining() bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()

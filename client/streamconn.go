@@ -45,47 +45,47 @@ func attachTo(ctx context.Context, n *node, hello []byte) (handlerConn, *gestav1
 }
 
 // receive reads the next frame.
-func (l *streamConn) receive(f *frame) error {
+func (c *streamConn) receive(f *frame) error {
 	in := inFrame{data: f.memory}
-	err := l.stream.RecvMsg(&in)
+	err := c.stream.RecvMsg(&in)
 	if err == nil {
 		if f.memory = in.data; cap(f.memory) > maxPooledFrame {
 			f.memory = nil
 		}
 		err = f.parse(in.data)
 	}
-	return l.failure(err)
+	return c.failure(err)
 }
 
 // failure converts a stream error to an *Error. It returns nil and io.EOF unchanged.
-func (l *streamConn) failure(err error) error {
+func (c *streamConn) failure(err error) error {
 	if err == nil || err == io.EOF {
 		return err
 	}
 	if errors.Is(err, wire.ErrMalformed) {
-		return &Error{Code: CodeUnsupported, Message: l.addr + " sent a frame that this handler cannot decode", cause: err}
+		return &Error{Code: CodeUnsupported, Message: c.addr + " sent a frame that this handler cannot decode", cause: err}
 	}
-	e, _ := errorOf(l.addr, err)
+	e, _ := errorOf(c.addr, err)
 	return e
 }
 
 // send appends the returned credit to the encoded results and sends them as one frame.
-func (l *streamConn) send(o *outbox) {
+func (c *streamConn) send(o *outbox) {
 	last := wire.HandlerFrame{Credit: uint64(o.credit)}
 	*o.data = last.Append(*o.data)
-	_ = l.stream.SendMsg(&outFrame{o.data}) // receive reports a broken stream
+	_ = c.stream.SendMsg(&outFrame{o.data}) // receive reports a broken stream
 }
 
-func (l *streamConn) startDrain(reason string) { l.sendControl(wire.HandlerFrame{Drain: &reason}) }
+func (c *streamConn) startDrain(reason string) { c.sendControl(wire.HandlerFrame{Drain: &reason}) }
 
-func (l *streamConn) goodbye(reason string) {
-	l.sendControl(wire.HandlerFrame{Goodbye: &reason})
-	_ = l.stream.CloseSend()
+func (c *streamConn) goodbye(reason string) {
+	c.sendControl(wire.HandlerFrame{Goodbye: &reason})
+	_ = c.stream.CloseSend()
 }
 
-func (l *streamConn) sendControl(f wire.HandlerFrame) {
+func (c *streamConn) sendControl(f wire.HandlerFrame) {
 	frame := f.Append(nil)
-	_ = l.stream.SendMsg(&outFrame{&frame})
+	_ = c.stream.SendMsg(&outFrame{&frame})
 }
 
 func (*streamConn) retainsResults() bool { return false }

@@ -77,8 +77,8 @@ func newTokenCache(o Options) *tokenCache {
 
 // sentTo reports whether the token would be sent to host, and whether that is allowed. It is allowed over TLS or
 // loopback.
-func (p *tokenCache) sentTo(host string, secure bool) (sent, may bool) {
-	if p == nil || p.local && !loopback(host) {
+func (c *tokenCache) sentTo(host string, secure bool) (sent, may bool) {
+	if c == nil || c.local && !loopback(host) {
 		return false, true
 	}
 	return true, secure || loopback(host)
@@ -87,41 +87,41 @@ func (p *tokenCache) sentTo(host string, secure bool) (sent, may bool) {
 // validAt reports whether the client's token can be used at the node that returned the status s. Only a local admin
 // token is in question, because only the node that issued it accepts it. In enforced mode, a node omits the uptime from
 // the status for an unauthenticated caller, so a missing uptime means that it did not accept the token.
-func (p *tokenCache) validAt(s *gestav1.StatusResponse) bool {
-	if p == nil || !p.local || s.GetUptime() != nil {
+func (c *tokenCache) validAt(s *gestav1.StatusResponse) bool {
+	if c == nil || !c.local || s.GetUptime() != nil {
 		return true
 	}
-	token := p.current()
+	token := c.current()
 	return token == nil || token.text == ""
 }
 
 // ensure returns the current token, fetching the first one if necessary. A failure is reported by the call that needs
 // the token.
-func (p *tokenCache) ensure(ctx context.Context) *secret {
-	if p != nil && p.current() == nil {
-		_ = p.fetch(ctx)
+func (c *tokenCache) ensure(ctx context.Context) *secret {
+	if c != nil && c.current() == nil {
+		_ = c.fetch(ctx)
 	}
-	return p.current()
+	return c.current()
 }
 
 // refresh fetches the token again. On failure, it keeps the previous one.
-func (p *tokenCache) refresh(ctx context.Context) {
-	if p != nil && p.source != nil {
-		_ = p.fetch(ctx)
+func (c *tokenCache) refresh(ctx context.Context) {
+	if c != nil && c.source != nil {
+		_ = c.fetch(ctx)
 	}
 }
 
 // current returns the token that is sent with new calls, or nil if none has been fetched.
-func (p *tokenCache) current() *secret {
-	if p == nil {
+func (c *tokenCache) current() *secret {
+	if c == nil {
 		return nil
 	}
-	return p.token.Load()
+	return c.token.Load()
 }
 
 // runRefresh refreshes the token periodically until ctx is done.
-func (p *tokenCache) runRefresh(ctx context.Context) {
-	if p == nil || p.source == nil {
+func (c *tokenCache) runRefresh(ctx context.Context) {
+	if c == nil || c.source == nil {
 		return
 	}
 	every := time.NewTicker(tokenRefreshInterval)
@@ -132,50 +132,50 @@ func (p *tokenCache) runRefresh(ctx context.Context) {
 			return
 		case <-every.C:
 		}
-		if p.current() == nil {
+		if c.current() == nil {
 			continue // no call has been made yet
 		}
-		if err := p.fetch(ctx); err != nil && ctx.Err() == nil {
-			p.log.Warn("failed to refresh token; using the previous one", "reason", err)
+		if err := c.fetch(ctx); err != nil && ctx.Err() == nil {
+			c.log.Warn("failed to refresh token; using the previous one", "reason", err)
 		}
 	}
 }
 
 // renew fetches the token and reports whether it differs from the rejected one. Concurrent callers share one fetch.
-func (p *tokenCache) renew(ctx context.Context, refused *secret) bool {
-	if p == nil || p.source == nil {
+func (c *tokenCache) renew(ctx context.Context, refused *secret) bool {
+	if c == nil || c.source == nil {
 		return false
 	}
-	if err := p.fetch(ctx); err != nil && ctx.Err() == nil {
-		p.log.Warn("token was rejected and could not be refreshed", "reason", err)
+	if err := c.fetch(ctx); err != nil && ctx.Err() == nil {
+		c.log.Warn("token was rejected and could not be refreshed", "reason", err)
 	}
-	return p.current() != refused
+	return c.current() != refused
 }
 
 // fetch calls the source, unless another goroutine starts a fetch while this one is waiting.
-func (p *tokenCache) fetch(ctx context.Context) error {
-	before := p.fetches.Load()
+func (c *tokenCache) fetch(ctx context.Context) error {
+	before := c.fetches.Load()
 	select {
-	case p.fetching <- struct{}{}:
-		defer func() { <-p.fetching }()
+	case c.fetching <- struct{}{}:
+		defer func() { <-c.fetching }()
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if p.fetches.Load() != before {
+	if c.fetches.Load() != before {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, p.timeout)
+	ctx, cancel := context.WithTimeout(ctx, c.timeout)
 	defer cancel()
-	p.fetches.Add(1)
-	text, err := p.source(ctx)
+	c.fetches.Add(1)
+	text, err := c.source(ctx)
 	if err != nil {
 		return err
 	}
 	if strings.ContainsFunc(text, func(r rune) bool { return r <= ' ' || r > '~' }) {
 		return errors.New("token contains whitespace or other invalid characters")
 	}
-	if was := p.current(); was == nil || was.text != text {
-		p.token.Store(&secret{text})
+	if was := c.current(); was == nil || was.text != text {
+		c.token.Store(&secret{text})
 	}
 	return nil
 }
@@ -215,21 +215,21 @@ type authFailures int
 // immediate, and later ones back off exponentially. established is false if the call has never been accepted; a
 // repeated failure is then probably a misconfiguration and is returned to the caller. If ctx is done meanwhile, the
 // next attempt detects it.
-func (n *authFailures) shouldRetry(ctx context.Context, c *Client, e *Error, used *secret, established bool) bool {
+func (a *authFailures) shouldRetry(ctx context.Context, c *Client, e *Error, used *secret, established bool) bool {
 	p := c.tokens
 	if e.Code != CodeUnauthenticated || p == nil || p.source == nil {
 		return false
 	}
-	renewed, first := p.renew(ctx, used), *n == 0
-	*n++
+	renewed, first := p.renew(ctx, used), *a == 0
+	*a++
 	if renewed && first {
 		return true
 	}
 	if !established {
-		*n = 0
+		*a = 0
 		return false
 	}
-	d := min(minAuthBackoff<<min(*n-1, 6), maxAuthBackoff)
+	d := min(minAuthBackoff<<min(*a-1, 6), maxAuthBackoff)
 	p.log.Warn("token was rejected; waiting for a new one", "reason", e, "pause", d)
 	ctx, cancel := context.WithTimeout(ctx, d)
 	defer cancel()

@@ -136,8 +136,8 @@ func (c *Client) failure(ctx context.Context, addr string, kind callKind, err er
 // neverSent reports whether err means that a call was not sent because there was no connection.
 func neverSent(err error) bool {
 	st, _ := status.FromError(err)
-	return st.Code() == codes.Unavailable && strings.HasPrefix(st.Message(), unconnected)
+	return st.Code() == codes.Unavailable && strings.HasPrefix(st.Message(), connectionErrorPrefix)
 }
 
-// unconnected is the prefix of gRPC's message for a failed connection.
-const unconnected = "connection error"
+// connectionErrorPrefix is the prefix of gRPC's message for a failed connection.
+const connectionErrorPrefix = "connection error"

@@ -114,8 +114,9 @@ func (c *clusterStatusCmd) Run(a *app) error {
 	return nil
 }
 
-// weakest returns the Raft groups that limit the cluster's fault tolerance, because they tolerate the fewest failures.
-func weakest(s client.ClusterStatus) (groups []client.ClusterGroup) {
+// leastTolerantGroups returns the Raft groups that limit the cluster's fault tolerance, because they tolerate the
+// fewest failures.
+func leastTolerantGroups(s client.ClusterStatus) (groups []client.ClusterGroup) {
 	for _, g := range s.Groups {
 		if g.Tolerates == s.Tolerates {
 			groups = append(groups, g)
@@ -128,7 +129,7 @@ func weakest(s client.ClusterStatus) (groups []client.ClusterGroup) {
 // level with any nodes that prevent raising it.
 func clusterSummary(s client.ClusterStatus) []string {
 	lines := []string{"tolerates: " + toleranceText(s.Tolerates)}
-	if least := weakest(s); len(least) < len(s.Groups) {
+	if least := leastTolerantGroups(s); len(least) < len(s.Groups) {
 		for _, g := range least {
 			text := "  limited by " + groupText(g.Shard)
 			if g.Leader != "" {

@@ -69,7 +69,7 @@ func bashCompletion(root *kong.Node) string {
   for ((i = 1; i < COMP_CWORD; i++)); do
     next="${path:+$path }${COMP_WORDS[i]}"
     case "$next" in
-    ` + paths(root) + `) path=$next ;;
+    ` + commandPathsPattern(root) + `) path=$next ;;
     *) break ;;
     esac
   done
@@ -81,8 +81,8 @@ complete -o default -F _gesta gesta
 `
 }
 
-// paths returns all command paths as the pattern of a shell case statement.
-func paths(root *kong.Node) string {
+// commandPathsPattern returns all command paths as the pattern of a shell case statement.
+func commandPathsPattern(root *kong.Node) string {
 	var all []string
 	walk(root, nil, func(path []string, _ *kong.Node) {
 		if len(path) > 0 {

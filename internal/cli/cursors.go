@@ -129,10 +129,10 @@ func (c *cursorsDeleteCmd) Run(a *app) error {
 // cursorTracker advances a named cursor as a read progresses. The cursor is moved only after events have been printed,
 // so a crash repeats events instead of losing them. Readers that share a cursor never move it backward.
 type cursorTracker struct {
-	server *client.Client
-	name   string
-	at     string // last known position; empty if the cursor does not exist
-	moved  time.Time
+	server   *client.Client
+	name     string
+	at       string // last known position; empty if the cursor does not exist
+	lastMove time.Time
 }
 
 // cursorSaveInterval is how often the cursor is saved, which bounds the output that is repeated after a crash.
@@ -144,7 +144,7 @@ const (
 
 // openCursorTracker loads a cursor's position. The cursor need not exist yet.
 func openCursorTracker(a *app, server *client.Client, name string) (*cursorTracker, error) {
-	b := &cursorTracker{server: server, name: name, moved: time.Now()}
+	b := &cursorTracker{server: server, name: name, lastMove: time.Now()}
 	c, err := server.Cursor(a.ctx, name)
 	if err != nil && client.CodeOf(err) != client.CodeNotFound {
 		return nil, err
@@ -153,31 +153,31 @@ func openCursorTracker(a *app, server *client.Client, name string) (*cursorTrack
 	return b, nil
 }
 
-// due reports whether it is time to save the cursor. b may be nil.
-func (b *cursorTracker) due() bool { return b != nil && time.Since(b.moved) >= cursorSaveInterval }
+// due reports whether it is time to save the cursor. t may be nil.
+func (t *cursorTracker) due() bool { return t != nil && time.Since(t.lastMove) >= cursorSaveInterval }
 
-// move sets the cursor to a position, unless another reader has already moved it further. b may be nil.
-func (b *cursorTracker) move(a *app, to string) error {
-	if b == nil || to == "" || to == b.at {
+// move sets the cursor to a position, unless another reader has already moved it further. t may be nil.
+func (t *cursorTracker) move(a *app, to string) error {
+	if t == nil || to == "" || to == t.at {
 		return nil
 	}
-	b.moved = time.Now()
+	t.lastMove = time.Now()
 	// Ignore cancellation, so that the cursor covers the events printed before an interrupt.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(a.ctx), cursorSaveTimeout)
 	defer cancel()
 	for {
-		c, err := b.server.SetCursor(ctx, b.name, to, client.From(b.at))
+		c, err := t.server.SetCursor(ctx, t.name, to, client.From(t.at))
 		if client.CodeOf(err) != client.CodeConflict {
 			if err == nil {
-				b.at = c.Position
+				t.at = c.Position
 			}
 			return err
 		}
-		found, err := b.server.Cursor(ctx, b.name)
+		found, err := t.server.Cursor(ctx, t.name)
 		if err != nil && client.CodeOf(err) != client.CodeNotFound {
 			return err
 		}
-		if b.at = found.Position; atOrAfter(b.at, to) {
+		if t.at = found.Position; atOrAfter(t.at, to) {
 			return nil
 		}
 	}

@@ -144,13 +144,13 @@ func (d *devSession) watchLeaders(ctx context.Context) {
 
 // commandLoop executes commands from standard input until quit, the end of the input, or a signal.
 func (d *devSession) commandLoop() error {
-	typed := make(chan string)
+	input := make(chan string)
 	go func() {
-		defer close(typed)
+		defer close(input)
 		lines := bufio.NewScanner(d.In)
 		for lines.Scan() {
 			select {
-			case typed <- lines.Text():
+			case input <- lines.Text():
 			case <-d.ctx.Done():
 				return
 			}
@@ -162,10 +162,10 @@ func (d *devSession) commandLoop() error {
 		select {
 		case <-d.ctx.Done():
 			return nil
-		case line, more := <-typed:
+		case line, more := <-input:
 			d.promptConsumed()
 			if !more && !gotInput {
-				typed = nil // no input at all; run until a signal arrives
+				input = nil // no input at all; run until a signal arrives
 				continue
 			}
 			if gotInput = true; !more || strings.TrimSpace(line) == "quit" {

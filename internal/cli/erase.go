@@ -245,6 +245,7 @@ func (a *app) printErasures(o output, all []client.Erasure) error {
 	return l.end("", "")
 }
 
+// erasureColumns returns the columns of the table that lists erasures.
 func erasureColumns() []column {
 	return []column{{title: "stream", min: 16}, {title: "events", right: true}, {title: "since"}, {title: "state"}, {title: "files"}}
 }

@@ -30,42 +30,42 @@ func newEventPrinter(w World, o output, topics bool, spansShards func() bool) *e
 }
 
 // write prints an event that was read from the given shard.
-func (s *eventPrinter) write(e *client.Recorded, shard uint32) error {
-	if s.lines != nil {
-		return writeEvent(s.lines, e)
+func (p *eventPrinter) write(e *client.Recorded, shard uint32) error {
+	if p.lines != nil {
+		return writeEvent(p.lines, e)
 	}
-	if s.table.columns == nil {
-		s.shards = s.spansShards()
-		s.table.columns = s.columns()
+	if p.table.columns == nil {
+		p.shards = p.spansShards()
+		p.table.columns = p.columns()
 	}
 	var row []string
-	if s.shards {
+	if p.shards {
 		row = append(row, strconv.FormatUint(uint64(shard), 10))
 	}
 	row = append(row, number(e.Offset), number(e.Revision), timeText(e.RecordedTime), e.Type)
-	if s.topics {
+	if p.topics {
 		row = append(row, e.Topic)
 	}
-	return s.table.row(append(row, e.Key, dataText(&e.Event))...)
+	return p.table.row(append(row, e.Key, dataText(&e.Event))...)
 }
 
-func (s *eventPrinter) columns() []column {
+func (p *eventPrinter) columns() []column {
 	var columns []column
-	if s.shards {
+	if p.shards {
 		columns = append(columns, column{title: "shard", right: true})
 	}
 	columns = append(columns, column{title: "offset", right: true}, column{title: "revision", right: true}, column{title: "time"}, column{title: "type", min: 8})
-	if s.topics {
+	if p.topics {
 		columns = append(columns, column{title: "topic", min: 8})
 	}
 	return append(columns, column{title: "key", min: 12}, column{title: "data", min: 16})
 }
 
-func (s *eventPrinter) flush() error {
-	if s.lines != nil {
-		return s.lines.flush()
+func (p *eventPrinter) flush() error {
+	if p.lines != nil {
+		return p.lines.flush()
 	}
-	return s.table.flush()
+	return p.table.flush()
 }
 
 func number(n uint64) string { return strconv.FormatUint(n, 10) }

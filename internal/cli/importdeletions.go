@@ -16,6 +16,7 @@ type deletions struct {
 	keys map[uint64]struct{}
 }
 
+// newDeletions returns an empty set of deleted streams.
 func newDeletions() deletions {
 	return deletions{maphash.MakeSeed(), map[uint64]struct{}{}}
 }

@@ -77,33 +77,33 @@ const (
 )
 
 // run imports the whole input. The totals are accurate even if it returns an error.
-func (m *importer) run() (importTotals, error) {
-	m.total.Topic, m.defaultLimits = m.topic, limits.Default()
-	m.window, m.ahead, m.sent = newWindow(maxInFlight), make(chan parsedLine, lookahead), make(chan sentLine, maxInFlight)
-	m.progress, m.deleted = startProgress(m.app.World, "importing", "events"), newDeletions()
-	m.streams = newStreamCache(m.server, m.topic)
-	m.ctx, m.halt = context.WithCancelCause(m.app.ctx)
-	defer m.halt(nil)
+func (im *importer) run() (importTotals, error) {
+	im.total.Topic, im.defaultLimits = im.topic, limits.Default()
+	im.window, im.ahead, im.sent = newWindow(maxInFlight), make(chan parsedLine, lookahead), make(chan sentLine, maxInFlight)
+	im.progress, im.deleted = startProgress(im.app.World, "importing", "events"), newDeletions()
+	im.streams = newStreamCache(im.server, im.topic)
+	im.ctx, im.halt = context.WithCancelCause(im.app.ctx)
+	defer im.halt(nil)
 	var cancel context.CancelFunc
-	m.inFlightCtx, cancel = context.WithCancel(context.WithoutCancel(m.app.ctx))
+	im.inFlightCtx, cancel = context.WithCancel(context.WithoutCancel(im.app.ctx))
 	defer cancel()
-	release := context.AfterFunc(m.app.ctx, func() { time.AfterFunc(interruptGracePeriod, cancel) })
+	release := context.AfterFunc(im.app.ctx, func() { time.AfterFunc(interruptGracePeriod, cancel) })
 	defer release()
 
-	go m.watchStalls()
-	go m.read() // in its own goroutine, because reading a pipe may block forever
+	go im.watchStalls()
+	go im.read() // in its own goroutine, because reading a pipe may block forever
 	go func() {
-		if err := m.feed(); err != nil {
-			m.halt(err)
+		if err := im.feed(); err != nil {
+			im.halt(err)
 		}
-		close(m.sent)
+		close(im.sent)
 	}()
-	m.collect()
-	elapsed := m.progress.finish()
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.total.Seconds = elapsed.Seconds()
-	return m.total, context.Cause(m.ctx)
+	im.collect()
+	elapsed := im.progress.finish()
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	im.total.Seconds = elapsed.Seconds()
+	return im.total, context.Cause(im.ctx)
 }
 
 // stallNoticeDelay is how long the server must be unresponsive before the user is notified.
@@ -111,92 +111,92 @@ const stallNoticeDelay = 3 * time.Second
 
 // watchStalls prints one notice per outage while the import is blocked on a lookup. The client itself reports blocked
 // appends.
-func (m *importer) watchStalls() {
+func (im *importer) watchStalls() {
 	tick := time.NewTicker(stallNoticeDelay / 4)
 	defer tick.Stop()
 	var last int64
 	for since, notified := time.Now(), false; ; {
 		select {
 		case <-tick.C:
-		case <-m.ctx.Done():
+		case <-im.ctx.Done():
 			return
 		}
-		m.mu.Lock()
-		done := m.total.New + m.total.Known + m.total.Skipped
-		m.mu.Unlock()
-		switch waits := m.awaitingLookup.Load() && !m.window.busy(); {
+		im.mu.Lock()
+		done := im.total.New + im.total.Known + im.total.Skipped
+		im.mu.Unlock()
+		switch waits := im.awaitingLookup.Load() && !im.window.busy(); {
 		case !waits || done != last:
 			since, notified, last = time.Now(), false, done
 		case !notified && time.Since(since) >= stallNoticeDelay:
 			notified = true
-			m.app.noteAbove(m.progress, "gesta: the server is unavailable; waiting to resume the import")
+			im.app.noteAbove(im.progress, "gesta: the server is unavailable; waiting to resume the import")
 		}
 	}
 }
 
 // feed sends the parsed lines until the input ends or the import stops.
-func (m *importer) feed() error {
+func (im *importer) feed() error {
 	for {
 		select {
-		case l, more := <-m.ahead:
+		case l, more := <-im.ahead:
 			if !more || l.readErr != nil {
 				return l.readErr
 			}
-			if err := m.handleLine(&l); err != nil {
+			if err := im.handleLine(&l); err != nil {
 				return err
 			}
-		case <-m.ctx.Done():
+		case <-im.ctx.Done():
 			return nil
 		}
 	}
 }
 
 // handleLine sends one line's event, or handles its parse error.
-func (m *importer) handleLine(l *parsedLine) error {
-	m.count(func(t *importTotals) { t.Lines++ })
+func (im *importer) handleLine(l *parsedLine) error {
+	im.count(func(t *importTotals) { t.Lines++ })
 	if l.parseErr != nil {
-		return m.handleBadLine(l.number, l.parseErr)
+		return im.handleBadLine(l.number, l.parseErr)
 	}
 	// Send the first event, and any event that exceeds a default limit, with nothing else in flight. These are likely
 	// to be rejected, and later lines must then not be written.
-	alone := m.total.Lines == 1 || exceedsLimits(l.key, &l.event, &m.defaultLimits)
+	alone := im.total.Lines == 1 || exceedsLimits(l.key, &l.event, &im.defaultLimits)
 	if alone {
-		if err := m.window.idle(m.ctx); err != nil {
+		if err := im.window.waitIdle(im.ctx); err != nil {
 			return err
 		}
 	}
-	if err := m.send(l); err != nil || !alone {
+	if err := im.send(l); err != nil || !alone {
 		return err
 	}
-	return m.window.idle(m.ctx)
+	return im.window.waitIdle(im.ctx)
 }
 
 // parse extracts the event and key from a line. The line's revision and snapshot are kept only if the key is unchanged,
 // because they describe the original stream.
-func (m *importer) parse(text []byte, into *parsedLine) error {
-	r, err := m.event(text)
+func (im *importer) parse(text []byte, into *parsedLine) error {
+	r, err := im.event(text)
 	if err != nil {
-		return m.explainForeign(text, orInvalid(err))
+		return im.explainForeign(text, orInvalid(err))
 	}
 	if into.event = r.Event; r.ID == "" {
-		into.event.ID = m.source.lineID()
+		into.event.ID = im.source.lineID()
 	}
-	if into.key, err = m.key(r.Key, &into.event); err == nil && into.key == r.Key {
+	if into.key, err = im.key(r.Key, &into.event); err == nil && into.key == r.Key {
 		into.firstRevision, into.state = r.Revision, r.State
 	}
 	return err
 }
 
 // event decodes a line as a CloudEvent or, with --type, as a plain JSON payload.
-func (m *importer) event(text []byte) (eventwire.Recorded, error) {
-	if m.typ == "" {
+func (im *importer) event(text []byte) (eventwire.Recorded, error) {
+	if im.typ == "" {
 		return cloudevents.ParseRecorded(text)
 	}
 	data, err := jsondata.Parse(text)
 	if err != nil {
 		err = fmt.Errorf("the line %w", err)
 	}
-	return eventwire.Recorded{Event: client.Event{Type: m.typ, ContentType: jsondata.TypeJSON, Data: data}}, err
+	return eventwire.Recorded{Event: client.Event{Type: im.typ, ContentType: jsondata.TypeJSON, Data: data}}, err
 }
 
 // append builds the append for a line. It sets the first revision only for a new event; if the event was found, its
@@ -223,18 +223,18 @@ func exceedsLimits(key string, e *client.Event, l *limits.Limits) bool {
 }
 
 // send starts the append for a line, unless the import has stopped.
-func (m *importer) send(l *parsedLine) error {
-	expect, err := m.expectation(m.ctx, l)
+func (im *importer) send(l *parsedLine) error {
+	expect, err := im.expectation(im.ctx, l)
 	if err != nil {
 		return err
 	}
-	if err := m.window.enter(m.ctx); err != nil {
+	if err := im.window.acquire(im.ctx); err != nil {
 		return err
 	}
-	m.sending.Lock()
-	defer m.sending.Unlock()
-	if err := m.ctx.Err(); err != nil {
-		m.window.leave()
+	im.sending.Lock()
+	defer im.sending.Unlock()
+	if err := im.ctx.Err(); err != nil {
+		im.window.release()
 		return err
 	}
 	line := sentLine{number: l.number, fraction: l.fraction}
@@ -242,15 +242,15 @@ func (m *importer) send(l *parsedLine) error {
 	if known {
 		line.known = l.event.ID
 	}
-	options := m.options(m.deleted.observe(l.key, &l.event, known))
-	line.pending = m.server.Start(m.inFlightCtx, []client.Append{l.append(m.topic, expect)}, options...)
-	m.sent <- line
+	options := im.options(im.deleted.observe(l.key, &l.event, known))
+	line.pending = im.server.Start(im.inFlightCtx, []client.Append{l.append(im.topic, expect)}, options...)
+	im.sent <- line
 	return nil
 }
 
 // options returns the options for one append. recreate allows it to append to a deleted stream.
-func (m *importer) options(recreate bool) (options []client.AppendOption) {
-	if m.noCreate {
+func (im *importer) options(recreate bool) (options []client.AppendOption) {
+	if im.noCreate {
 		options = append(options, client.NoCreate())
 	}
 	if recreate {
@@ -260,32 +260,32 @@ func (m *importer) options(recreate bool) (options []client.AppendOption) {
 }
 
 // collect processes the results in order. If the import stops, it still waits for the in-flight appends.
-func (m *importer) collect() {
+func (im *importer) collect() {
 	for {
 		select {
-		case line, open := <-m.sent:
+		case line, open := <-im.sent:
 			if !open {
 				return
 			}
-			m.outcome(line)
-		case <-m.ctx.Done():
-			m.sending.Lock() // any later send sees that the import has stopped
-			defer m.sending.Unlock()
-			m.collectRest()
+			im.outcome(line)
+		case <-im.ctx.Done():
+			im.sending.Lock() // any later send sees that the import has stopped
+			defer im.sending.Unlock()
+			im.collectRest()
 			return
 		}
 	}
 }
 
 // collectRest processes the results of the appends that were in flight when the import stopped.
-func (m *importer) collectRest() {
+func (im *importer) collectRest() {
 	for {
 		select {
-		case line, open := <-m.sent:
+		case line, open := <-im.sent:
 			if !open {
 				return
 			}
-			m.outcome(line)
+			im.outcome(line)
 		default:
 			return
 		}
@@ -293,66 +293,66 @@ func (m *importer) collectRest() {
 }
 
 // outcome waits for the result of a line's append and counts it.
-func (m *importer) outcome(line sentLine) {
-	defer m.window.leave()
-	result, err := line.pending.Wait(m.inFlightCtx)
+func (im *importer) outcome(line sentLine) {
+	defer im.window.release()
+	result, err := line.pending.Wait(im.inFlightCtx)
 	if err != nil {
 		if client.CodeOf(err) == client.CodeConflict && line.known != "" {
 			err = contentMismatchError(line.known)
 		}
-		m.handleRejection(line.number, err)
+		im.handleRejection(line.number, err)
 		return
 	}
-	if !m.silent {
+	if !im.silent {
 		for _, topic := range result.CreatedTopics {
-			m.app.noteAbove(m.progress, "created topic %s", topic)
+			im.app.noteAbove(im.progress, "created topic %s", topic)
 		}
 	}
-	m.count(func(t *importTotals) {
+	im.count(func(t *importTotals) {
 		if result.Repeated {
 			t.Known++
 		} else {
 			t.New++
 		}
-		m.progress.set(t.New+t.Known, line.fraction)
+		im.progress.set(t.New+t.Known, line.fraction)
 	})
 }
 
 // handleRejection handles a failed append. An error that is specific to the event may be skipped, and any other error
 // stops the import. Only the first fatal error is reported, because later ones are its consequences.
-func (m *importer) handleRejection(number int, err error) {
+func (im *importer) handleRejection(number int, err error) {
 	switch code, _ := codeOf(err); code {
 	case errs.Invalid, errs.TooLarge, errs.Rejected, errs.Conflict, errs.Gone: // Gone means that the stream was deleted
-		err = m.handleBadLine(number, err)
+		err = im.handleBadLine(number, err)
 	default:
-		err = fmt.Errorf("line %d of %s: %w", number, m.source.name, err)
+		err = fmt.Errorf("line %d of %s: %w", number, im.source.name, err)
 	}
 	if err != nil {
-		m.halt(err)
+		im.halt(err)
 	}
 }
 
 // handleBadLine reports and skips an invalid line if --on-error is skip. Otherwise it returns the error that stops the
 // import.
-func (m *importer) handleBadLine(number int, err error) error {
-	if !m.skip {
-		err = fmt.Errorf("line %d of %s: %w", number, m.source.name, err)
+func (im *importer) handleBadLine(number int, err error) error {
+	if !im.skip {
+		err = fmt.Errorf("line %d of %s: %w", number, im.source.name, err)
 		if errors.As(err, new(hinted)) {
 			return err
 		}
 		return withHint(err, "fix the line and run the import again (already imported events are skipped), or pass --on-error skip")
 	}
-	m.count(func(t *importTotals) { t.Skipped++ })
+	im.count(func(t *importTotals) { t.Skipped++ })
 	code, message := codeOf(err)
-	m.app.noteAbove(m.progress, "line %d skipped: %s: %s", number, code, message)
+	im.app.noteAbove(im.progress, "line %d skipped: %s: %s", number, code, message)
 	return nil
 }
 
 // count updates the totals under the lock.
-func (m *importer) count(change func(*importTotals)) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	change(&m.total)
+func (im *importer) count(change func(*importTotals)) {
+	im.mu.Lock()
+	defer im.mu.Unlock()
+	change(&im.total)
 }
 
 // noteAbove is like note, but first clears the progress line.

@@ -43,51 +43,51 @@ const fromDebezium = `{specversion:"1.0",source:"/debezium/\(.source.table)",typ
 
 // explainForeign improves the error for a line that is not a CloudEvent, by naming its likely format and suggesting a
 // conversion. Other errors are returned unchanged.
-func (m *importer) explainForeign(text []byte, err error) error {
+func (im *importer) explainForeign(text []byte, err error) error {
 	var object map[string]json.RawMessage
 	switch {
 	case json.Unmarshal(text, &object) != nil:
-		return m.explainCSV(text, err)
-	case object["specversion"] != nil || m.typ != "":
+		return im.explainCSV(text, err)
+	case object["specversion"] != nil || im.typ != "":
 		return err
 	}
 	each := ""
-	if m.source.inArray {
+	if im.source.inArray {
 		each = ".[]|"
 	}
 	for _, f := range foreignFormats {
 		if f.matches(object) {
 			return withHint(errs.New(errs.Invalid, "missing specversion: the line is not a CloudEvent, but looks like an event from %s", f.name).With("field", "specversion"),
-				"convert the lines to CloudEvents, for example: "+m.jqPipeline(each+f.jq))
+				"convert the lines to CloudEvents, for example: "+im.jqPipeline(each+f.jq))
 		}
 	}
 	for name, value := range object {
 		if len(object) < 4 && startsArray(value) {
 			return withHint(errs.New(errs.Invalid, "missing specversion: the line is not a CloudEvent, but an object with an array in %q", name).With("field", "specversion"),
-				"extract the array: "+m.jqPipeline("."+jqName(name)+"[]"))
+				"extract the array: "+im.jqPipeline("."+jqName(name)+"[]"))
 		}
 	}
 	return withHint(err, "if the lines are plain JSON data, add --type TYPE to set the event type and --key-from data.FIELD to set the key")
 }
 
 // explainCSV suggests a conversion to JSON if the first line looks like a CSV header.
-func (m *importer) explainCSV(text []byte, err error) error {
+func (im *importer) explainCSV(text []byte, err error) error {
 	delimiter, limit := "", 0
 	for _, d := range []string{",", ";", "\t"} {
 		if n := bytes.Count(text, []byte(d)); n > limit {
 			delimiter, limit = d, n
 		}
 	}
-	if m.source.line > 1 || delimiter == "" || text[0] == '{' {
+	if im.source.line > 1 || delimiter == "" || text[0] == '{' {
 		return err
 	}
 	program := fmt.Sprintf(`import csv,json,sys; [print(json.dumps(r)) for r in csv.DictReader(open(sys.argv[1], encoding="utf-8-sig"), delimiter=%q)]`, delimiter)
 	name := "FILE"
-	if m.source.name != standardInput {
-		name = shellWord(m.source.name)
+	if im.source.name != standardInput {
+		name = shellWord(im.source.name)
 	}
 	return withHint(err, "if the file is CSV, convert its rows to JSON: python3 -c "+shellWord(program)+" "+name+
-		" | gesta import - --topic "+shellWord(m.topic)+" --type "+cmp.Or(m.typ, "TYPE")+" --key-from data.COLUMN")
+		" | gesta import - --topic "+shellWord(im.topic)+" --type "+cmp.Or(im.typ, "TYPE")+" --key-from data.COLUMN")
 }
 
 // matches reports whether object has all members that identify the format.
@@ -107,15 +107,15 @@ func jqName(name string) string {
 }
 
 // jqPipeline returns a shell command that converts the input with a jq program and imports the result.
-func (m *importer) jqPipeline(program string) string {
+func (im *importer) jqPipeline(program string) string {
 	command := "jq -c " + shellWord(program)
-	switch name := m.source.name; {
-	case m.source.zipped:
+	switch name := im.source.name; {
+	case im.source.zipped:
 		command = decompressCommand("gunzip -c", name) + " | " + command
 	case name == standardInput:
 		command = "… | " + command
 	default:
 		command += " " + shellWord(name)
 	}
-	return command + " | gesta import - --topic " + shellWord(m.topic)
+	return command + " | gesta import - --topic " + shellWord(im.topic)
 }

@@ -21,7 +21,7 @@ var errLongLine = errs.New(errs.TooLarge, "the line exceeds the fixed limit of 3
 // valueError is an error that affects only one value. Reading can continue after it.
 type valueError struct{ error }
 
-func (w valueError) Unwrap() error { return w.error }
+func (e valueError) Unwrap() error { return e.error }
 
 // inputLine is one line of input, without its line ending.
 type inputLine struct {

@@ -36,29 +36,29 @@ type lookupResult struct {
 }
 
 // read parses lines ahead of the sender and starts their lookups, until the input ends or the import stops.
-func (m *importer) read() {
-	defer close(m.ahead)
-	for m.ctx.Err() == nil {
-		text, err := m.source.next()
+func (im *importer) read() {
+	defer close(im.ahead)
+	for im.ctx.Err() == nil {
+		text, err := im.source.next()
 		if errors.Is(err, io.EOF) {
 			return
 		}
-		l := parsedLine{number: m.source.line, fraction: m.source.fraction()}
+		l := parsedLine{number: im.source.line, fraction: im.source.fraction()}
 		switch {
 		case err == nil:
-			l.parseErr = m.parse(text, &l)
+			l.parseErr = im.parse(text, &l)
 		case errors.As(err, new(valueError)):
 			l.parseErr = err
 		default:
 			l.readErr = err
 		}
-		if m.hadEvents && err == nil && l.parseErr == nil {
+		if im.hadEvents && err == nil && l.parseErr == nil {
 			l.lookup = make(chan lookupResult, 1)
-			go func() { l.lookup <- m.find(l.key, &l.event) }()
+			go func() { l.lookup <- im.find(l.key, &l.event) }()
 		}
 		select {
-		case m.ahead <- l:
-		case <-m.ctx.Done():
+		case im.ahead <- l:
+		case <-im.ctx.Done():
 		}
 		if l.readErr != nil {
 			return
@@ -66,36 +66,36 @@ func (m *importer) read() {
 	}
 }
 
-// find searches the event's whole stream for it. An append would detect a duplicate only within the deduplication
-// window.
-func (m *importer) find(key string, e *client.Event) lookupResult {
-	at := m.findIn(key, e)
-	if spelled, ok := m.legacyNumericKey(e); at.revision == 0 && at.err == nil && ok && spelled != key {
-		return m.findIn(spelled, e)
+// find searches the event's whole stream for it, because an append detects duplicates only within the deduplication
+// window. If it is not there, find also searches the stream that earlier versions would have imported it into.
+func (im *importer) find(key string, e *client.Event) lookupResult {
+	at := im.findIn(key, e)
+	if legacyKey, ok := im.legacyNumericKey(e); at.revision == 0 && at.err == nil && ok && legacyKey != key {
+		return im.findIn(legacyKey, e)
 	}
 	return at
 }
 
 // legacyNumericKey returns the key that earlier versions derived from a number in the payload. They used the number as
 // written, so 1001.0 and 1001 were different keys.
-func (m *importer) legacyNumericKey(e *client.Event) (string, bool) {
-	if m.keyPath == nil {
+func (im *importer) legacyNumericKey(e *client.Event) (string, bool) {
+	if im.keyPath == nil {
 		return "", false
 	}
-	value, err := valueAt(m.keyPath, e)
+	value, err := valueAt(im.keyPath, e)
 	return string(value), err == nil && value[0] != '"'
 }
 
 // findIn searches a stream for an event by ID and source. Events from different sources are distinct even if they have
 // the same ID.
-func (m *importer) findIn(key string, event *client.Event) lookupResult {
-	if revision, sure, err := m.streams.find(m.ctx, key, event); sure || err != nil {
+func (im *importer) findIn(key string, event *client.Event) lookupResult {
+	if revision, sure, err := im.streams.find(im.ctx, key, event); sure || err != nil {
 		return lookupResult{key: key, revision: revision, err: err}
 	}
-	e, err := m.first(key, client.ReadOptions{From: "id:" + event.ID})
+	e, err := im.first(key, client.ReadOptions{From: "id:" + event.ID})
 	if err == nil && e.Source != event.Source {
 		where := fmt.Sprintf("id == %q && source == %q", event.ID, event.Source)
-		e, err = m.first(key, client.ReadOptions{Types: []string{event.Type}, Where: where})
+		e, err = im.first(key, client.ReadOptions{Types: []string{event.Type}, Where: where})
 	}
 	switch {
 	case err == nil:
@@ -107,9 +107,9 @@ func (m *importer) findIn(key string, event *client.Event) lookupResult {
 }
 
 // first returns the first event of a stream that matches options, or io.EOF.
-func (m *importer) first(key string, options client.ReadOptions) (*client.Recorded, error) {
+func (im *importer) first(key string, options client.ReadOptions) (*client.Recorded, error) {
 	options.Limit = 1
-	r := m.server.Read(m.ctx, client.StreamScope(m.topic, key), options)
+	r := im.server.Read(im.ctx, client.StreamScope(im.topic, key), options)
 	defer r.Close()
 	return r.Next()
 }
@@ -117,12 +117,12 @@ func (m *importer) first(key string, options client.ReadOptions) (*client.Record
 // expectation returns the expected revision for a line's append. For an event that already exists, it is the revision
 // just before that event, which makes the server compare the two even outside the deduplication window. A new event is
 // appended at the end of its stream.
-func (m *importer) expectation(ctx context.Context, l *parsedLine) (client.Expect, error) {
+func (im *importer) expectation(ctx context.Context, l *parsedLine) (client.Expect, error) {
 	if l.lookup == nil {
 		return client.Any(), nil
 	}
-	m.awaitingLookup.Store(true)
-	defer m.awaitingLookup.Store(false)
+	im.awaitingLookup.Store(true)
+	defer im.awaitingLookup.Store(false)
 	select {
 	case at := <-l.lookup:
 		if at.revision > 0 {

@@ -188,7 +188,7 @@ func (i *journalImport) run(settings chiefofstate.Settings) error {
 	if err := i.from.CheckUnchanged(ctx); err != nil {
 		return err
 	}
-	sides := readSideImport{server: i.server, tags: settings.Tags, defined: defined, places: map[journal.Place]string{}}
+	sides := readSideImport{server: i.server, tags: settings.Tags, defined: defined, positions: map[journal.Place]string{}}
 	for _, side := range plan.ReadSides {
 		if err := sides.importOne(ctx, side); err != nil {
 			return fmt.Errorf("read side %s: %w", side.Name, err)

@@ -15,10 +15,10 @@ import (
 
 // readSideImport recreates a journal's read sides as subscriptions with equivalent checkpoints.
 type readSideImport struct {
-	server  *client.Client
-	tags    int
-	defined []readside.Definition
-	places  map[journal.Place]string // cache of positions in the Gesta log
+	server    *client.Client
+	tags      int
+	defined   []readside.Definition
+	positions map[journal.Place]string // cache of positions in the Gesta log
 }
 
 // importOne creates the subscription for a read side and restores its checkpoints. Its failure policy is suspended,
@@ -93,7 +93,7 @@ func (r *readSideImport) setCheckpoint(ctx context.Context, name string, tag uin
 // position returns the log position of an event. Results are cached, because read sides that are caught up share the
 // same positions.
 func (r *readSideImport) position(ctx context.Context, at journal.Place) (string, error) {
-	if known := r.places[at]; known != "" {
+	if known := r.positions[at]; known != "" {
 		return known, nil
 	}
 	e := r.server.Read(ctx, client.StreamScope(chiefofstate.Topic, at.Entity),
@@ -102,6 +102,6 @@ func (r *readSideImport) position(ctx context.Context, at journal.Place) (string
 	if _, err := e.Next(); err != nil {
 		return "", err
 	}
-	r.places[at] = e.Position()
-	return r.places[at], nil
+	r.positions[at] = e.Position()
+	return r.positions[at], nil
 }

@@ -58,6 +58,8 @@ func mergeViolations(all, more []client.SchemaViolation) []client.SchemaViolatio
 	return all
 }
 
+// print lists the violations, most frequent first, and returns an Invalid error if there are any. events is the number
+// of events that were checked.
 func (c *schemasCheckCmd) print(a *app, events uint64, violations []client.SchemaViolation) error {
 	if len(violations) == 0 {
 		a.note("checked %s: no schema violations", count(events, "event"))

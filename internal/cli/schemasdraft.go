@@ -238,8 +238,8 @@ func indexSchemas(declared []client.Resource, topic string) existingSchemas {
 
 // name returns the name of an event type's schema. For a new schema it generates an unused name, for example
 // order-placed for OrderPlaced.
-func (t existingSchemas) name(topic, typ string) string {
-	if name := t.ofType[typ]; name != "" {
+func (s existingSchemas) name(topic, typ string) string {
+	if name := s.ofType[typ]; name != "" {
 		return name
 	}
 	var b strings.Builder
@@ -257,12 +257,12 @@ func (t existingSchemas) name(topic, typ string) string {
 		}
 	}
 	name := b.String()[:min(b.Len(), 100)]
-	for n, first := 2, name; t.names[name]; n++ {
-		if name = topic + "-" + first; t.names[name] {
+	for n, first := 2, name; s.names[name]; n++ {
+		if name = topic + "-" + first; s.names[name] {
 			name = fmt.Sprintf("%s-%d", first, n)
 		}
 	}
-	t.names[name] = true
+	s.names[name] = true
 	return name
 }
 

@@ -62,14 +62,14 @@ type payloadJSON struct {
 	Base64      []byte          `json:"data_base64,omitempty"`
 }
 
-// with returns a copy of v that contains data.
-func (v payloadJSON) with(data []byte) *payloadJSON {
+// with returns a copy of p that contains data.
+func (p payloadJSON) with(data []byte) *payloadJSON {
 	if json.Valid(data) {
-		v.Data = data
+		p.Data = data
 	} else {
-		v.Base64 = data
+		p.Base64 = data
 	}
-	return &v
+	return &p
 }
 
 func (c *sendCmd) Run(a *app) error {

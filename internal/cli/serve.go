@@ -115,7 +115,7 @@ func (c *serveCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	return a.serve(config, config.NewLogger(a.Err), a.greeting(&config)...)
+	return a.serve(config, config.NewLogger(a.Err), a.bannerOptions(&config)...)
 }
 
 // load loads the server configuration. defaults overrides the built-in defaults.

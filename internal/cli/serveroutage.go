@@ -40,18 +40,18 @@ type outageTimer struct {
 }
 
 // begin starts the timer, unless an outage is already in progress. why becomes part of the timeout error.
-func (p *outageTimer) begin(why string) {
-	if p.timer == nil {
-		p.timer = time.AfterFunc(p.timeout, func() {
-			p.cancel(errs.New(errs.Unavailable, "timed out after %v (--timeout): %s", p.timeout, why))
+func (t *outageTimer) begin(why string) {
+	if t.timer == nil {
+		t.timer = time.AfterFunc(t.timeout, func() {
+			t.cancel(errs.New(errs.Unavailable, "timed out after %v (--timeout): %s", t.timeout, why))
 		})
 	}
 }
 
 // end stops the timer because the server has responded.
-func (p *outageTimer) end() {
-	if p.timer != nil {
-		p.timer.Stop()
-		p.timer = nil
+func (t *outageTimer) end() {
+	if t.timer != nil {
+		t.timer.Stop()
+		t.timer = nil
 	}
 }

@@ -23,11 +23,11 @@ func TestCheckArgOrder(t *testing.T) {
 
 // The welcome message has commands that work when copied.
 func TestWelcome(t *testing.T) {
-	usual := welcome("gesta", &node.Config{Data: "./gesta-data"}, "127.0.0.1:7070", "127.0.0.1:7080")
+	usual := bannerText("gesta", &node.Config{Data: "./gesta-data"}, "127.0.0.1:7070", "127.0.0.1:7080")
 	if !strings.Contains(usual, "\n  gesta read orders\n") || !strings.Contains(usual, "http://127.0.0.1:7080/docs") || strings.Count(usual, "\n") != 8 {
 		t.Error(usual)
 	}
-	other := welcome("bin/gesta", &node.Config{Data: "my data", TLSCert: "cert.pem", InitialAccess: "closed"}, "[::]:7070", "[::]:80")
+	other := bannerText("bin/gesta", &node.Config{Data: "my data", TLSCert: "cert.pem", InitialAccess: "closed"}, "[::]:7070", "[::]:80")
 	if !strings.Contains(other, "\n  bin/gesta read orders --tls-ca cert.pem --token-file 'my data/admin.token'\n") || !strings.Contains(other, "https://127.0.0.1:80/docs") {
 		t.Error(other)
 	}

@@ -32,11 +32,11 @@ func (c *whoamiCmd) Run(a *app) error {
 	}
 	if err := a.printDetails(c.output,
 		"subject", cmp.Or(me.Subject, "anonymous"),
-		"groups", listed(me.Groups),
+		"groups", joinOrDash(me.Groups),
 		"credentials", cmp.Or(me.By, "-"),
 		"expires", until,
-		"rules", listed(me.Rules),
-		"permissions", allowed(me)); err != nil {
+		"rules", joinOrDash(me.Rules),
+		"permissions", describeActions(me)); err != nil {
 		return err
 	}
 	if me.Problem != "" {
@@ -45,11 +45,11 @@ func (c *whoamiCmd) Run(a *app) error {
 	return nil
 }
 
-// listed joins names with commas, and returns a dash for an empty list.
-func listed(all []string) string { return cmp.Or(strings.Join(all, ", "), "-") }
+// joinOrDash joins names with commas, and returns a dash for an empty list.
+func joinOrDash(all []string) string { return cmp.Or(strings.Join(all, ", "), "-") }
 
-// allowed describes the actions that the caller may perform.
-func allowed(me client.Self) string {
+// describeActions describes the actions that the caller may perform.
+func describeActions(me client.Self) string {
 	if !me.Closed {
 		return "everything (permissive mode); in enforced mode: " + cmp.Or(strings.Join(me.Actions, ", "), "nothing")
 	}

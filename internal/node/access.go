@@ -150,9 +150,9 @@ func (n *Node) checkExternalAccess(caller gateway.Caller) error {
 // isTrusted reports whether the caller is an admin. It repeats the gateway's check, because access control may have
 // been enabled since then.
 func (n *Node) isTrusted(caller gateway.Caller) bool {
-	closed, one := n.authorizer.Policy().Closed, identityOf(caller)
-	if (closed || one != nil && one.Subject != "") && n.authorizer.Admits(one, authz.Admin, nil) {
+	enforced, identity := n.authorizer.Policy().Closed, identityOf(caller)
+	if (enforced || identity != nil && identity.Subject != "") && n.authorizer.Admits(identity, authz.Admin, nil) {
 		return true
 	}
-	return !closed && n.adminAuth.checkExternal(caller) == nil
+	return !enforced && n.adminAuth.checkExternal(caller) == nil
 }

@@ -24,55 +24,55 @@ type nodeCertificate struct {
 }
 
 // presented returns this node's client-facing certificate, followed by its peer certificate.
-func (s *certificates) presented() [2]nodeCertificate {
+func (cs *certificates) presented() [2]nodeCertificate {
 	all := [2]nodeCertificate{{audience: "clients", setting: "tls.cert"}, {audience: "nodes", setting: "tls.cert"}}
-	if s == nil {
+	if cs == nil {
 		return all
 	}
-	if s.config.Cluster.PeerCert != "" {
+	if cs.config.Cluster.PeerCert != "" {
 		all[1].setting = "tls.peer_cert"
 	}
-	k := s.current()
+	k := cs.current()
 	all[0].leaf, all[1].leaf = k.serverCert.Leaf, k.peerCert.Leaf
 	return all
 }
 
 // expiryWarnings returns a warning for each certificate that has expired or expires soon.
-func (s *certificates) expiryWarnings() (notes []string) {
-	all := s.presented()
+func (cs *certificates) expiryWarnings() (notes []string) {
+	all := cs.presented()
 	for i, c := range all {
 		if c.leaf == nil || i == 1 && c.setting == all[0].setting && all[0].leaf != nil {
 			continue
 		}
 		end := c.leaf.NotAfter.UTC().Format(time.RFC3339)
-		switch ended, soon := s.expiryState(c.leaf); {
+		switch ended, soon := cs.expiryState(c.leaf); {
 		case ended:
 			notes = append(notes, fmt.Sprintf("the certificate in %s expired at %s and %s reject it; replace the file (no restart is needed)", c.setting, end, c.audience))
 		case soon:
 			notes = append(notes, fmt.Sprintf("the certificate in %s expires at %s; replace the file (no restart is needed)", c.setting, end))
 		}
 	}
-	return append(notes, s.caExpiryWarning(all[1].setting)...)
+	return append(notes, cs.caExpiryWarning(all[1].setting)...)
 }
 
 // expiryState reports whether c has expired or expires soon. The warning period is at most a quarter of the lifetime,
 // because short-lived certificates are renewed automatically.
-func (s *certificates) expiryState(c *x509.Certificate) (ended, soon bool) {
-	left := c.NotAfter.Sub(s.clock.Now())
+func (cs *certificates) expiryState(c *x509.Certificate) (ended, soon bool) {
+	left := c.NotAfter.Sub(cs.clock.Now())
 	return left <= 0, left <= min(expiryWarningPeriod, c.NotAfter.Sub(c.NotBefore)/4)
 }
 
 // caExpiryWarning returns a warning if the CA that signed the peer certificate has expired or expires soon. Its expiry
 // invalidates every certificate that it signed.
-func (s *certificates) caExpiryWarning(setting string) []string {
-	if s == nil {
+func (cs *certificates) caExpiryWarning(setting string) []string {
+	if cs == nil {
 		return nil
 	}
-	signer := s.current().signer
+	signer := cs.current().signer
 	if signer == nil {
 		return nil
 	}
-	if ended, soon := s.expiryState(signer); ended || soon {
+	if ended, soon := cs.expiryState(signer); ended || soon {
 		return []string{fmt.Sprintf("the CA in tls.peer_ca that signed %s expires at %s, after which nodes reject every certificate that it signed; "+
 			"add a new CA to the file on every node, then install certificates signed by the new CA", setting, signer.NotAfter.UTC().Format(time.RFC3339))}
 	}
@@ -96,8 +96,8 @@ func signerOf(leaf *x509.Certificate, authorities string) (signer *x509.Certific
 
 // peerCertExpired returns an explanation if other nodes reject this one because its peer certificate has expired, and
 // "" otherwise.
-func (s *certificates) peerCertExpired() string {
-	if c := s.presented()[1]; c.leaf != nil && !s.clock.Now().Before(c.leaf.NotAfter) {
+func (cs *certificates) peerCertExpired() string {
+	if c := cs.presented()[1]; c.leaf != nil && !cs.clock.Now().Before(c.leaf.NotAfter) {
 		return "this node's peer certificate (" + c.setting + ") expired at " + c.leaf.NotAfter.UTC().Format(time.RFC3339) +
 			", so it cannot connect to other nodes; replace the file (no restart is needed)"
 	}
@@ -105,13 +105,13 @@ func (s *certificates) peerCertExpired() string {
 }
 
 // logExpiryWarnings logs the expiry warnings, at most once per expiryWarningInterval.
-func (s *certificates) logExpiryWarnings(log *slog.Logger) {
-	if s == nil {
+func (cs *certificates) logExpiryWarnings(log *slog.Logger) {
+	if cs == nil {
 		return
 	}
-	now := s.clock.Now()
-	if notes := s.expiryWarnings(); len(notes) > 0 && (s.lastWarning.IsZero() || now.Sub(s.lastWarning) >= expiryWarningInterval) {
-		s.lastWarning = now
+	now := cs.clock.Now()
+	if notes := cs.expiryWarnings(); len(notes) > 0 && (cs.lastWarning.IsZero() || now.Sub(cs.lastWarning) >= expiryWarningInterval) {
+		cs.lastWarning = now
 		for _, note := range notes {
 			log.Warn("certificate needs renewal", "reason", note)
 		}

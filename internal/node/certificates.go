@@ -58,54 +58,54 @@ func openCertificates(c *Config, on clock.Clock, log *slog.Logger) (*certificate
 }
 
 // current returns the TLS material for a new connection, reloading it first if necessary.
-func (s *certificates) current() tlsMaterial {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if now := s.clock.Now(); now.Sub(s.lastCheck).Abs() >= reloadCheckInterval {
-		s.lastCheck = now
-		s.reload()
-		s.expirePreviousCAs(now)
+func (cs *certificates) current() tlsMaterial {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	if now := cs.clock.Now(); now.Sub(cs.lastCheck).Abs() >= reloadCheckInterval {
+		cs.lastCheck = now
+		cs.reload()
+		cs.expirePreviousCAs(now)
 	}
-	return s.keys
+	return cs.keys
 }
 
 // reload reads the files again if they have changed. An unusable file may be partially written, so the error is logged
 // once and the file is retried when it next changes.
-func (s *certificates) reload() {
-	files := s.config.tlsFilesFingerprint() // taken before reading, so that a concurrent change is detected next time
-	if files == s.fingerprint {
+func (cs *certificates) reload() {
+	files := cs.config.tlsFilesFingerprint() // taken before reading, so that a concurrent change is detected next time
+	if files == cs.fingerprint {
 		return
 	}
-	s.fingerprint = files
-	fresh, err := s.config.readKeys()
+	cs.fingerprint = files
+	fresh, err := cs.config.readKeys()
 	if err != nil {
-		s.log.Error("failed to reload the changed certificate files; continuing with the previous certificate", "error", err)
+		cs.log.Error("failed to reload the changed certificate files; continuing with the previous certificate", "error", err)
 		return
 	}
-	if was := s.keys.peerCAPEM; fresh.peerCAPEM != was && was != "" && fresh.peerCAs != nil {
+	if was := cs.keys.peerCAPEM; fresh.peerCAPEM != was && was != "" && fresh.peerCAs != nil {
 		fresh.peerCAs.AppendCertsFromPEM([]byte(was))
-		s.graceUntil = s.clock.Now().Add(caGracePeriod)
-		s.log.Info("peer CA certificates changed; the previous CAs remain trusted temporarily", "until", s.graceUntil)
-	} else if !s.graceUntil.IsZero() {
-		fresh.peerCAs = s.keys.peerCAs
+		cs.graceUntil = cs.clock.Now().Add(caGracePeriod)
+		cs.log.Info("peer CA certificates changed; the previous CAs remain trusted temporarily", "until", cs.graceUntil)
+	} else if !cs.graceUntil.IsZero() {
+		fresh.peerCAs = cs.keys.peerCAs
 	}
-	s.keys = fresh
-	s.log.Info("reloaded TLS certificates", "valid_until", fresh.earliestExpiry())
+	cs.keys = fresh
+	cs.log.Info("reloaded TLS certificates", "valid_until", fresh.earliestExpiry())
 }
 
 // expirePreviousCAs stops trusting the previous peer CAs once their grace period has ended.
-func (s *certificates) expirePreviousCAs(now time.Time) {
-	if s.graceUntil.IsZero() || now.Before(s.graceUntil) {
+func (cs *certificates) expirePreviousCAs(now time.Time) {
+	if cs.graceUntil.IsZero() || now.Before(cs.graceUntil) {
 		return
 	}
-	s.graceUntil = time.Time{}
-	s.keys.peerCAs = x509.NewCertPool()
-	s.keys.peerCAs.AppendCertsFromPEM([]byte(s.keys.peerCAPEM))
+	cs.graceUntil = time.Time{}
+	cs.keys.peerCAs = x509.NewCertPool()
+	cs.keys.peerCAs.AppendCertsFromPEM([]byte(cs.keys.peerCAPEM))
 }
 
 // earliestExpiry returns the time at which the first of the certificates expires.
-func (k *tlsMaterial) earliestExpiry() (first time.Time) {
-	for _, pair := range []tls.Certificate{k.serverCert, k.peerCert} {
+func (m *tlsMaterial) earliestExpiry() (first time.Time) {
+	for _, pair := range []tls.Certificate{m.serverCert, m.peerCert} {
 		if leaf := pair.Leaf; leaf != nil && (first.IsZero() || leaf.NotAfter.Before(first)) {
 			first = leaf.NotAfter
 		}
@@ -115,20 +115,20 @@ func (k *tlsMaterial) earliestExpiry() (first time.Time) {
 
 // server returns the TLS configuration for client-facing listeners, or nil if there is no certificate. If requestCert
 // is true, clients are asked for an optional certificate; those without one can still send a token.
-func (s *certificates) server(requestCert bool) *tls.Config {
-	if s == nil || s.config.TLSCert == "" {
+func (cs *certificates) server(requestCert bool) *tls.Config {
+	if cs == nil || cs.config.TLSCert == "" {
 		return nil
 	}
 	c := &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) {
-		pair := s.current().serverCert
+		pair := cs.current().serverCert
 		return &pair, nil
 	}}
-	if requestCert && s.keys.clientCAs != nil {
+	if requestCert && cs.keys.clientCAs != nil {
 		asking := c.Clone()
 		asking.NextProtos, asking.ClientAuth = []string{"h2", "http/1.1"}, tls.VerifyClientCertIfGiven
 		c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
 			now := asking.Clone()
-			now.ClientCAs = s.current().clientCAs
+			now.ClientCAs = cs.current().clientCAs
 			return now, nil
 		}
 	}
@@ -137,12 +137,12 @@ func (s *certificates) server(requestCert bool) *tls.Config {
 
 // peers returns a function that supplies the mutual TLS configuration for each peer connection. It returns nil if no
 // peer CA is configured.
-func (s *certificates) peers() func() *tls.Config {
-	if s == nil || s.keys.peerCAs == nil {
+func (cs *certificates) peers() func() *tls.Config {
+	if cs == nil || cs.keys.peerCAs == nil {
 		return nil
 	}
 	return func() *tls.Config {
-		k := s.current()
+		k := cs.current()
 		return &tls.Config{Certificates: []tls.Certificate{k.peerCert}, RootCAs: k.peerCAs, ClientCAs: k.peerCAs}
 	}
 }

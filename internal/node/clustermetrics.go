@@ -19,9 +19,9 @@ import (
 // cluster has few nodes.
 type clusterMetrics struct {
 	sent, sentBytes, received, receivedBytes, dropped, lost *prometheus.CounterVec
-	refused, forwarded, elections                           *prometheus.CounterVec
+	rejected, forwarded, elections                          *prometheus.CounterVec
 	forwardedBytes, fetched, served                         prometheus.Counter
-	repaired, damaged                                       prometheus.Counter
+	repaired, corrupt                                       prometheus.Counter
 	roundTrip                                               prometheus.Histogram
 
 	links sync.Map // linkKey to *linkCounters; avoids a label lookup per frame
@@ -45,16 +45,16 @@ func (m *metrics) clusterMetrics() {
 	c.receivedBytes = m.counterVec("gesta_peer_received_bytes_total", "Bytes of messages received from a peer.", "node", "class")
 	c.dropped = m.counterVec("gesta_peer_messages_dropped_total", "Messages dropped because the send queue was full or the peer was disconnected. Raft retransmits them.", "node", "class")
 	c.lost = m.counterVec("gesta_peer_connections_lost_total", "Established peer connections that were lost.", "node", "class")
-	c.refused = m.counterVec("gesta_peer_refused_total", "Peer connections rejected, by reason: wrong cluster (cluster), wrong replica (addressee), duplicate node ID (node), incompatible release (protocol, feature), certificate that matches no member's host in enforced mode (certificate), or not a member (admission).", "reason")
+	c.rejected = m.counterVec("gesta_peer_refused_total", "Peer connections rejected, by reason: wrong cluster (cluster), wrong replica (addressee), duplicate node ID (node), incompatible release (protocol, feature), certificate that matches no member's host in enforced mode (certificate), or not a member (admission).", "reason")
 	c.forwarded = m.counterVec("gesta_forwarded_total", "Appends forwarded to the shard leader, by result: ok or an error code.", "code")
 	c.forwardedBytes = m.counter("gesta_forwarded_bytes_total", "Bytes of appends forwarded to the shard leader.")
 	c.roundTrip = m.histogram("gesta_peer_round_trip_seconds", "Round-trip time of pings to peers, in seconds.", latencyBuckets)
 	c.fetched = m.counter("gesta_catch_up_fetched_bytes_total", "Segment bytes fetched from peers for catch-up or repair.")
 	c.served = m.counter("gesta_catch_up_served_bytes_total", "Segment bytes sent to peers.")
 	c.repaired = m.counter("gesta_scrub_repaired_total", "Corrupt segments repaired from another replica.")
-	c.damaged = m.counter("gesta_scrub_damaged_total", "Times that the scrubber (the background checksum scan) found corruption that no replica could repair. The same corruption is counted again on every scan.")
+	c.corrupt = m.counter("gesta_scrub_damaged_total", "Times that the scrubber (the background checksum scan) found corruption that no replica could repair. The same corruption is counted again on every scan.")
 	for _, reason := range []string{"cluster", "addressee", "node", "protocol", "feature", "certificate", "admission"} {
-		c.refused.WithLabelValues(reason)
+		c.rejected.WithLabelValues(reason)
 	}
 	c.forwarded.WithLabelValues("ok")
 	for _, row := range errs.Table() {
@@ -74,8 +74,8 @@ func (c *clusterMetrics) link(replica uint64, class transport.Class, name func(u
 	if !known {
 		node = "unknown"
 	}
-	of := func(v *prometheus.CounterVec) prometheus.Counter { return v.WithLabelValues(node, class.String()) }
-	w := &linkCounters{of(c.sent), of(c.sentBytes), of(c.received), of(c.receivedBytes), of(c.dropped), of(c.lost)}
+	counter := func(v *prometheus.CounterVec) prometheus.Counter { return v.WithLabelValues(node, class.String()) }
+	w := &linkCounters{counter(c.sent), counter(c.sentBytes), counter(c.received), counter(c.receivedBytes), counter(c.dropped), counter(c.lost)}
 	if known {
 		c.links.Store(key, w)
 	}
@@ -100,7 +100,7 @@ func (m *metrics) peerListener(name func(uint64) string) *transport.Listener {
 		Dropped: func(to uint64, class transport.Class, messages int) {
 			c.link(to, class, name).dropped.Add(float64(messages))
 		},
-		Refused:   func(reason string) { c.refused.WithLabelValues(reason).Inc() },
+		Refused:   func(reason string) { c.rejected.WithLabelValues(reason).Inc() },
 		RoundTrip: func(_ uint64, took time.Duration) { c.roundTrip.Observe(took.Seconds()) },
 		Forwarded: func(_ uint64, bytes int, err error) {
 			code := "ok"
@@ -120,7 +120,7 @@ func (m *metrics) clusterListener() *cluster.Listener {
 	return &cluster.Listener{
 		Elected:  func(group uint32, terms uint64) { c.elections.WithLabelValues(shardLabel(group)).Add(float64(terms)) },
 		Repaired: func(uint32) { c.repaired.Inc() },
-		Damaged:  func(uint32) { c.damaged.Inc() },
+		Damaged:  func(uint32) { c.corrupt.Inc() },
 		Poisoned: func(error) { m.poisoned.Set(1) },
 	}
 }

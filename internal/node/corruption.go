@@ -22,25 +22,25 @@ type corruptionLog struct {
 	seen map[string]bool
 }
 
-func (d *corruptionLog) report(err error) {
+func (l *corruptionLog) report(err error) {
 	e := errs.As(err)
-	if !d.markSeen(e.Details["file"] + ":" + e.Details["offset"]) {
+	if !l.markSeen(e.Details["file"] + ":" + e.Details["offset"]) {
 		return
 	}
-	d.count.Inc()
-	d.log.Error("detected log corruption; corrupt data is not served and intact data remains available. Run gesta check for a full report and restore the file from a backup",
+	l.count.Inc()
+	l.log.Error("detected log corruption; corrupt data is not served and intact data remains available. Run gesta check for a full report and restore the file from a backup",
 		"file", e.Details["file"], "offset", e.Details["offset"], "error", err)
 }
 
-func (d *corruptionLog) markSeen(place string) bool {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.seen[place] || len(d.seen) == maxCorruptLocations {
+func (l *corruptionLog) markSeen(place string) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.seen[place] || len(l.seen) == maxCorruptLocations {
 		return false
 	}
-	if d.seen == nil {
-		d.seen = map[string]bool{}
+	if l.seen == nil {
+		l.seen = map[string]bool{}
 	}
-	d.seen[place] = true
+	l.seen[place] = true
 	return true
 }

@@ -91,10 +91,11 @@ func checkDataDir(fsys vfs.FS, dir string) error {
 	return nil
 }
 
+// abbreviateList joins the first few names with commas, and replaces the rest with an ellipsis.
 func abbreviateList(names []string) string {
-	const most = 3
-	if len(names) > most {
-		return strings.Join(names[:most], ", ") + ", …"
+	const maxShown = 3
+	if len(names) > maxShown {
+		return strings.Join(names[:maxShown], ", ") + ", …"
 	}
 	return strings.Join(names, ", ")
 }
@@ -109,56 +110,56 @@ func lockFailed(dir string, err error) error {
 	return errs.New(errs.Unavailable, "data directory %s is in use by another process; stop that process or use another directory", dir).With("file", filepath.Join(dir, lockName))
 }
 
-func (f *dataDir) loadOrCreateIdentity(nodeID string) error {
-	i, err := readIdentity(f.fs, f.dir)
+func (d *dataDir) loadOrCreateIdentity(nodeID string) error {
+	i, err := readIdentity(d.fs, d.dir)
 	switch {
 	case err == nil && (nodeID == "" || nodeID == i.NodeID):
-		f.identity = i
+		d.identity = i
 		return nil
 	case err == nil && !i.unused():
-		return invalidSetting("node_id", "is %s, but data directory %s belongs to node %s; a node ID cannot change after the node has joined a cluster", nodeID, f.dir, i.NodeID)
+		return invalidSetting("node_id", "is %s, but data directory %s belongs to node %s; a node ID cannot change after the node has joined a cluster", nodeID, d.dir, i.NodeID)
 	case err != nil && !isNotExist(err):
 		return err
 	}
-	f.identity, f.fresh = newIdentity(nodeID), true
-	if err := WriteIdentity(f.fs, f.dir, f.identity); err != nil {
-		return fmt.Errorf("create %s: %w", filepath.Join(f.dir, identityName), err)
+	d.identity, d.fresh = newIdentity(nodeID), true
+	if err := WriteIdentity(d.fs, d.dir, d.identity); err != nil {
+		return fmt.Errorf("create %s: %w", filepath.Join(d.dir, identityName), err)
 	}
 	return nil
 }
 
 // currentIdentity returns a copy of the node's identity.
-func (f *dataDir) currentIdentity() Identity {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return f.identity
+func (d *dataDir) currentIdentity() Identity {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.identity
 }
 
 // setCluster durably records the cluster to which the directory belongs. closed is true if this node bootstrapped the
 // cluster in enforced mode.
-func (f *dataDir) setCluster(id string, founders []cluster.Founder, closed bool) error {
-	return f.updateIdentity(func(i *Identity) { i.ClusterID, i.Founders, i.Closed = id, founders, closed })
+func (d *dataDir) setCluster(id string, founders []cluster.Founder, closed bool) error {
+	return d.updateIdentity(func(i *Identity) { i.ClusterID, i.Founders, i.Closed = id, founders, closed })
 }
 
 // addGroup durably records that the directory has a replica of a Raft group.
-func (f *dataDir) addGroup(group uint32) error {
-	return f.updateIdentity(func(i *Identity) { i.Groups = append(slices.Clone(i.Groups), group) })
+func (d *dataDir) addGroup(group uint32) error {
+	return d.updateIdentity(func(i *Identity) { i.Groups = append(slices.Clone(i.Groups), group) })
 }
 
-func (f *dataDir) updateIdentity(change func(*Identity)) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	i := f.identity
+func (d *dataDir) updateIdentity(change func(*Identity)) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	i := d.identity
 	change(&i)
-	if err := WriteIdentity(f.fs, f.dir, i); err != nil {
+	if err := WriteIdentity(d.fs, d.dir, i); err != nil {
 		return err
 	}
-	f.identity = i
+	d.identity = i
 	return nil
 }
 
-func (f *dataDir) path(parts ...string) string {
-	return filepath.Join(append([]string{f.dir}, parts...)...)
+func (d *dataDir) path(parts ...string) string {
+	return filepath.Join(append([]string{d.dir}, parts...)...)
 }
 
-func (f *dataDir) close() error { return f.lock.Close() }
+func (d *dataDir) close() error { return d.lock.Close() }

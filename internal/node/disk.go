@@ -58,48 +58,48 @@ type diskMonitor struct {
 
 // poll checks free space once. To avoid flapping, appends resume only when free space exceeds the minimum by one
 // sixteenth.
-func (w *diskMonitor) poll() {
-	free, err := w.fs.Free(w.dir)
+func (m *diskMonitor) poll() {
+	free, err := m.fs.Free(m.dir)
 	if err != nil {
-		if !w.failed {
-			w.log.Warn("cannot determine free disk space; appends are accepted until the disk is full", "error", err)
+		if !m.failed {
+			m.log.Warn("cannot determine free disk space; appends are accepted until the disk is full", "error", err)
 		}
-		w.failed = true
+		m.failed = true
 		return
 	}
-	w.failed = false
-	d := gateway.Disk{Free: free, Floor: w.minFree}
-	w.last.Store(&d)
-	w.gate.SetDisk(d)
+	m.failed = false
+	d := gateway.Disk{Free: free, Floor: m.minFree}
+	m.last.Store(&d)
+	m.gate.SetDisk(d)
 	switch {
-	case free < w.minFree:
-		w.rejectAppends(free)
-	case w.below && free >= w.minFree+w.minFree/16:
-		w.below = false
-		w.setLowSpace(nil)
-		w.log.Info("free disk space recovered; accepting appends again", "free", roughSize(free))
+	case free < m.minFree:
+		m.rejectAppends(free)
+	case m.below && free >= m.minFree+m.minFree/16:
+		m.below = false
+		m.setLowSpace(nil)
+		m.log.Info("free disk space recovered; accepting appends again", "free", roughSize(free))
 	}
 }
 
-func (w *diskMonitor) rejectAppends(free uint64) {
-	w.setLowSpace(errs.New(errs.NoSpace, "only %d MiB is free on the volume of %s, less than min_free_disk (%d MiB); free up disk space and appends resume automatically", free>>20, w.dir, w.minFree>>20).With("dir", w.dir))
-	if !w.below {
-		w.log.Error("disk is nearly full; rejecting appends until space is freed", "free", roughSize(free), "floor", sizeText(int64(w.minFree)))
+func (m *diskMonitor) rejectAppends(free uint64) {
+	m.setLowSpace(errs.New(errs.NoSpace, "only %d MiB is free on the volume of %s, less than min_free_disk (%d MiB); free up disk space and appends resume automatically", free>>20, m.dir, m.minFree>>20).With("dir", m.dir))
+	if !m.below {
+		m.log.Error("disk is nearly full; rejecting appends until space is freed", "free", roughSize(free), "floor", sizeText(int64(m.minFree)))
 	}
-	w.below = true
+	m.below = true
 }
 
-func (w *diskMonitor) setLowSpace(why *errs.Error) {
-	if w.low != nil {
-		w.low(why)
+func (m *diskMonitor) setLowSpace(why *errs.Error) {
+	if m.low != nil {
+		m.low(why)
 		return
 	}
-	w.gate.Refuse(why)
+	m.gate.Refuse(why)
 }
 
-func (w *diskMonitor) disk() gateway.Disk {
-	if d := w.last.Load(); d != nil {
+func (m *diskMonitor) disk() gateway.Disk {
+	if d := m.last.Load(); d != nil {
 		return *d
 	}
-	return gateway.Disk{Floor: w.minFree}
+	return gateway.Disk{Floor: m.minFree}
 }

@@ -7,6 +7,10 @@
 // Start reading at [Start] and Node.open in node.go. Settings are defined in config.go and fields.go, and listeners in
 // listeners.go.
 //
+// The meta group is the Raft group that stores the cluster's members, topics and resources. The gateway is the
+// protocol-independent entry point for requests. A node's incarnation is a random number that identifies its data
+// directory and serves as its Raft replica ID.
+//
 // The package guarantees the following:
 //   - An invalid configuration is rejected before anything is modified, with an error that names the setting.
 //   - Only one process uses a data directory at a time. A directory that has a newer format, or is not a data

@@ -74,20 +74,23 @@ func mustRead(b []byte) { _, _ = rand.Read(b) }
 
 func (i Identity) encode() []byte {
 	body := fmt.Sprintf("# Who this node is, and what it has had replicas of. Do not edit it, nor copy it to another node.\nformat: %d\nnode_id: %s\nincarnation: %q\ncluster_id: %q\nfounders: [%s]\ngroups: [%s]\n",
-		i.Format, i.NodeID, strconv.FormatUint(i.Incarnation, 16), i.ClusterID, strings.Join(foundersText(i.Founders), ", "), strings.Join(numbers(i.Groups), ", "))
+		i.Format, i.NodeID, strconv.FormatUint(i.Incarnation, 16), i.ClusterID, strings.Join(formatFounders(i.Founders), ", "), strings.Join(formatGroups(i.Groups), ", "))
 	if i.Closed {
 		body += "closed: true\n"
 	}
 	return fmt.Appendf(nil, "%scheck: %q\n", body, checksumOf(body))
 }
 
-func foundersText(founders []cluster.Founder) (list []string) {
+// formatFounders formats each founder as parseFounder expects.
+func formatFounders(founders []cluster.Founder) (list []string) {
 	for _, f := range founders {
 		list = append(list, strconv.Quote(strings.TrimSpace(strconv.FormatUint(f.Replica, 16)+" "+f.Node+" "+f.Peer)))
 	}
 	return list
 }
 
+// parseFounder parses the entry of node.yaml for one of the nodes that bootstrapped the cluster: its replica ID in
+// hexadecimal, its node ID and its peer address.
 func parseFounder(text string) (f cluster.Founder, err error) {
 	id, rest, _ := strings.Cut(text, " ")
 	f.Node, f.Peer, _ = strings.Cut(rest, " ")
@@ -95,7 +98,7 @@ func parseFounder(text string) (f cluster.Founder, err error) {
 	return f, err
 }
 
-func numbers(groups []uint32) (list []string) {
+func formatGroups(groups []uint32) (list []string) {
 	for _, g := range groups {
 		list = append(list, strconv.FormatUint(uint64(g), 10))
 	}

@@ -50,6 +50,7 @@ func (k *perKindMetrics) register(kind string) *kindMetrics {
 	return &kindMetrics{kind, k.commands.WithLabelValues(kind, "ok")}
 }
 
+// lookup returns the metrics of an entity kind, or the shared otherKinds metrics if it has none of its own.
 func (k *perKindMetrics) lookup(kind string) *kindMetrics {
 	if m, ok := k.named.Load(kind); ok {
 		return m.(*kindMetrics)

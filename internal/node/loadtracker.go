@@ -23,23 +23,23 @@ type sample struct {
 }
 
 // record adds a sample and discards samples that are no longer needed to cover loadWindow.
-func (b *loadTracker) record(s sample) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.samples = append(b.samples, s)
-	for len(b.samples) > 2 && s.at.Sub(b.samples[1].at) >= loadWindow {
-		b.samples = b.samples[1:]
+func (t *loadTracker) record(s sample) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.samples = append(t.samples, s)
+	for len(t.samples) > 2 && s.at.Sub(t.samples[1].at) >= loadWindow {
+		t.samples = t.samples[1:]
 	}
 }
 
 // load returns the per-second rates between the oldest and the newest sample.
-func (b *loadTracker) load() cluster.Load {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if len(b.samples) < 2 {
+func (t *loadTracker) load() cluster.Load {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if len(t.samples) < 2 {
 		return cluster.Load{}
 	}
-	from, to := b.samples[0], b.samples[len(b.samples)-1]
+	from, to := t.samples[0], t.samples[len(t.samples)-1]
 	took := to.at.Sub(from.at).Seconds()
 	return cluster.Load{Appends: float64(to.appends-from.appends) / took, Processors: (to.cpu - from.cpu).Seconds() / took}
 }

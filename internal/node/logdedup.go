@@ -28,8 +28,8 @@ func deduplicated(l *slog.Logger) *slog.Logger {
 // dedupHandler is a slog.Handler that suppresses recently logged warnings and errors.
 type dedupHandler struct {
 	slog.Handler
-	with   string // encodes the attributes and groups from With and WithGroup
-	recent *recentLines
+	attrsKey string // encodes the attributes and groups from With and WithGroup
+	recent   *recentLines
 }
 
 // recentLines tracks recently logged lines. All loggers of a node share it.
@@ -50,7 +50,7 @@ func (h *dedupHandler) Handle(ctx context.Context, r slog.Record) error {
 		return h.Handler.Handle(ctx, r)
 	}
 	var line strings.Builder
-	line.WriteString(h.with)
+	line.WriteString(h.attrsKey)
 	r.Attrs(func(a slog.Attr) bool {
 		line.WriteString("\x00" + a.String())
 		return true
@@ -111,7 +111,7 @@ func (s *recentLines) evict(now time.Time) {
 
 // WithAttrs implements slog.Handler.
 func (h *dedupHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	with := h.with
+	with := h.attrsKey
 	for _, a := range attrs {
 		with += "\x00" + a.String()
 	}
@@ -120,5 +120,5 @@ func (h *dedupHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
 
 // WithGroup implements slog.Handler.
 func (h *dedupHandler) WithGroup(name string) slog.Handler {
-	return &dedupHandler{h.Handler.WithGroup(name), h.with + "\x00" + strconv.Quote(name), h.recent}
+	return &dedupHandler{h.Handler.WithGroup(name), h.attrsKey + "\x00" + strconv.Quote(name), h.recent}
 }

@@ -27,48 +27,49 @@ func (d metricDoc) unit() string {
 // metricFactory creates and registers metrics, and records their descriptions so that the reference page can be
 // generated from the code.
 type metricFactory struct {
-	to   prometheus.Registerer
-	docs []metricDoc
+	registerer prometheus.Registerer
+	docs       []metricDoc
 }
 
 func add[C prometheus.Collector](d *metricFactory, doc metricDoc, c C) C {
 	d.docs = append(d.docs, doc)
-	d.to.MustRegister(c)
+	d.registerer.MustRegister(c)
 	return c
 }
 
-func (d *metricFactory) counter(name, help string) prometheus.Counter {
-	return add(d, metricDoc{name, "counter", help, nil}, prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help}))
+func (f *metricFactory) counter(name, help string) prometheus.Counter {
+	return add(f, metricDoc{name, "counter", help, nil}, prometheus.NewCounter(prometheus.CounterOpts{Name: name, Help: help}))
 }
 
-func (d *metricFactory) counterVec(name, help string, labels ...string) *prometheus.CounterVec {
-	return add(d, metricDoc{name, "counter", help, labels}, prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels))
+func (f *metricFactory) counterVec(name, help string, labels ...string) *prometheus.CounterVec {
+	return add(f, metricDoc{name, "counter", help, labels}, prometheus.NewCounterVec(prometheus.CounterOpts{Name: name, Help: help}, labels))
 }
 
-func (d *metricFactory) gauge(name, help string) prometheus.Gauge {
-	return add(d, metricDoc{name, "gauge", help, nil}, prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help}))
+func (f *metricFactory) gauge(name, help string) prometheus.Gauge {
+	return add(f, metricDoc{name, "gauge", help, nil}, prometheus.NewGauge(prometheus.GaugeOpts{Name: name, Help: help}))
 }
 
-func (d *metricFactory) gaugeVec(name, help string, labels ...string) *prometheus.GaugeVec {
-	return add(d, metricDoc{name, "gauge", help, labels}, prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels))
+func (f *metricFactory) gaugeVec(name, help string, labels ...string) *prometheus.GaugeVec {
+	return add(f, metricDoc{name, "gauge", help, labels}, prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: name, Help: help}, labels))
 }
 
-func (d *metricFactory) gaugeFunc(name, help string, read func() float64) {
-	add(d, metricDoc{name, "gauge", help, nil}, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, read))
+func (f *metricFactory) gaugeFunc(name, help string, read func() float64) {
+	add(f, metricDoc{name, "gauge", help, nil}, prometheus.NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, read))
 }
 
-func (d *metricFactory) histogram(name, help string, buckets []float64) prometheus.Histogram {
-	return add(d, metricDoc{name, "histogram", help, nil}, prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets}))
+// histogram creates, registers and documents a histogram.
+func (f *metricFactory) histogram(name, help string, buckets []float64) prometheus.Histogram {
+	return add(f, metricDoc{name, "histogram", help, nil}, prometheus.NewHistogram(prometheus.HistogramOpts{Name: name, Help: help, Buckets: buckets}))
 }
 
-func (d *metricFactory) counterFunc(name, help string, read func() float64) {
-	add(d, metricDoc{name, "counter", help, nil}, prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, read))
+func (f *metricFactory) counterFunc(name, help string, read func() float64) {
+	add(f, metricDoc{name, "counter", help, nil}, prometheus.NewCounterFunc(prometheus.CounterOpts{Name: name, Help: help}, read))
 }
 
 // group registers metrics that are collected together from one snapshot. Each is a gauge unless its Kind is "counter".
 // On every scrape, read calls emit for each value, with the metric's index in docs and its label values. The set of
 // label values may change between scrapes.
-func (d *metricFactory) group(docs []metricDoc, read func(emit func(doc int, value float64, labels ...string))) {
+func (f *metricFactory) group(docs []metricDoc, read func(emit func(doc int, value float64, labels ...string))) {
 	g := &metricGroup{read: read}
 	for _, doc := range docs {
 		doc.Kind = cmp.Or(doc.Kind, "gauge")
@@ -78,9 +79,9 @@ func (d *metricFactory) group(docs []metricDoc, read func(emit func(doc int, val
 		}
 		g.kinds = append(g.kinds, kind)
 		g.descs = append(g.descs, prometheus.NewDesc(doc.Name, doc.Help, doc.Labels, nil))
-		d.docs = append(d.docs, doc)
+		f.docs = append(f.docs, doc)
 	}
-	d.to.MustRegister(g)
+	f.registerer.MustRegister(g)
 }
 
 // metricGroup is a prometheus.Collector for metrics that are collected together.

@@ -64,7 +64,7 @@ var (
 
 func newMetrics() *metrics {
 	m := &metrics{registry: prometheus.NewRegistry()}
-	m.metricFactory.to = m.registry
+	m.metricFactory.registerer = m.registry
 	m.registry.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	m.gatewayMetrics()
 	m.entityMetrics()
@@ -157,6 +157,7 @@ func (m *metrics) appendDone(took time.Duration, events, bytes int, err error) {
 	m.appendBytes.Add(float64(bytes))
 }
 
+// logListener returns the callbacks that record the activity of a segment log in metrics.
 func (m *metrics) logListener() *seglog.Listener {
 	return &seglog.Listener{
 		Synced: func(took time.Duration, bytes, entries int) {

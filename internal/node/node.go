@@ -59,7 +59,7 @@ type Node struct {
 	stopWebhooks   context.CancelFunc // set once the node is serving
 	serving        sync.WaitGroup
 	failed         chan error // receives the first fatal error
-	once           sync.Once
+	closeOnce      sync.Once
 	closeErr       error
 }
 
@@ -327,7 +327,7 @@ func (n *Node) Failed() <-chan error { return n.failed }
 // expires or ctx is done, and then aborts them. It returns any error from closing the log; aborting requests is not an
 // error.
 func (n *Node) Close(ctx context.Context) error {
-	n.once.Do(func() { n.closeErr = n.close(ctx) })
+	n.closeOnce.Do(func() { n.closeErr = n.close(ctx) })
 	return n.closeErr
 }
 

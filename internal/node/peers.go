@@ -72,10 +72,10 @@ type healthSource struct {
 }
 
 // Store sets the function that reports local health.
-func (a *healthSource) Store(ask func() cluster.Health) { a.fn.Store(&ask) }
+func (h *healthSource) Store(ask func() cluster.Health) { h.fn.Store(&ask) }
 
-func (a *healthSource) load() cluster.Health {
-	if ask := a.fn.Load(); ask != nil {
+func (h *healthSource) load() cluster.Health {
+	if ask := h.fn.Load(); ask != nil {
 		return (*ask)()
 	}
 	return cluster.Health{}
@@ -90,13 +90,13 @@ func (n *Node) newPeerServer() Server {
 }
 
 // Serve serves peer connections on l until Close is called.
-func (d peerServer) Serve(l net.Listener) error { return d.transport.Serve(l) }
+func (s peerServer) Serve(l net.Listener) error { return s.transport.Serve(l) }
 
 // Open lets peers call the gateway. Calls to the cluster host are served before that.
-func (d peerServer) Open(g *gateway.Gateway) { d.gate.Store(g) }
+func (s peerServer) Open(g *gateway.Gateway) { s.gate.Store(g) }
 
 // Close closes the transport, which ends the peers' pending calls.
-func (d peerServer) Close(ctx context.Context) error { return d.transport.Close(ctx) }
+func (s peerServer) Close(ctx context.Context) error { return s.transport.Close(ctx) }
 
 // Deliver passes Raft messages to their group.
 func (p *peers) Deliver(group uint32, ms []*raftpb.Message) { p.host.Deliver(group, ms) }
@@ -237,8 +237,8 @@ func (s segmentFile) Identity() []byte { return s.Digest[:] }
 type hostTransport struct{ *transport.Transport }
 
 // Fetch streams a file from a peer, starting at offset from, and calls take for each chunk.
-func (w hostTransport) Fetch(ctx context.Context, to uint64, group uint32, name string, from int64, take func([]byte) error) error {
-	f, err := w.Transport.Fetch(ctx, to, group, name, transport.Resume{Offset: from})
+func (t hostTransport) Fetch(ctx context.Context, to uint64, group uint32, name string, from int64, take func([]byte) error) error {
+	f, err := t.Transport.Fetch(ctx, to, group, name, transport.Resume{Offset: from})
 	if err != nil {
 		return err
 	}

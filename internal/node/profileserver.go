@@ -61,18 +61,18 @@ func (n *Node) newAdminServer() Server {
 }
 
 // Serve serves requests on l until Close is called.
-func (d *profileServer) Serve(l net.Listener) error {
-	if err := d.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+func (s *profileServer) Serve(l net.Listener) error {
+	if err := s.server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
 		return errs.New(errs.Internal, "admin listener failed: %w", err)
 	}
 	return nil
 }
 
 // Open starts applying access control to profile requests.
-func (d *profileServer) Open(g *gateway.Gateway) { d.gate.Store(g) }
+func (s *profileServer) Open(g *gateway.Gateway) { s.gate.Store(g) }
 
 // Close stops the server and aborts in-flight requests.
-func (d *profileServer) Close(context.Context) error { return d.server.Close() }
+func (s *profileServer) Close(context.Context) error { return s.server.Close() }
 
 // rejectHostNames rejects requests that address the server by a host name other than localhost. This prevents DNS
 // rebinding attacks through a browser on the same machine.
@@ -88,9 +88,9 @@ func rejectHostNames(next http.Handler) http.Handler {
 
 // requireAdmin rejects callers who are not admins when access control is enforced. During startup it allows every
 // request: callers cannot be authenticated yet, and a profile may be needed to diagnose a slow start.
-func (d *profileServer) requireAdmin(next http.Handler) http.Handler {
+func (s *profileServer) requireAdmin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if gate := d.gate.Load(); gate != nil {
+		if gate := s.gate.Load(); gate != nil {
 			if err := authorizeProfile(gate, r); err != nil {
 				code := errs.CodeOf(err)
 				if code == errs.Unauthenticated {

@@ -97,9 +97,9 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 
 // checkPeersUnreachable returns an error if any other member's address accepts connections. If both halves of a cluster
 // served requests, they would acknowledge different events at the same offsets.
-func (f *dataDir) checkPeersUnreachable(dial dialer) error {
-	members, _ := meta.In(f.fs, f.path("meta"))
-	members = slices.DeleteFunc(members, func(m meta.Member) bool { return m.Replica == f.identity.Incarnation })
+func (d *dataDir) checkPeersUnreachable(dial dialer) error {
+	members, _ := meta.In(d.fs, d.path("meta"))
+	members = slices.DeleteFunc(members, func(m meta.Member) bool { return m.Replica == d.identity.Incarnation })
 	refusals := make(chan error, len(members))
 	for _, m := range members {
 		go func() { refusals <- probe(dial, &m) }()
@@ -128,15 +128,15 @@ func probe(dial dialer, m *meta.Member) error {
 // checkAllShardsPresent returns an error if the directory lacks any shard of the cluster. That shard's events would be
 // lost, although other nodes may still have them. Leftover files of a shard that was moved away are stale and do not
 // count.
-func (f *dataDir) checkAllShardsPresent() error {
-	members, shards := meta.In(f.fs, f.path("meta"))
-	held, err := f.fs.List(f.path("shards"))
+func (d *dataDir) checkAllShardsPresent() error {
+	members, shards := meta.In(d.fs, d.path("meta"))
+	held, err := d.fs.List(d.path("shards"))
 	if err != nil && !isNotExist(err) {
 		return err
 	}
 	var missing []string
 	for _, s := range shards {
-		if slices.Contains(s.Replicas, f.identity.Incarnation) && slices.ContainsFunc(held, func(name string) bool {
+		if slices.Contains(s.Replicas, d.identity.Incarnation) && slices.ContainsFunc(held, func(name string) bool {
 			n, err := strconv.ParseUint(name, 10, 32)
 			return err == nil && uint32(n) == s.Number
 		}) {
@@ -153,14 +153,14 @@ func (f *dataDir) checkAllShardsPresent() error {
 	if len(missing) == 0 {
 		return nil
 	}
-	return errs.New(errs.Conflict, "%s has no replica of %s, or only a stale one from before the shard was moved. Recover from a node that has all shards, or first export the missing data from the other nodes. To continue with stale or empty shards, run gesta recover with --allow-missing-shards", f.dir, strings.Join(missing, " and ")).
+	return errs.New(errs.Conflict, "%s has no replica of %s, or only a stale one from before the shard was moved. Recover from a node that has all shards, or first export the missing data from the other nodes. To continue with stale or empty shards, run gesta recover with --allow-missing-shards", d.dir, strings.Join(missing, " and ")).
 		With("field", "although-shards-are-missing")
 }
 
 // checkTokenPolicy returns an error if the directory contains tokens and the operator has not chosen to keep or drop
 // them.
-func (f *dataDir) checkTokenPolicy(policy Tokens) error {
-	tokens := meta.AccessIn(f.fs, f.path("meta")).Tokens
+func (d *dataDir) checkTokenPolicy(policy Tokens) error {
+	tokens := meta.AccessIn(d.fs, d.path("meta")).Tokens
 	if policy != AskTokens || len(tokens) == 0 {
 		return nil
 	}
@@ -172,7 +172,7 @@ func (f *dataDir) checkTokenPolicy(policy Tokens) error {
 		With("field", "keep-tokens")
 }
 
-func (f *dataDir) writeRecoveryMarker(how *Recovery) error {
+func (d *dataDir) writeRecoveryMarker(how *Recovery) error {
 	text := "The next start of this node ends a forced recovery.\n"
 	if how.AllowReachableNodes {
 		text = markerAllowReachable
@@ -180,34 +180,34 @@ func (f *dataDir) writeRecoveryMarker(how *Recovery) error {
 	if how.Tokens == DropTokens {
 		text += markerDropTokens
 	}
-	return vfs.Replace(f.fs, f.path(recoverName), []byte(text))
+	return vfs.Replace(d.fs, d.path(recoverName), []byte(text))
 }
 
 // resumeRecovery reports whether a forced recovery has begun and, if so, repeats its steps. It then gives the directory
 // a new cluster ID that no other node has. Each attempt may choose a different ID, because no node can join before the
 // recovery completes.
-func (f *dataDir) resumeRecovery(dial dialer) (bool, error) {
-	note, err := f.readRecoveryMarker()
+func (d *dataDir) resumeRecovery(dial dialer) (bool, error) {
+	note, err := d.readRecoveryMarker()
 	if isNotExist(err) {
 		return false, nil
 	}
-	f.dropTokens = strings.Contains(note, markerDropTokens)
+	d.dropTokens = strings.Contains(note, markerDropTokens)
 	if err == nil && !strings.HasPrefix(note, markerAllowReachable) {
-		err = f.checkPeersUnreachable(dial)
+		err = d.checkPeersUnreachable(dial)
 	}
 	if err == nil {
-		_, err = f.recoverGroups()
+		_, err = d.recoverGroups()
 	}
 	if err != nil {
 		return true, err
 	}
 	var suffix [4]byte
 	mustRead(suffix[:])
-	return true, f.setCluster(event.RecoveredCluster(f.identity.ClusterID, hex.EncodeToString(suffix[:])), f.identity.Founders, f.identity.Closed)
+	return true, d.setCluster(event.RecoveredCluster(d.identity.ClusterID, hex.EncodeToString(suffix[:])), d.identity.Founders, d.identity.Closed)
 }
 
-func (f *dataDir) readRecoveryMarker() (note string, err error) {
-	file, err := f.fs.Open(f.path(recoverName))
+func (d *dataDir) readRecoveryMarker() (note string, err error) {
+	file, err := d.fs.Open(d.path(recoverName))
 	if err != nil {
 		return "", err
 	}
@@ -220,16 +220,16 @@ func (f *dataDir) readRecoveryMarker() (note string, err error) {
 	return string(text[:n]), err
 }
 
-func (f *dataDir) finishRecovery() error {
-	return errors.Join(f.fs.Remove(f.path(recoverName)), f.fs.SyncDir(f.dir))
+func (d *dataDir) finishRecovery() error {
+	return errors.Join(d.fs.Remove(d.path(recoverName)), d.fs.SyncDir(d.dir))
 }
 
 // recoverGroups makes each local replica the only member of its Raft group, and returns the recovered shards.
-func (f *dataDir) recoverGroups() (shards []uint32, err error) {
-	if err := meta.Recover(f.fs, f.path("meta"), f.identity.Incarnation); err != nil {
+func (d *dataDir) recoverGroups() (shards []uint32, err error) {
+	if err := meta.Recover(d.fs, d.path("meta"), d.identity.Incarnation); err != nil {
 		return nil, err
 	}
-	names, err := f.fs.List(f.path("shards"))
+	names, err := d.fs.List(d.path("shards"))
 	if err != nil && !isNotExist(err) {
 		return nil, err
 	}
@@ -238,8 +238,8 @@ func (f *dataDir) recoverGroups() (shards []uint32, err error) {
 		if err != nil {
 			continue // not a shard directory
 		}
-		c := shard.Config{Number: uint32(number), Replica: f.identity.Incarnation, Limits: limits.Default()}
-		if err := shard.Recover(c, f.fs, filepath.Join(f.path("shards"), name)); err != nil {
+		c := shard.Config{Number: uint32(number), Replica: d.identity.Incarnation, Limits: limits.Default()}
+		if err := shard.Recover(c, d.fs, filepath.Join(d.path("shards"), name)); err != nil {
 			return nil, err
 		}
 		shards = append(shards, uint32(number))

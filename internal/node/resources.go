@@ -18,12 +18,14 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// serveResources registers the API for applying resources.
+// serveResources registers the API for applying resources. The factories let it check a resource against its external
+// system before it is stored: sinks and sources by connector type, and backedReader for Kafka-backed topics. See
+// declaration.Options for the callbacks.
 func (n *Node) serveResources(sinks map[string]subscription.Factory, sources map[string]source.Factory, backedReader source.Factory) {
 	server := declaration.New(declaration.Options{
 		Store: n.engine.host.Meta(), Log: applyLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.checkExternalAccess, CheckRules: n.authn.Declare,
 		Self: n.ID(), Nodes: resourceNodes{otherNodes{n.engine}, n},
-		Try: func(ctx context.Context, r *resource.Resource, by event.Reading) (_ []string, err error) {
+		Try: func(ctx context.Context, r *resource.Resource, view event.Reading) (_ []string, err error) {
 			defer func() { errs.LogPanic(n.log.With(r.Kind, r.Name), err) }()
 			defer errs.Recover(&err)
 			if r.Kind == resource.KindSource {
@@ -31,7 +33,7 @@ func (n *Node) serveResources(sinks map[string]subscription.Factory, sources map
 				if err != nil {
 					return nil, err
 				}
-				return n.checkSource(ctx, sources[s.Kind()], r, s, by)
+				return n.checkSource(ctx, sources[s.Kind()], r, s, view)
 			}
 			if r.Kind == resource.KindTopic {
 				return n.checkBackedTopic(ctx, backedReader, r)
@@ -67,10 +69,10 @@ type resourceNodes struct {
 // For returns the IDs of the nodes on which a resource must be checked. For a SQLite sink, this is the node that stores
 // the file. For a resource that connects to an external system, it is every node, because any node can become a shard's
 // leader. Otherwise it is this node.
-func (w resourceNodes) For(body any) ([]string, error) {
-	self := w.node.ID()
+func (r resourceNodes) For(body any) ([]string, error) {
+	self := r.node.ID()
 	all := []string{self}
-	for _, m := range w.host.Meta().Members() {
+	for _, m := range r.host.Meta().Members() {
 		if m.Node != self {
 			all = append(all, m.Node)
 		}
@@ -101,15 +103,15 @@ func ownerOf(name string, all []string) ([]string, error) {
 const remoteCheckTimeout = checkTimeout + time.Second
 
 // Ask calls a peer method on the node with the given ID.
-func (w resourceNodes) Ask(ctx context.Context, node, method string, body []byte) ([]byte, error) {
-	members := w.host.Meta().Members()
+func (r resourceNodes) Ask(ctx context.Context, node, method string, body []byte) ([]byte, error) {
+	members := r.host.Meta().Members()
 	i := slices.IndexFunc(members, func(m meta.Member) bool { return m.Node == node })
-	if i < 0 || w.peers == nil {
+	if i < 0 || r.peers == nil {
 		return nil, errs.New(errs.Unavailable, "node %s is unreachable", node)
 	}
 	ctx, cancel := context.WithTimeout(ctx, remoteCheckTimeout)
 	defer cancel()
-	return w.Call(ctx, members[i].Replica, method, body)
+	return r.Call(ctx, members[i].Replica, method, body)
 }
 
 // checkTimeout is how long an external system may take to respond while a resource is being applied.

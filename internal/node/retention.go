@@ -71,25 +71,25 @@ type retentionRules struct {
 }
 
 // forShard returns the retention rules for a shard, keyed by topic, and a channel that is closed when resources change.
-func (k *retentionRules) forShard(shard uint32) (map[string]retention.Rule, <-chan struct{}) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.refresh()
-	return k.byShard[shard], k.resourcesChanged
+func (rr *retentionRules) forShard(shard uint32) (map[string]retention.Rule, <-chan struct{}) {
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	rr.refresh()
+	return rr.byShard[shard], rr.resourcesChanged
 }
 
-// refresh rebuilds the cache if resources or topic placement have changed. k.mu must be held.
-func (k *retentionRules) refresh() {
-	if k.resourcesChanged != nil && !closed(k.resourcesChanged) && !closed(k.layoutChanged) {
+// refresh rebuilds the cache if resources or topic placement have changed. rr.mu must be held.
+func (rr *retentionRules) refresh() {
+	if rr.resourcesChanged != nil && !closed(rr.resourcesChanged) && !closed(rr.layoutChanged) {
 		return
 	}
-	all, _, declared := k.meta.Declared("")
-	topics, laid := k.meta.TopicShards()
-	k.resourcesChanged, k.layoutChanged = declared, laid
-	k.byShard, k.ids = map[uint32]map[string]retention.Rule{}, map[string]bool{}
+	all, _, declared := rr.meta.Declared("")
+	topics, laid := rr.meta.TopicShards()
+	rr.resourcesChanged, rr.layoutChanged = declared, laid
+	rr.byShard, rr.ids = map[uint32]map[string]retention.Rule{}, map[string]bool{}
 	for i := range all {
 		r := &all[i]
-		k.ids[r.ID] = true
+		rr.ids[r.ID] = true
 		if r.Kind != resource.KindTopic {
 			continue
 		}
@@ -98,10 +98,10 @@ func (k *retentionRules) refresh() {
 			if rule == nil {
 				continue
 			}
-			if k.byShard[shard] == nil {
-				k.byShard[shard] = map[string]retention.Rule{}
+			if rr.byShard[shard] == nil {
+				rr.byShard[shard] = map[string]retention.Rule{}
 			}
-			k.byShard[shard][r.Name] = *rule
+			rr.byShard[shard][r.Name] = *rule
 		}
 	}
 }
@@ -117,15 +117,15 @@ func closed(c <-chan struct{}) bool {
 
 // isOrphaned reports whether a cursor belongs to a deleted resource. Such a cursor's name starts with the resource's
 // ID, which is never reused.
-func (k *retentionRules) isOrphaned(cursor string) bool {
+func (rr *retentionRules) isOrphaned(cursor string) bool {
 	id, _, of := strings.Cut(cursor, "/")
 	if !of {
 		return false
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.refresh()
-	return !k.ids[id]
+	rr.mu.Lock()
+	defer rr.mu.Unlock()
+	rr.refresh()
+	return !rr.ids[id]
 }
 
 // carryCursor appends a source's or subscription's checkpoint to the log again, so that it survives retention.

@@ -54,19 +54,19 @@ func (n *Node) retentionOf(ctx context.Context, t *gateway.Topic, all bool) *ges
 
 func shardRetention(s *retention.Status, topic string) *gestav1.ShardKeep {
 	m := &gestav1.ShardKeep{
-		Shard: s.Shard, Trimmed: stamp(s.Trimmed), Oldest: stamp(s.Oldest), Bytes: uint64(s.Bytes), DueBytes: uint64(s.Due), Waits: s.Topics[topic],
-		ClockJumped: stamp(s.Doubt), ClockTrusted: stamp(s.Trusted),
+		Shard: s.Shard, Trimmed: timestampProto(s.Trimmed), Oldest: timestampProto(s.Oldest), Bytes: uint64(s.Bytes), DueBytes: uint64(s.Due), Waits: s.Topics[topic],
+		ClockJumped: timestampProto(s.Doubt), ClockTrusted: timestampProto(s.Trusted),
 	}
 	for _, h := range s.Holders {
 		if h.Replaced != "" && h.Replaced != topic {
 			continue
 		}
-		m.Holders = append(m.Holders, &gestav1.KeepHolder{Kind: h.Kind, Name: h.Name, Bytes: uint64(h.Bytes), Since: stamp(h.Since), Until: stamp(h.Until)})
+		m.Holders = append(m.Holders, &gestav1.KeepHolder{Kind: h.Kind, Name: h.Name, Bytes: uint64(h.Bytes), Since: timestampProto(h.Since), Until: timestampProto(h.Until)})
 	}
 	return m
 }
 
-func stamp(t time.Time) *timestamppb.Timestamp {
+func timestampProto(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil
 	}

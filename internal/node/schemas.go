@@ -17,14 +17,14 @@ import (
 type resourceStore struct{ host *cluster.Host }
 
 // Refresh waits until every change committed before the call is visible on this node.
-func (d resourceStore) Refresh(ctx context.Context) error { return d.host.Meta().Refresh(ctx) }
+func (s resourceStore) Refresh(ctx context.Context) error { return s.host.Meta().Refresh(ctx) }
 
 // Change returns the latest resource version that is visible on this node.
-func (d resourceStore) Change() uint64 { return d.host.Meta().Change() }
+func (s resourceStore) Change() uint64 { return s.host.Meta().Change() }
 
 // Declared returns the resources of a kind, the resource version, and a channel that is closed on the next change.
-func (d resourceStore) Declared(kind string) ([]resource.Resource, uint64, <-chan struct{}) {
-	return d.host.Meta().Declared(kind)
+func (s resourceStore) Declared(kind string) ([]resource.Resource, uint64, <-chan struct{}) {
+	return s.host.Meta().Declared(kind)
 }
 
 // reading returns the rules for decoding and migrating events under the current schemas.

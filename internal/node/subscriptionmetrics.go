@@ -42,6 +42,7 @@ var subscriptionDocs = []metricDoc{
 
 var subscriptionStates = []string{subscription.Running, subscription.Starting, subscription.Retrying, subscription.Stopped, subscription.Paused}
 
+// subscriptionValues returns a subscription's metric values in the order of subscriptionDocs.
 func subscriptionValues(s *subscription.Summary, now time.Time) []float64 {
 	values := []float64{float64(s.Lag), age(s.Oldest, now), age(s.Undelivered, now), float64(s.Parked)}
 	for _, n := range []uint64{s.Delivered, s.Attempts, s.Failures, s.Skipped, s.FilterErrors} {

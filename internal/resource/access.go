@@ -38,12 +38,12 @@ func (a *Access) check(report reportFunc) {
 		report("actions", "is empty; valid actions are %s", strings.Join(authz.Actions(), ", "))
 	}
 	r := a.Rule("")
-	topical := slices.ContainsFunc(r.Actions, authz.Action.TopicScoped)
+	topicScoped := slices.ContainsFunc(r.Actions, authz.Action.TopicScoped)
 	const clusterWide = "; operate, observe and admin always apply to the whole cluster"
 	switch {
-	case topical && len(a.Topics) == 0:
+	case topicScoped && len(a.Topics) == 0:
 		report("topics", `is missing; list the topics, or use ["*"] for all`)
-	case !topical && len(a.Topics) > 0:
+	case !topicScoped && len(a.Topics) > 0:
 		report("topics", "is set, but none of the actions applies to topics: it limits only read, append, execute and serve"+clusterWide)
 	}
 	switch consumes := slices.Contains(r.Actions, authz.Consume); {

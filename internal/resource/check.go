@@ -41,8 +41,8 @@ func (c *checker) value(path string, n *yaml.Node, s *shape) any {
 		return c.list(path, n, s.items)
 	case n.Kind == yaml.MappingNode && s.object != nil:
 		return c.object(path, n, s.object)
-	case n.Kind == yaml.MappingNode && s.each != nil:
-		return c.named(path, n, s.each)
+	case n.Kind == yaml.MappingNode && s.mapValues != nil:
+		return c.named(path, n, s.mapValues)
 	case s.scalar == expression || s.scalar == text:
 		c.report(n.Line, path, "must be %s; quote a value that starts with { or [: '{…}'", s)
 	default:

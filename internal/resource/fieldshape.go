@@ -13,10 +13,10 @@ type shape struct {
 	scalar   scalar
 	enum     []string
 	min, max int
-	// object lists the fields of a fixed object. each is the shape of the values of a map with arbitrary keys.
-	object []field
-	each   *shape
-	items  *shape // the shape of list items
+	// object lists the fields of a fixed object. mapValues is the shape of the values of a map with arbitrary keys.
+	object    []field
+	mapValues *shape
+	items     *shape // the shape of list items
 }
 
 // scalar is the type of scalar value that a field accepts.
@@ -35,12 +35,12 @@ const (
 
 // field is a member of an object.
 type field struct {
-	name     string
-	of       string // the Go type that declares the field; with goName, it locates the comment
-	goName   string
-	shape    *shape
-	required bool
-	fallback string // the default value, as text
+	name        string
+	goType      string // the Go type that declares the field; with goName, it locates the comment
+	goName      string
+	shape       *shape
+	required    bool
+	defaultText string // the default value, as text
 }
 
 // noFields is the default value of an object whose fields all have defaults.
@@ -49,9 +49,9 @@ const noFields = "{}"
 // isDefault reports whether v equals the field's default.
 func (f *field) isDefault(v any) bool {
 	if members, is := v.(map[string]any); is {
-		return len(members) == 0 && f.fallback == noFields
+		return len(members) == 0 && f.defaultText == noFields
 	}
-	return f.fallback != "" && fmt.Sprint(v) == f.fallback
+	return f.defaultText != "" && fmt.Sprint(v) == f.defaultText
 }
 
 // shapeOf returns the shape of a type. The type must not be recursive.
@@ -72,7 +72,7 @@ func shapeOf(t reflect.Type) *shape {
 	case reflect.TypeFor[Keep]():
 		return &shape{scalar: text, enum: []string{KeepNewest}, object: fieldsOf(t)}
 	case reflect.TypeFor[Columns]():
-		return &shape{scalar: expression, each: shapeOf(reflect.TypeFor[Column]())}
+		return &shape{scalar: expression, mapValues: shapeOf(reflect.TypeFor[Column]())}
 	case reflect.TypeFor[Texts](), reflect.TypeFor[Statements]():
 		one := shapeOf(t.Elem())
 		both := *one
@@ -85,7 +85,7 @@ func shapeOf(t reflect.Type) *shape {
 	case reflect.Struct:
 		return &shape{object: fieldsOf(t)}
 	case reflect.Map:
-		return &shape{each: shapeOf(t.Elem())}
+		return &shape{mapValues: shapeOf(t.Elem())}
 	case reflect.Slice:
 		return &shape{items: shapeOf(t.Elem())}
 	case reflect.Int, reflect.Uint32:
@@ -116,7 +116,7 @@ func fieldsOf(t reflect.Type) (all []field) {
 		}
 		limited.min, _ = strconv.Atoi(f.Tag.Get("min"))
 		limited.max, _ = strconv.Atoi(f.Tag.Get("max"))
-		all = append(all, field{name: name, of: t.Name(), goName: f.Name, shape: s, required: options == "", fallback: f.Tag.Get("default")})
+		all = append(all, field{name: name, goType: t.Name(), goName: f.Name, shape: s, required: options == "", defaultText: f.Tag.Get("default")})
 	}
 	return all
 }
@@ -146,7 +146,7 @@ func (s *shape) String() string {
 	switch {
 	case s.object != nil:
 		forms = append(forms, "a mapping with "+strings.Join(names(s.object), ", "))
-	case s.each != nil:
+	case s.mapValues != nil:
 		forms = append(forms, "a mapping of names to values")
 	}
 	if s.items != nil {

@@ -71,8 +71,8 @@ func (all Problems) Err() error {
 // lines maps field paths to line numbers.
 type lines map[string]int
 
-// of returns the line of a field, or of its nearest enclosing field.
-func (l lines) of(field string) int {
+// lineOf returns the line of a field, or of its nearest enclosing field.
+func (l lines) lineOf(field string) int {
 	for {
 		if line, ok := l[field]; ok || field == "" {
 			return line

@@ -46,7 +46,7 @@ type Declaration struct {
 
 // Problem returns a Problem for a field of d, with its file and line.
 func (d *Declaration) Problem(field, format string, args ...any) Problem {
-	return Problem{File: d.file, Line: d.lines.of(field), Field: field, What: fmt.Sprintf(format, args...)}
+	return Problem{File: d.file, Line: d.lines.lineOf(field), Field: field, What: fmt.Sprintf(format, args...)}
 }
 
 // Sets reports whether the YAML contains a field, even with an empty value, which Spec and Body omit.
@@ -232,7 +232,7 @@ func (r *reader) accept(d *Declaration) {
 		report("was", "is the same as name; specify the previous name of the %s, or omit it", d.Kind)
 	}
 	if first := r.first[d.Kind+"/"+d.Name]; first != nil {
-		report("name", "is already used by another %s (%s)", d.Kind, Problem{File: first.file, Line: first.lines.of("name"), What: "here"})
+		report("name", "is already used by another %s (%s)", d.Kind, Problem{File: first.file, Line: first.lines.lineOf("name"), What: "here"})
 	}
 	d.Body.(body).check(report)
 	if len(r.problems) == before {

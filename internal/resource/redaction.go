@@ -23,8 +23,8 @@ var (
 	credentialHeader = regexp.MustCompile(`(?i)auth|cookie|password|secret|token|key|signature`)
 )
 
-// hide returns a value with its credentials redacted.
-func hide(field string, t Text) Text {
+// redactValue returns a value with its credentials redacted.
+func redactValue(field string, t Text) Text {
 	switch {
 	case t.Value == "":
 		return t
@@ -39,7 +39,7 @@ func hide(field string, t Text) Text {
 
 // Redact returns a spec for display, in which each inline password or other credential is replaced with Hidden.
 func Redact(kind string, spec json.RawMessage) json.RawMessage {
-	shown, err := eachText(kind, spec, hide)
+	shown, err := eachText(kind, spec, redactValue)
 	if err != nil {
 		return json.RawMessage(`{}`) // written by a newer version; show nothing rather than risk a leak
 	}
@@ -67,7 +67,7 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 		if !strings.Contains(t.Value, Hidden) {
 			return t
 		}
-		if old, there := known[field]; there && hide(field, old) == t {
+		if old, there := known[field]; there && redactValue(field, old) == t {
 			return old
 		}
 		name, _, _ := strings.Cut(field, "[")

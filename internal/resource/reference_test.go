@@ -114,20 +114,20 @@ func writeFieldRows(t *testing.T, page *strings.Builder, parent string, s *shape
 	if isSecretShape(s) {
 		return // described once, in the introduction
 	}
-	if s.each != nil {
-		writeFieldRows(t, page, join(parent, "NAME"), s.each)
+	if s.mapValues != nil {
+		writeFieldRows(t, page, join(parent, "NAME"), s.mapValues)
 	}
 	for _, f := range s.object {
 		path := join(parent, f.name)
-		about, fallback, _ := strings.Cut(comments()[f.of+"."+f.goName], " Default: ")
+		about, fallback, _ := strings.Cut(comments()[f.goType+"."+f.goName], " Default: ")
 		if about == "" {
-			t.Errorf("field %s.%s needs a comment", f.of, f.goName)
+			t.Errorf("field %s.%s needs a comment", f.goType, f.goName)
 		}
 		switch {
 		case f.required:
 			fallback = "required"
-		case f.fallback != "":
-			fallback = "`" + f.fallback + "`"
+		case f.defaultText != "":
+			fallback = "`" + f.defaultText + "`"
 		case fallback != "":
 			fallback = markdown(strings.TrimSuffix(fallback, "."))
 		case f.shape.scalar == boolean:
@@ -140,7 +140,7 @@ func writeFieldRows(t *testing.T, page *strings.Builder, parent string, s *shape
 	}
 }
 
-func isSecretShape(s *shape) bool { return len(s.object) == 1 && s.object[0].of == "secret" }
+func isSecretShape(s *shape) bool { return len(s.object) == 1 && s.object[0].goType == "secret" }
 
 // referenceType describes the values that s accepts.
 func referenceType(s *shape) string {
@@ -162,8 +162,8 @@ func referenceType(s *shape) string {
 		forms = append(forms, "secret")
 	case s.object != nil:
 		forms = append(forms, "object")
-	case s.each != nil:
-		forms = append(forms, "map of ("+referenceType(s.each)+")")
+	case s.mapValues != nil:
+		forms = append(forms, "map of ("+referenceType(s.mapValues)+")")
 	}
 	switch {
 	case s.items != nil && forms != nil:

@@ -133,22 +133,22 @@ type RetentionState struct {
 	ForcedAt time.Time `json:"said,omitzero"`
 }
 
-// next returns the state after the retention policy changes, at the given time, from the old policy was to the new
-// policy is. A stricter policy takes effect after KeepGrace, unless now is set.
-func (g *RetentionState) next(was, is *Keep, at time.Time, now bool) *RetentionState {
-	if is == nil {
+// next returns the state after the retention policy changes, at the given time, from was to policy. A stricter
+// policy takes effect after KeepGrace, unless immediately is set.
+func (s *RetentionState) next(was, policy *Keep, at time.Time, immediately bool) *RetentionState {
+	if policy == nil {
 		return nil
 	}
 	next := &RetentionState{From: at}
-	if g != nil {
-		if next.ForcedAt = g.ForcedAt; g.From.After(at) {
-			was = g.Before
+	if s != nil {
+		if next.ForcedAt = s.ForcedAt; s.From.After(at) {
+			was = s.Before
 		}
 	}
 	switch {
-	case now:
+	case immediately:
 		next.ForcedAt = at
-	case is.stricter(was):
+	case policy.stricter(was):
 		next.From, next.Before = at.Add(KeepGrace), was
 	}
 	return next
@@ -163,19 +163,19 @@ func keepOf(spec []byte) *Keep {
 	return t.Keep
 }
 
-// Keeps updates r.Keeping for a topic that was applied at the given time. was is the previous resource, if any. If now
-// is set, there is no grace period.
-func (r *Resource) Keeps(was *Resource, at time.Time, now bool) {
+// Keeps updates r.Retention, which records when the retention policy takes effect, for a topic that was applied at the
+// given time. was is the previous resource, if any. If immediately is set, a stricter policy has no grace period.
+func (r *Resource) Keeps(was *Resource, at time.Time, immediately bool) {
 	if r.Kind != KindTopic {
 		return
 	}
-	is := keepOf(r.Version().Spec)
-	if is == nil && r.Retention == nil {
+	policy := keepOf(r.Version().Spec)
+	if policy == nil && r.Retention == nil {
 		return
 	}
 	var before *Keep
 	if was != nil {
 		before = keepOf(was.Version().Spec)
 	}
-	r.Retention = r.Retention.next(before, is, at, now)
+	r.Retention = r.Retention.next(before, policy, at, immediately)
 }

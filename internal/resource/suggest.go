@@ -26,8 +26,8 @@ var durationUnits = []struct {
 	{[]string{"y", "yr", "yrs", "year", "years"}, "d", 365},
 }
 
-// quantity splits a string into its number and its lowercase unit.
-func quantity(text string) (n uint64, unit string, ok bool) {
+// splitQuantity splits a string into its number and its lowercase unit.
+func splitQuantity(text string) (n uint64, unit string, ok bool) {
 	text = strings.TrimSpace(text)
 	end := strings.IndexFunc(text, func(r rune) bool { return r < '0' || r > '9' })
 	if end < 0 {
@@ -39,7 +39,7 @@ func quantity(text string) (n uint64, unit string, ok bool) {
 
 // suggestDuration returns the duration that text probably means, or else examples.
 func suggestDuration(text string) string {
-	n, unit, ok := quantity(text)
+	n, unit, ok := splitQuantity(text)
 	if ok && unit != "" {
 		for _, s := range durationUnits {
 			meant := fmt.Sprint(n*s.factor) + s.unit
@@ -53,7 +53,7 @@ func suggestDuration(text string) string {
 
 // suggestSize returns the size that text probably means, or else examples.
 func suggestSize(text string) string {
-	n, unit, ok := quantity(text)
+	n, unit, ok := splitQuantity(text)
 	if ok && unit != "" {
 		unit = strings.TrimSuffix(strings.TrimSuffix(unit, "b"), "i")
 		for _, u := range sizeUnits {

@@ -25,7 +25,7 @@ func explainSyntaxError(text []byte, err error) (line int, what string) {
 	lines := strings.Split(string(text), "\n")
 	near := []int{line, line + 1, line - 1} // the parser's line number can be off by one
 	if line == 0 {
-		near = numbered(lines)
+		near = lineNumbers(lines)
 	}
 	for _, at := range near {
 		if at < 1 || at > len(lines) {
@@ -39,8 +39,8 @@ func explainSyntaxError(text []byte, err error) (line int, what string) {
 		"or that start with one of ! & * { [ % @"
 }
 
-// numbered returns the line numbers from 1 to len(lines).
-func numbered(lines []string) (all []int) {
+// lineNumbers returns the line numbers from 1 to len(lines).
+func lineNumbers(lines []string) (all []int) {
 	for i := range lines {
 		all = append(all, i+1)
 	}

@@ -30,7 +30,7 @@ func (v *validator) general(n *node, in *instance) jsonschema.ErrorKind {
 
 // typeNames maps each JSON type to its name in JSON Schema.
 var typeNames = map[kinds]string{
-	isNull: "null", isBool: "boolean", isText: "string", isNumber: "number", isList: "array", isObject: "object",
+	isNull: "null", isBool: "boolean", isString: "string", isNumber: "number", isArray: "array", isObject: "object",
 }
 
 // hasType reports whether a value has one of the given types. A number such as 1.0 counts as an integer.
@@ -39,7 +39,7 @@ func (v *validator) hasType(value any, types kinds) bool {
 		return true
 	}
 	n, numeric := value.(json.Number)
-	return numeric && types&isWhole != 0 && (plainInteger(n) || v.rational(n).IsInt())
+	return numeric && types&isInteger != 0 && (plainInteger(n) || v.rational(n).IsInt())
 }
 
 // hasFormat reports whether a value satisfies the format keyword, which applies only to strings.
@@ -140,7 +140,7 @@ func (v *validator) discriminate(o *outcome, n *node, in *instance) {
 		}
 		if i, present := slices.BinarySearch(in.names, name); present {
 			if k := v.general(v.nodes[n.Properties[name]], &in.children[i]); k != nil {
-				o.merge(outcomeOf(&violation{kind: k, index: -1}).within(in, i))
+				o.merge(outcomeOf(&violation{kind: k, index: -1}).liftToParent(in, i))
 			}
 		}
 	}
@@ -231,7 +231,7 @@ func (v *validator) contains(o *outcome, n *node, in *instance) {
 	for i := 0; i < len(in.children) && !v.exhausted(); i++ {
 		if sub := v.apply(n.Contains, &in.children[i]); !sub.valid() {
 			if failed.valid() {
-				failed = sub.within(in, i)
+				failed = sub.liftToParent(in, i)
 			}
 			continue
 		}

@@ -396,8 +396,8 @@ func typesAt(in *documents, v any) []string {
 	return typesOf(object)
 }
 
-// compared lists the keywords that have their own comparison or that do not constrain data.
-var compared = append([]string{
+// handledKeywords lists the keywords that have their own comparison or that do not constrain data.
+var handledKeywords = append([]string{
 	"type", "enum", "const", "minimum", "exclusiveMinimum", "minLength", "minItems", "minProperties", "maximum", "exclusiveMaximum", "maxLength", "maxItems",
 	"maxProperties", "properties", "required", "additionalProperties", "items", "anyOf",
 }, slices.DeleteFunc(slices.Clone(annotations), func(name string) bool { return name == "$ref" })...)
@@ -419,7 +419,7 @@ func (c *comparison) otherKeywords(path string, a, b map[string]any) {
 		c.add(path, "anyOf "+formatValue(a["anyOf"]), "anyOf "+formatValue(now))
 	}
 	for _, name := range slices.Sorted(maps.Keys(b)) {
-		if !slices.Contains(compared, name) && !strings.HasPrefix(name, "x-") && !c.same(a[name], b[name]) {
+		if !slices.Contains(handledKeywords, name) && !strings.HasPrefix(name, "x-") && !c.same(a[name], b[name]) {
 			c.add(path, name+" "+formatValue(a[name]), name+" "+formatValue(b[name]))
 		}
 	}
@@ -441,17 +441,17 @@ func (c *comparison) keepsAlternatives(now []any, was any) bool {
 
 // same reports whether two values are equal and contain no references whose targets could differ.
 func (c *comparison) same(was, now any) bool {
-	return c.spend(2) && reflect.DeepEqual(was, now) && (c.identical || !refers(was))
+	return c.spend(2) && reflect.DeepEqual(was, now) && (c.identical || !containsRef(was))
 }
 
-// refers reports whether a part of a schema contains $ref, $dynamicRef or $recursiveRef at any depth.
-func refers(v any) bool {
+// containsRef reports whether a part of a schema contains $ref, $dynamicRef or $recursiveRef at any depth.
+func containsRef(v any) bool {
 	switch v := v.(type) {
 	case []any:
-		return slices.ContainsFunc(v, refers)
+		return slices.ContainsFunc(v, containsRef)
 	case map[string]any:
 		for name, one := range v {
-			if strings.HasSuffix(name, "Ref") || name == "$ref" || refers(one) {
+			if strings.HasSuffix(name, "Ref") || name == "$ref" || containsRef(one) {
 				return true
 			}
 		}

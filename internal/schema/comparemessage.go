@@ -10,18 +10,18 @@ import (
 // BreakingChanges lists the differences that make next decode existing data differently. Fields and messages may be
 // renamed, because names are not encoded.
 func (m *Message) BreakingChanges(next *Message) []Change {
-	return compareMessages(m.kind, next.kind, false)
+	return compareMessages(m.descriptor, next.descriptor, false)
 }
 
 // ForwardBreakingChanges lists the values that next allows and that a reader who knows only m does not expect.
 func (m *Message) ForwardBreakingChanges(next *Message) []Change {
-	return compareMessages(next.kind, m.kind, true)
+	return compareMessages(next.descriptor, m.descriptor, true)
 }
 
-// compareMessages lists the incompatible differences between two versions of a message. If values is set, it reports
+// compareMessages lists the incompatible differences between two versions of a message. If enumsOnly is set, it reports
 // only the enum values of was that now lacks.
-func compareMessages(was, now protoreflect.MessageDescriptor, values bool) []Change {
-	c := messageComparison{seen: map[messagePair]bool{}, values: values, meter: meter{maxCompareSteps}}
+func compareMessages(was, now protoreflect.MessageDescriptor, enumsOnly bool) []Change {
+	c := messageComparison{seen: map[messagePair]bool{}, enumsOnly: enumsOnly, meter: meter{maxCompareSteps}}
 	if c.messages(root, was, now); c.exhausted() {
 		return []Change{tooComplexToCompare}
 	}
@@ -33,8 +33,8 @@ type messagePair = [2]protoreflect.FullName
 
 // Fields returns the JSON names of the message's fields.
 func (m *Message) Fields() (names []string) {
-	for i := range m.kind.Fields().Len() {
-		names = append(names, m.kind.Fields().Get(i).JSONName())
+	for i := range m.descriptor.Fields().Len() {
+		names = append(names, m.descriptor.Fields().Get(i).JSONName())
 	}
 	return names
 }
@@ -43,7 +43,7 @@ func (m *Message) Fields() (names []string) {
 // If there are too many paths to list, it returns the root, which stands for all fields.
 func (m *Message) Renamed(next *Message) []string {
 	r := renames{meter: meter{maxCompareSteps}, above: map[protoreflect.FullName]bool{}}
-	if r.collect(root, m.kind, next.kind); r.exhausted() {
+	if r.collect(root, m.descriptor, next.descriptor); r.exhausted() {
 		return []string{root}
 	}
 	return r.paths
@@ -111,8 +111,8 @@ func singularMessages(f, next protoreflect.FieldDescriptor) bool {
 type messageComparison struct {
 	changes []Change
 	meter
-	seen   map[messagePair]bool
-	values bool // report only enum values that one side lacks
+	seen      map[messagePair]bool
+	enumsOnly bool // report only enum values that one side lacks
 }
 
 // add records a breaking change, with descriptions of the old and the new definition.
@@ -136,7 +136,7 @@ func (c *messageComparison) messages(path string, was, now protoreflect.MessageD
 		switch {
 		case next != nil:
 			c.fields(at, f, next)
-		case !c.values && !now.ReservedRanges().Has(f.Number()):
+		case !c.enumsOnly && !now.ReservedRanges().Has(f.Number()):
 			c.add(at, kindOf(f), fmt.Sprintf("removed; add `reserved %d;` so that its number is not reused",
 				f.Number()))
 		}
@@ -145,7 +145,7 @@ func (c *messageComparison) messages(path string, was, now protoreflect.MessageD
 		f := now.Fields().Get(i)
 		at := memberPath(path, string(f.Name()))
 		switch {
-		case c.values || was.Fields().ByNumber(f.Number()) != nil:
+		case c.enumsOnly || was.Fields().ByNumber(f.Number()) != nil:
 		case was.ReservedRanges().Has(f.Number()):
 			c.add(at, fmt.Sprintf("the number %d was reserved", f.Number()), kindOf(f))
 		case f.Cardinality() == protoreflect.Required:
@@ -156,7 +156,7 @@ func (c *messageComparison) messages(path string, was, now protoreflect.MessageD
 
 // fields compares two versions of a field that have the same number.
 func (c *messageComparison) fields(path string, was, now protoreflect.FieldDescriptor) {
-	if kindOf(was) != kindOf(now) && !c.values {
+	if kindOf(was) != kindOf(now) && !c.enumsOnly {
 		c.add(path, kindOf(was), kindOf(now))
 		return
 	}

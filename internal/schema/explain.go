@@ -128,11 +128,11 @@ func rule(k jsonschema.ErrorKind) string {
 	case *kind.PropertyNames:
 		return "has a field whose name is not allowed"
 	}
-	return "violates " + sizes(k)
+	return "violates " + sizeRule(k)
 }
 
-// sizes describes a violated size constraint, or names any other keyword.
-func sizes(k jsonschema.ErrorKind) string {
+// sizeRule describes a violated size constraint, or names any other keyword.
+func sizeRule(k jsonschema.ErrorKind) string {
 	want := 0
 	switch k := k.(type) {
 	case *kind.MinLength:

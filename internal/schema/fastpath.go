@@ -12,49 +12,49 @@ import (
 // table for a fast path that scans the bytes once. The fast path can only confirm that a document is valid. In every
 // other case, the full validator decides.
 
-// fastRule is an entry of the fast-path table. It describes the values allowed at one location. If unsure is set, only
-// the full validator can decide.
+// fastRule is an entry of the fast-path table. It describes the values allowed at one location. If undecidable is set,
+// only the full validator can decide.
 type fastRule struct {
-	unsure   bool
-	slow     string // the keyword that requires the full validator
-	kinds    kinds
-	fields   map[string]member
-	required uint64    // one bit per required field
-	closed   bool      // additional fields are not allowed
-	others   *fastRule // constraints on additional fields, or nil for none
-	items    *fastRule
-	texts    map[string]bool // the allowed strings, or nil for any
-	shortest int
-	longest  int
-	low      float64 // the lowest value that is certainly valid
-	high     float64
-	format   func(text []byte) bool // returns true only for certainly valid strings
+	undecidable bool
+	slowKeyword string // the keyword that requires the full validator
+	kinds       kinds
+	fields      map[string]member
+	required    uint64    // one bit per required field
+	closed      bool      // additional fields are not allowed
+	additional  *fastRule // constraints on additional fields, or nil for none
+	items       *fastRule
+	enum        map[string]bool // the allowed strings, or nil for any
+	minLength   int
+	maxLength   int
+	low         float64 // the lowest value that is certainly valid
+	high        float64
+	format      func(text []byte) bool // returns true only for certainly valid strings
 }
 
 // member describes a named field of an object for the fast path: its constraints, and its bit in fastRule.required, or
 // 0 if it is optional.
 type member struct {
-	is  *fastRule
-	bit uint64
+	rule *fastRule
+	bit  uint64
 }
 
-// kinds is a set of JSON types. isWhole stands for integers.
+// kinds is a set of JSON Schema types.
 type kinds uint8
 
 const (
 	isNull kinds = 1 << iota
 	isBool
-	isText
-	isWhole
+	isString
+	isInteger
 	isNumber
-	isList
+	isArray
 	isObject
 	isAny = 0xff
 )
 
 // kindNamed maps the type names of JSON Schema to sets of types.
 var kindNamed = map[string]kinds{
-	"null": isNull, "boolean": isBool, "string": isText, "integer": isWhole, "number": isWhole | isNumber, "array": isList, "object": isObject,
+	"null": isNull, "boolean": isBool, "string": isString, "integer": isInteger, "number": isInteger | isNumber, "array": isArray, "object": isObject,
 }
 
 // buildFastPath builds the fast-path table for a schema.
@@ -67,20 +67,20 @@ func (d documents) buildFastPath() *fastRule {
 		delete(object, "id")
 		doc = object
 	}
-	if hasNames(doc) {
-		return &fastRule{unsure: true, slow: "$id"}
+	if hasIDs(doc) {
+		return &fastRule{undecidable: true, slowKeyword: "$id"}
 	}
 	return d.fastRule(d.doc, map[string]*fastRule{})
 }
 
-// hasNames reports whether a document identifies subschemas by IDs or anchors.
-func hasNames(v any) bool {
+// hasIDs reports whether a document identifies subschemas by IDs or anchors.
+func hasIDs(v any) bool {
 	switch v := v.(type) {
 	case []any:
-		return slices.ContainsFunc(v, hasNames)
+		return slices.ContainsFunc(v, hasIDs)
 	case map[string]any:
 		for name, one := range v {
-			if isName(name, one) || hasNames(one) {
+			if isIDKeyword(name, one) || hasIDs(one) {
 				return true
 			}
 		}
@@ -88,9 +88,9 @@ func hasNames(v any) bool {
 	return false
 }
 
-// isName reports whether a member is an ID or anchor keyword, as opposed to a property of that name, whose value would
-// be a schema.
-func isName(name string, v any) bool {
+// isIDKeyword reports whether a member is an ID or anchor keyword, as opposed to a property of that name, whose value
+// would be a schema.
+func isIDKeyword(name string, v any) bool {
 	_, text := v.(string)
 	return (text || strings.HasPrefix(name, "$")) && (name == "$id" || name == "id" || strings.HasSuffix(name, "nchor"))
 }
@@ -101,17 +101,17 @@ func (d documents) fastRule(v any, known map[string]*fastRule) *fastRule {
 	v = d.follow(v)
 	s, is := v.(map[string]any)
 	if !is {
-		return &fastRule{unsure: v != true, kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
+		return &fastRule{undecidable: v != true, kinds: isAny, maxLength: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
 	}
 	at := pointer(s)
 	if q := known[at]; q != nil {
 		return q
 	}
-	q := &fastRule{kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
+	q := &fastRule{kinds: isAny, maxLength: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
 	known[at] = q
 	for _, name := range slices.Sorted(maps.Keys(s)) {
 		if !d.keyword(q, name, s[name], known) {
-			q.unsure, q.slow = true, name
+			q.undecidable, q.slowKeyword = true, name
 		}
 	}
 	d.require(q, s)
@@ -141,7 +141,7 @@ func (d documents) keyword(q *fastRule, name string, v any, known map[string]*fa
 		return true
 	case "additionalProperties":
 		if q.closed = v == false; !q.closed {
-			q.others = d.fastRule(v, known)
+			q.additional = d.fastRule(v, known)
 		}
 		return true
 	case "items":
@@ -149,7 +149,7 @@ func (d documents) keyword(q *fastRule, name string, v any, known map[string]*fa
 		_, list := v.([]any)
 		return !list
 	case "enum":
-		return q.only(v)
+		return q.addEnum(v)
 	case "format":
 		q.format = fastFormats[v.(string)]
 		return q.format != nil
@@ -162,38 +162,38 @@ func (d documents) keyword(q *fastRule, name string, v any, known map[string]*fa
 func (s *JSON) Slow() []string { return s.table.slowAt(root, map[*fastRule]bool{}) }
 
 // slowAt implements JSON.Slow for the entry at path and its descendants.
-func (q *fastRule) slowAt(path string, seen map[*fastRule]bool) (all []string) {
-	if q == nil || seen[q] {
+func (r *fastRule) slowAt(path string, seen map[*fastRule]bool) (all []string) {
+	if r == nil || seen[r] {
 		return nil
 	}
-	seen[q] = true
-	if q.slow != "" {
-		return []string{q.slow + " at " + path}
+	seen[r] = true
+	if r.slowKeyword != "" {
+		return []string{r.slowKeyword + " at " + path}
 	}
-	for _, name := range slices.Sorted(maps.Keys(q.fields)) {
-		all = append(all, q.fields[name].is.slowAt(memberPath(path, name), seen)...)
+	for _, name := range slices.Sorted(maps.Keys(r.fields)) {
+		all = append(all, r.fields[name].rule.slowAt(memberPath(path, name), seen)...)
 	}
-	return append(append(all, q.items.slowAt(path+"[]", seen)...), q.others.slowAt(path+".*", seen)...)
+	return append(append(all, r.items.slowAt(path+"[]", seen)...), r.additional.slowAt(path+".*", seen)...)
 }
 
-// only adds an enum keyword. It returns false unless all of its values are strings.
-func (q *fastRule) only(v any) bool {
+// addEnum adds an enum keyword. It returns false unless all of its values are strings.
+func (r *fastRule) addEnum(v any) bool {
 	list, _ := v.([]any)
-	q.texts = map[string]bool{}
+	r.enum = map[string]bool{}
 	for _, one := range list {
 		text, is := one.(string)
 		if !is {
 			return false
 		}
-		q.texts[text] = true
+		r.enum[text] = true
 	}
-	q.kinds &= isText
+	r.kinds &= isString
 	return true
 }
 
 // limit adds a length or range keyword. It returns false for any other keyword, and for a bound that is too large to
 // compare as a float.
-func (q *fastRule) limit(name string, v any) bool {
+func (r *fastRule) limit(name string, v any) bool {
 	n, is := v.(json.Number)
 	f, err := n.Float64()
 	if !is || err != nil || math.Abs(f) > 1e15 {
@@ -205,17 +205,17 @@ func (q *fastRule) limit(name string, v any) bool {
 	}
 	switch name {
 	case "minLength":
-		q.shortest = int(f)
+		r.minLength = int(f)
 	case "maxLength":
-		q.longest = int(f)
+		r.maxLength = int(f)
 	case "minimum":
-		q.low = max(q.low, f+around)
+		r.low = max(r.low, f+around)
 	case "maximum":
-		q.high = min(q.high, f-around)
+		r.high = min(r.high, f-around)
 	case "exclusiveMinimum":
-		q.low = max(q.low, math.Nextafter(f+around, math.Inf(1)))
+		r.low = max(r.low, math.Nextafter(f+around, math.Inf(1)))
 	case "exclusiveMaximum":
-		q.high = min(q.high, math.Nextafter(f-around, math.Inf(-1)))
+		r.high = min(r.high, math.Nextafter(f-around, math.Inf(-1)))
 	default:
 		return false
 	}
@@ -226,17 +226,17 @@ func (q *fastRule) limit(name string, v any) bool {
 func (d documents) require(q *fastRule, s map[string]any) {
 	for i, name := range stringsIn(s["required"]) {
 		if i >= 64 {
-			q.unsure, q.slow = true, "required"
+			q.undecidable, q.slowKeyword = true, "required"
 			return
 		}
 		if q.fields == nil {
 			q.fields = map[string]member{}
 		}
 		f := q.fields[name]
-		if f.is == nil { // it is an additional property
-			f.is = q.others
+		if f.rule == nil { // it is an additional property
+			f.rule = q.additional
 			if q.closed {
-				q.unsure, q.slow = true, "required"
+				q.undecidable, q.slowKeyword = true, "required"
 			}
 		}
 		f.bit = 1 << i

@@ -10,22 +10,23 @@ import (
 )
 
 // certainlyValid reports whether data is known to be valid. A false result is inconclusive.
-func (q *fastRule) certainlyValid(data []byte) bool {
-	w := walk{b: data}
-	return w.value(q, maxWalkDepth) && w.next() == 0 && w.i == len(data)
+func (r *fastRule) certainlyValid(data []byte) bool {
+	w := fastScanner{b: data}
+	return w.value(r, maxWalkDepth) && w.next() == 0 && w.i == len(data)
 }
 
 // maxWalkDepth limits the nesting that the fast path handles.
 const maxWalkDepth = 200
 
-// walk scans a document in a single pass. Each method reports whether the input that it consumed is certainly valid.
-type walk struct {
+// fastScanner scans a document in a single pass. Each method reports whether the input that it consumed is certainly
+// valid.
+type fastScanner struct {
 	b []byte
 	i int
 }
 
 // next skips whitespace and returns the next byte, or 0 at the end of the input.
-func (w *walk) next() byte {
+func (w *fastScanner) next() byte {
 	for ; w.i < len(w.b); w.i++ {
 		if c := w.b[w.i]; c != ' ' && c != '\n' && c != '\t' && c != '\r' {
 			return c
@@ -35,10 +36,10 @@ func (w *walk) next() byte {
 }
 
 // take consumes c, after optional whitespace.
-func (w *walk) take(c byte) bool { return w.next() == c && w.consume(c) }
+func (w *fastScanner) take(c byte) bool { return w.next() == c && w.consume(c) }
 
 // consume consumes c if it is the next byte.
-func (w *walk) consume(c byte) bool {
+func (w *fastScanner) consume(c byte) bool {
 	if w.i == len(w.b) || w.b[w.i] != c {
 		return false
 	}
@@ -46,44 +47,44 @@ func (w *walk) consume(c byte) bool {
 	return true
 }
 
-// anything is the fast-path entry that accepts every value.
-var anything = &fastRule{kinds: isAny, longest: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
+// acceptAll is the fast-path entry that accepts every value.
+var acceptAll = &fastRule{kinds: isAny, maxLength: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
 
 // value consumes one value. A nil q accepts any value.
-func (w *walk) value(q *fastRule, remainingDepth int) bool {
+func (w *fastScanner) value(q *fastRule, remainingDepth int) bool {
 	if q == nil {
-		q = anything
+		q = acceptAll
 	}
-	if remainingDepth == 0 || q.unsure {
+	if remainingDepth == 0 || q.undecidable {
 		return false
 	}
 	switch w.next() {
 	case '{':
 		return q.kinds&isObject != 0 && w.object(q, remainingDepth)
 	case '[':
-		return q.kinds&isList != 0 && w.list(q, remainingDepth)
+		return q.kinds&isArray != 0 && w.list(q, remainingDepth)
 	case '"':
 		text, ok := w.text()
-		return ok && q.kinds&isText != 0 && q.acceptsString(text)
+		return ok && q.kinds&isString != 0 && q.acceptsString(text)
 	case 't':
-		return q.kinds&isBool != 0 && w.word("true")
+		return q.kinds&isBool != 0 && w.literal("true")
 	case 'f':
-		return q.kinds&isBool != 0 && w.word("false")
+		return q.kinds&isBool != 0 && w.literal("false")
 	case 'n':
-		return q.kinds&isNull != 0 && w.word("null")
+		return q.kinds&isNull != 0 && w.literal("null")
 	}
 	return w.number(q)
 }
 
-// word consumes the literal true, false or null.
-func (w *walk) word(word string) bool {
+// literal consumes the literal true, false or null.
+func (w *fastScanner) literal(word string) bool {
 	is := bytes.HasPrefix(w.b[w.i:], []byte(word))
 	w.i += len(word)
 	return is
 }
 
 // list consumes an array. remainingDepth is the number of nesting levels that remain.
-func (w *walk) list(q *fastRule, remainingDepth int) bool {
+func (w *fastScanner) list(q *fastRule, remainingDepth int) bool {
 	w.i++
 	if w.take(']') {
 		return true
@@ -97,7 +98,7 @@ func (w *walk) list(q *fastRule, remainingDepth int) bool {
 }
 
 // object consumes an object. remainingDepth is the number of nesting levels that remain.
-func (w *walk) object(q *fastRule, remainingDepth int) bool {
+func (w *fastScanner) object(q *fastRule, remainingDepth int) bool {
 	w.i++
 	if w.take('}') {
 		return q.required == 0
@@ -107,9 +108,9 @@ func (w *walk) object(q *fastRule, remainingDepth int) bool {
 		name, ok := w.text()
 		f, known := q.fields[string(name)]
 		if !known {
-			f.is = q.others
+			f.rule = q.additional
 		}
-		if !ok || !known && q.closed || !w.take(':') || !w.value(f.is, remainingDepth-1) {
+		if !ok || !known && q.closed || !w.take(':') || !w.value(f.rule, remainingDepth-1) {
 			return false
 		}
 		if found |= f.bit; !w.take(',') {
@@ -120,7 +121,7 @@ func (w *walk) object(q *fastRule, remainingDepth int) bool {
 }
 
 // text consumes a string and returns it unquoted and unescaped.
-func (w *walk) text() (text []byte, ok bool) {
+func (w *fastScanner) text() (text []byte, ok bool) {
 	plain := true
 	for i := w.i + 1; i < len(w.b); i++ {
 		switch c := w.b[i]; {
@@ -159,13 +160,13 @@ func escape(b []byte) int {
 }
 
 // acceptsString reports whether an unescaped string certainly satisfies the length, enum and format keywords.
-func (q *fastRule) acceptsString(text []byte) bool {
-	if q.shortest > 0 || q.longest < math.MaxInt {
-		if n := utf8.RuneCount(text); n < q.shortest || n > q.longest {
+func (r *fastRule) acceptsString(text []byte) bool {
+	if r.minLength > 0 || r.maxLength < math.MaxInt {
+		if n := utf8.RuneCount(text); n < r.minLength || n > r.maxLength {
 			return false
 		}
 	}
-	return (q.texts == nil || q.texts[string(text)]) && (q.format == nil || q.format(text))
+	return (r.enum == nil || r.enum[string(text)]) && (r.format == nil || r.format(text))
 }
 
 const (
@@ -180,12 +181,12 @@ const (
 func margin(f float64) float64 { return max(math.Abs(f), 1) * 1e-9 }
 
 // number consumes a number without an exponent.
-func (w *walk) number(q *fastRule) bool {
+func (w *fastScanner) number(q *fastRule) bool {
 	negative := w.consume('-')
 	zero := w.consume('0')
 	value, whole := w.digits(0)
 	fraction := 0
-	if zero == (whole > 0) || q.kinds&isWhole == 0 {
+	if zero == (whole > 0) || q.kinds&isInteger == 0 {
 		return false
 	}
 	if w.consume('.') {
@@ -205,7 +206,7 @@ func (w *walk) number(q *fastRule) bool {
 }
 
 // digits consumes a run of digits. It returns before with those digits appended, and their count.
-func (w *walk) digits(before float64) (value float64, n int) {
+func (w *fastScanner) digits(before float64) (value float64, n int) {
 	from := w.i
 	for value = before; w.i < len(w.b) && '0' <= w.b[w.i] && w.b[w.i] <= '9'; w.i++ {
 		value = value*10 + float64(w.b[w.i]-'0')

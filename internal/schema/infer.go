@@ -132,42 +132,42 @@ func (d *Draft) field(l *shape, name string) *shape {
 }
 
 // collapse merges all fields and treats the object as a map from now on.
-func (l *shape) collapse() {
+func (sh *shape) collapse() {
 	one := &shape{}
-	for _, f := range l.fields {
+	for _, f := range sh.fields {
 		one.merge(f)
 	}
-	l.fields, l.isMap = map[string]*shape{anyName: one}, true
+	sh.fields, sh.isMap = map[string]*shape{anyName: one}, true
 }
 
-// merge adds the samples that other has recorded to l.
-func (l *shape) merge(other *shape) {
-	if l.kinds == nil {
-		l.kinds = map[string]int{}
+// merge adds the samples that other has recorded to sh.
+func (sh *shape) merge(other *shape) {
+	if sh.kinds == nil {
+		sh.kinds = map[string]int{}
 	}
 	for kind, n := range other.kinds {
-		l.kinds[kind] += n
+		sh.kinds[kind] += n
 	}
-	l.objects += other.objects
-	l.isMap = l.isMap || other.isMap
+	sh.objects += other.objects
+	sh.isMap = sh.isMap || other.isMap
 	for name, f := range other.fields {
-		if l.fields == nil {
-			l.fields = map[string]*shape{}
+		if sh.fields == nil {
+			sh.fields = map[string]*shape{}
 		}
-		if l.fields[name] == nil {
-			l.fields[name] = &shape{}
+		if sh.fields[name] == nil {
+			sh.fields[name] = &shape{}
 		}
-		l.fields[name].seen += f.seen
-		l.fields[name].merge(f)
+		sh.fields[name].seen += f.seen
+		sh.fields[name].merge(f)
 	}
-	if l.isMap && (len(l.fields) > 1 || l.fields[anyName] == nil) {
-		l.collapse()
+	if sh.isMap && (len(sh.fields) > 1 || sh.fields[anyName] == nil) {
+		sh.collapse()
 	}
 	if other.items != nil {
-		if l.items == nil {
-			l.items = &shape{}
+		if sh.items == nil {
+			sh.items = &shape{}
 		}
-		l.items.merge(other.items)
+		sh.items.merge(other.items)
 	}
 }
 
@@ -176,12 +176,12 @@ func (l *shape) merge(other *shape) {
 func (d *Draft) Schema() map[string]any { return d.root.schema() }
 
 // schema returns a JSON Schema that accepts the values seen at this location.
-func (l *shape) schema() map[string]any {
+func (sh *shape) schema() map[string]any {
 	s := map[string]any{}
-	if l.kinds["number"] > 0 {
-		delete(l.kinds, "integer") // "number" includes integers
+	if sh.kinds["number"] > 0 {
+		delete(sh.kinds, "integer") // "number" includes integers
 	}
-	switch kinds := slices.Sorted(maps.Keys(l.kinds)); len(kinds) {
+	switch kinds := slices.Sorted(maps.Keys(sh.kinds)); len(kinds) {
 	case 0:
 		return s
 	case 1:
@@ -189,17 +189,17 @@ func (l *shape) schema() map[string]any {
 	default:
 		s["type"] = kinds
 	}
-	if l.items != nil && len(l.items.kinds) > 0 {
-		s["items"] = l.items.schema()
+	if sh.items != nil && len(sh.items.kinds) > 0 {
+		s["items"] = sh.items.schema()
 	}
-	if l.isMap {
-		s["additionalProperties"] = l.fields[anyName].schema()
+	if sh.isMap {
+		s["additionalProperties"] = sh.fields[anyName].schema()
 		return s
 	}
 	properties, required := map[string]any{}, []string(nil)
-	for _, name := range slices.Sorted(maps.Keys(l.fields)) {
-		f := l.fields[name]
-		if properties[name] = f.schema(); f.seen == l.objects {
+	for _, name := range slices.Sorted(maps.Keys(sh.fields)) {
+		f := sh.fields[name]
+		if properties[name] = f.schema(); f.seen == sh.objects {
 			required = append(required, name)
 		}
 	}

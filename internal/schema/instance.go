@@ -79,9 +79,9 @@ func kindOfValue(v any) kinds {
 	case bool:
 		return isBool
 	case string:
-		return isText
+		return isString
 	case []any:
-		return isList
+		return isArray
 	case map[string]any:
 		return isObject
 	}
@@ -129,6 +129,7 @@ type valueSet struct {
 	keys  map[string]bool
 }
 
+// newValueSet returns the set of the given JSON values, for the enum and const keywords.
 func newValueSet(values ...any) valueSet {
 	set, unlimited := valueSet{keys: map[string]bool{}}, meter{math.MaxInt}
 	for _, v := range values {

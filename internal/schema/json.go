@@ -128,7 +128,7 @@ func (s *JSON) findCycle() *Violation {
 }
 
 // explain converts a compile error of the library into a Violation that locates it in the schema.
-func (r *linter) explain(err error) Violation {
+func (l *linter) explain(err error) Violation {
 	var (
 		shape *jsonschema.SchemaValidationError
 		regex *jsonschema.InvalidRegexError
@@ -146,11 +146,11 @@ func (r *linter) explain(err error) Violation {
 	case errors.As(err, &regex):
 		return Violation{Field: pathAt(regex.URL), Rule: fmt.Sprintf("cannot use %.80q as a pattern", regex.Regex) + re2Hint}
 	case errors.As(err, &load):
-		return Violation{Field: r.pathOf(load.URL),
+		return Violation{Field: l.pathOf(load.URL),
 			Rule: "has an unresolved reference; the server does not load files or URLs, but `gesta apply` uploads files referenced by relative path"}
 	}
 	text := err.Error()
-	for _, ref := range r.refs {
+	for _, ref := range l.refs {
 		if _, fragment, _ := strings.Cut(ref.to, "#"); fragment != "" && strings.Contains(text, fragment) {
 			return Violation{Field: ref.path, Rule: "refers to a location that does not exist"}
 		}
@@ -162,8 +162,8 @@ func (r *linter) explain(err error) Violation {
 const re2Hint = ": patterns use Go (RE2) syntax, without lookahead or backreferences"
 
 // pathOf returns the path of the $ref that points to a URL.
-func (r *linter) pathOf(address string) string {
-	for _, ref := range r.refs {
+func (l *linter) pathOf(address string) string {
+	for _, ref := range l.refs {
 		to, _, _ := strings.Cut(ref.to, "#")
 		if to != "" && (to == address || strings.HasSuffix(address, strings.TrimLeft(to, "./"))) {
 			return ref.path

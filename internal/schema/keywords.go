@@ -21,7 +21,7 @@ const (
 
 // keyword describes a JSON Schema keyword and the range of drafts that define it. A bound of 0 is open.
 type keyword struct {
-	has         content
+	content     content
 	from, until int
 }
 
@@ -30,32 +30,34 @@ var keywords = map[string]keyword{
 	"$schema": {}, "$id": {from: 6}, "id": {until: 4}, "$ref": {}, "$comment": {}, "$anchor": {from: 2019}, "$vocabulary": {from: 2019},
 	"$recursiveRef": {from: 2019, until: 2019}, "$recursiveAnchor": {from: 2019,
 		until: 2019}, "$dynamicRef": {from: 2020}, "$dynamicAnchor": {from: 2020},
-	"$defs": {has: namedSchemas}, "definitions": {has: namedSchemas},
+	"$defs": {content: namedSchemas}, "definitions": {content: namedSchemas},
 	"title": {}, "description": {}, "default": {}, "examples": {}, "readOnly": {}, "writeOnly": {}, "deprecated": {},
 
 	"type": {}, "enum": {}, "const": {from: 6}, "format": {},
 	"multipleOf": {}, "maximum": {}, "exclusiveMaximum": {}, "minimum": {}, "exclusiveMinimum": {},
-	"minLength": {}, "maxLength": {}, "pattern": {}, "contentEncoding": {}, "contentMediaType": {}, "contentSchema": {has: oneSchema},
+	"minLength": {}, "maxLength": {}, "pattern": {}, "contentEncoding": {}, "contentMediaType": {}, "contentSchema": {content: oneSchema},
 
-	"items": {has: oneOrSeveral}, "prefixItems": {has: schemaList, from: 2020}, "additionalItems": {has: oneSchema,
-		until: 2019}, "unevaluatedItems": {has: oneSchema, from: 2019},
-	"contains": {has: oneSchema,
+	"items": {content: oneOrSeveral}, "prefixItems": {content: schemaList, from: 2020}, "additionalItems": {content: oneSchema,
+		until: 2019}, "unevaluatedItems": {content: oneSchema, from: 2019},
+	"contains": {content: oneSchema,
 		from: 6}, "minContains": {from: 2019}, "maxContains": {from: 2019}, "minItems": {}, "maxItems": {}, "uniqueItems": {},
 
-	"properties": {has: namedSchemas}, "patternProperties": {has: namedSchemas}, "additionalProperties": {has: oneSchema}, "unevaluatedProperties": {has: oneSchema, from: 2019},
-	"propertyNames": {has: oneSchema, from: 6}, "required": {}, "minProperties": {}, "maxProperties": {},
-	"dependencies": {has: namedOrNames}, "dependentRequired": {from: 2019}, "dependentSchemas": {has: namedSchemas,
+	"properties": {content: namedSchemas}, "patternProperties": {content: namedSchemas}, "additionalProperties": {content: oneSchema}, "unevaluatedProperties": {content: oneSchema, from: 2019},
+	"propertyNames": {content: oneSchema, from: 6}, "required": {}, "minProperties": {}, "maxProperties": {},
+	"dependencies": {content: namedOrNames}, "dependentRequired": {from: 2019}, "dependentSchemas": {content: namedSchemas,
 		from: 2019},
 
-	"allOf": {has: schemaList}, "anyOf": {has: schemaList}, "oneOf": {has: schemaList}, "not": {has: oneSchema}, "if": {has: oneSchema, from: 7}, "then": {has: oneSchema, from: 7}, "else": {has: oneSchema, from: 7},
+	"allOf": {content: schemaList}, "anyOf": {content: schemaList}, "oneOf": {content: schemaList}, "not": {content: oneSchema}, "if": {content: oneSchema, from: 7}, "then": {content: oneSchema, from: 7}, "else": {content: oneSchema, from: 7},
 }
 
 // annotations lists the keywords that do not constrain data themselves.
 var annotations = []string{"$schema", "$id", "id", "$ref", "$comment", "$defs", "definitions", "title", "description",
 	"default", "examples", "readOnly", "writeOnly", "deprecated"}
 
-// in reports whether a draft, such as 7 or 2020, defines the keyword.
-func (k keyword) in(draft int) bool { return draft >= k.from && (k.until == 0 || draft <= k.until) }
+// definedIn reports whether a draft, such as 7 or 2020, defines the keyword.
+func (k keyword) definedIn(draft int) bool {
+	return draft >= k.from && (k.until == 0 || draft <= k.until)
+}
 
 // draftOf returns the draft that a document declares, or the latest draft by default.
 func draftOf(doc any) int {
@@ -81,13 +83,13 @@ type linter struct {
 type reference struct{ path, to string }
 
 // report records a problem at a path in the schema. The caller may add to the result until the next call.
-func (r *linter) report(path, format string, args ...any) *Violation {
-	r.problems = append(r.problems, Violation{Field: path, Rule: fmt.Sprintf(format, args...)})
-	return &r.problems[len(r.problems)-1]
+func (l *linter) report(path, format string, args ...any) *Violation {
+	l.problems = append(l.problems, Violation{Field: path, Rule: fmt.Sprintf(format, args...)})
+	return &l.problems[len(l.problems)-1]
 }
 
 // schema checks the keywords of the subschema at path, and of those nested in it.
-func (r *linter) schema(path string, v any) {
+func (l *linter) schema(path string, v any) {
 	object, is := v.(map[string]any)
 	if !is {
 		return // true and false are valid schemas, and the metaschema rejects anything else
@@ -97,56 +99,56 @@ func (r *linter) schema(path string, v any) {
 		switch at := memberPath(path, name); {
 		case strings.HasPrefix(name, "x-"):
 		case !known:
-			r.report(at, "is not a JSON Schema keyword; prefix custom keywords with x-").Known = slices.Sorted(maps.Keys(keywords))
-		case !k.in(r.draft):
-			r.report(at, "is not a keyword in this draft ($schema, default 2020-12) and would have no effect")
+			l.report(at, "is not a JSON Schema keyword; prefix custom keywords with x-").Known = slices.Sorted(maps.Keys(keywords))
+		case !k.definedIn(l.draft):
+			l.report(at, "is not a keyword in this draft ($schema, default 2020-12) and would have no effect")
 		default:
-			r.descend(at, k.has, object[name])
+			l.descend(at, k.content, object[name])
 		}
 	}
-	r.ineffective(path, object)
+	l.ineffective(path, object)
 	if to, is := object["$ref"].(string); is {
-		r.refs = append(r.refs, reference{memberPath(path, "$ref"), to})
+		l.refs = append(l.refs, reference{memberPath(path, "$ref"), to})
 	}
 }
 
 // ineffective reports keywords that have no effect in their context.
-func (r *linter) ineffective(path string, object map[string]any) {
+func (l *linter) ineffective(path string, object map[string]any) {
 	if _, conditional := object["if"]; !conditional {
 		for _, name := range []string{"then", "else"} {
 			if _, present := object[name]; present {
-				r.report(memberPath(path, name), "has no effect without if")
+				l.report(memberPath(path, name), "has no effect without if")
 			}
 		}
 	}
-	if format, is := object["format"].(string); is && !slices.Contains(r.formats, format) {
-		r.report(memberPath(path, "format"), "is %.60q, which is an unknown format and would have no effect",
-			format).Known = r.formats
+	if format, is := object["format"].(string); is && !slices.Contains(l.formats, format) {
+		l.report(memberPath(path, "format"), "is %.60q, which is an unknown format and would have no effect",
+			format).Known = l.formats
 	}
-	if _, refers := object["$ref"]; !refers || r.draft >= 2019 {
+	if _, refers := object["$ref"]; !refers || l.draft >= 2019 {
 		return
 	}
 	for name := range object {
 		if !slices.Contains(annotations, name) && !strings.HasPrefix(name, "x-") {
-			r.report(memberPath(path, name), "is ignored next to $ref in this draft; put both in allOf")
+			l.report(memberPath(path, name), "is ignored next to $ref in this draft; put both in allOf")
 		}
 	}
 }
 
 // descend checks the subschemas in a keyword's value v, whose form is has.
-func (r *linter) descend(path string, has content, v any) {
+func (l *linter) descend(path string, has content, v any) {
 	object, isObject := v.(map[string]any)
-	items, isList := v.([]any)
+	items, isArray := v.([]any)
 	switch {
-	case has == oneSchema, has == oneOrSeveral && !isList:
-		r.schema(path, v)
-	case (has == schemaList || has == oneOrSeveral) && isList:
+	case has == oneSchema, has == oneOrSeveral && !isArray:
+		l.schema(path, v)
+	case (has == schemaList || has == oneOrSeveral) && isArray:
 		for i := range items {
-			r.schema(itemPath(path, i), items[i])
+			l.schema(itemPath(path, i), items[i])
 		}
 	case (has == namedSchemas || has == namedOrNames) && isObject:
 		for _, name := range slices.Sorted(maps.Keys(object)) {
-			r.schema(memberPath(path, name), object[name])
+			l.schema(memberPath(path, name), object[name])
 		}
 	}
 }

@@ -17,12 +17,12 @@ import (
 
 // Message validates data against a Protobuf message type. It is immutable and safe for concurrent use.
 type Message struct {
-	set  *Set
-	name string
-	kind protoreflect.MessageDescriptor
+	set        *Set
+	name       string
+	descriptor protoreflect.MessageDescriptor
 	*layout
-	// requires is set if this or a nested message has required fields, which can only be checked by decoding.
-	requires bool
+	// hasRequired is set if this or a nested message has required fields, which can only be checked by decoding.
+	hasRequired bool
 	// safeSize is the size up to which no encoding can exceed maxDecodedMessage when it is decoded.
 	safeSize int
 }
@@ -43,11 +43,11 @@ func (l *layout) slot(number protowire.Number) *slot {
 
 // slot describes the wire format of one field.
 type slot struct {
-	name   string
-	wire   protowire.Type
-	packed bool // packed encoding is allowed
-	text   bool // the value must be valid UTF-8
-	in     *layout
+	name    string
+	wire    protowire.Type
+	packed  bool // packed encoding is allowed
+	utf8    bool // the value must be valid UTF-8
+	message *layout
 }
 
 // Message returns the message type with the given full name.
@@ -57,9 +57,9 @@ func (s *Set) Message(name string) (*Message, bool) {
 		return nil, false
 	}
 	known := map[protoreflect.FullName]*layout{}
-	made := &Message{set: s, name: name, kind: m.Descriptor(), safeSize: math.MaxInt}
-	made.layout = made.buildLayout(made.kind, known)
-	return made, true
+	msg := &Message{set: s, name: name, descriptor: m.Descriptor(), safeSize: math.MaxInt}
+	msg.layout = msg.buildLayout(msg.descriptor, known)
+	return msg, true
 }
 
 // buildLayout returns the layout of a message type, and updates m.requires and m.safeSize. known holds the layouts
@@ -73,12 +73,12 @@ func (m *Message) buildLayout(d protoreflect.MessageDescriptor, known map[protor
 	m.safeSize = min(m.safeSize, maxDecodedMessage/cost.MaxProtoExpansion(d))
 	for i := range d.Fields().Len() {
 		f := d.Fields().Get(i)
-		m.requires = m.requires || f.Cardinality() == protoreflect.Required
-		s := &slot{name: string(f.Name()), wire: wireOf(f.Kind()),
-			text: f.Kind() == protoreflect.StringKind && utf8Only(f)}
+		m.hasRequired = m.hasRequired || f.Cardinality() == protoreflect.Required
+		s := &slot{name: string(f.Name()), wire: wireTypeOf(f.Kind()),
+			utf8: f.Kind() == protoreflect.StringKind && utf8Only(f)}
 		s.packed = f.IsList() && s.wire != protowire.BytesType && s.wire != protowire.StartGroupType
 		if f.Message() != nil {
-			s.in = m.buildLayout(f.Message(), known)
+			s.message = m.buildLayout(f.Message(), known)
 		}
 		if l.fields[f.Number()] = s; int(f.Number()) < len(l.first) {
 			l.first[f.Number()] = s
@@ -87,8 +87,8 @@ func (m *Message) buildLayout(d protoreflect.MessageDescriptor, known map[protor
 	return l
 }
 
-// wireOf returns the wire type of an unpacked field of the given kind.
-func wireOf(k protoreflect.Kind) protowire.Type {
+// wireTypeOf returns the wire type of an unpacked field of the given kind.
+func wireTypeOf(k protoreflect.Kind) protowire.Type {
 	switch k {
 	case protoreflect.Fixed32Kind, protoreflect.Sfixed32Kind, protoreflect.FloatKind:
 		return protowire.Fixed32Type
@@ -126,14 +126,14 @@ func (m *Message) validate(data []byte) *Violation {
 		return problem
 	}
 	if len(data) > m.safeSize {
-		if err := m.set.checkSize(data, m.kind); err != nil {
+		if err := m.set.checkSize(data, m.descriptor); err != nil {
 			return limitViolation(err)
 		}
 	}
-	if !m.requires {
+	if !m.hasRequired {
 		return nil
 	}
-	whole := dynamicpb.NewMessage(m.kind)
+	whole := dynamicpb.NewMessage(m.descriptor)
 	if err := proto.Unmarshal(data, whole); err != nil {
 		return &Violation{Field: root, Rule: "lacks a field that " + m.name + " requires"}
 	}
@@ -196,15 +196,15 @@ func (s *slot) check(number protowire.Number, wire protowire.Type, value []byte,
 		return &Violation{Rule: fmt.Sprintf("(field number %d) has a wire type that does not match the schema", number)}
 	case wire == protowire.StartGroupType:
 		value, _ = protowire.ConsumeGroup(number, value)
-		return s.in.check(value, remainingDepth-1)
+		return s.message.check(value, remainingDepth-1)
 	case wire != protowire.BytesType:
 		return nil
 	}
 	value, _ = protowire.ConsumeBytes(value)
-	if s.in != nil {
-		return s.in.check(value, remainingDepth-1)
+	if s.message != nil {
+		return s.message.check(value, remainingDepth-1)
 	}
-	if s.text && !utf8.Valid(value) {
+	if s.utf8 && !utf8.Valid(value) {
 		return &Violation{Rule: "is not valid UTF-8"}
 	}
 	return nil

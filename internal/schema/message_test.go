@@ -85,7 +85,7 @@ func TestWireCheckAgreesWithLibrary(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		data := rapid.SliceOfN(rapid.SampledFrom([]byte{0, 1, 2, 4, 8, 10, 18, 26, 34, 50, 57, 11, 12, 0x80, 0xff,
 			'a'}), 0, 12).Draw(t, "data")
-		err := proto.Unmarshal(data, dynamicpb.NewMessage(m.kind))
+		err := proto.Unmarshal(data, dynamicpb.NewMessage(m.descriptor))
 		if problem := m.Check(data); err != nil && problem == nil {
 			t.Fatalf("%x was accepted, but the library reports: %s", data, err)
 		}

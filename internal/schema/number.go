@@ -69,8 +69,8 @@ type frame struct {
 }
 
 // pathAfter returns the path of the value that follows the given prefix of a document.
-func pathAfter(beginning []byte) string {
-	d := json.NewDecoder(bytes.NewReader(beginning))
+func pathAfter(prefix []byte) string {
+	d := json.NewDecoder(bytes.NewReader(prefix))
 	d.UseNumber()
 	var in []frame
 	for {

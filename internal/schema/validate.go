@@ -164,7 +164,7 @@ func (v *validator) try(o *outcome, s *jsonschema.Schema, in *instance) outcome 
 func (v *validator) child(o *outcome, s *jsonschema.Schema, in *instance, i int) {
 	o.markEvaluated(i)
 	if sub := v.apply(s, &in.children[i]); !sub.valid() && v.spend(violationSteps) {
-		o.merge(sub.within(in, i))
+		o.merge(sub.liftToParent(in, i))
 	}
 }
 

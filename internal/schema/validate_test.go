@@ -51,7 +51,7 @@ func (g generator) schema(depth int) any {
 	s := map[string]any{}
 	for range 1 + g.IntN(3) {
 		name, value := g.keyword(depth)
-		if !keywords[name].in(g.draft) {
+		if !keywords[name].definedIn(g.draft) {
 			continue
 		}
 		if s[name] = value; name == "if" {

@@ -1,124 +1,73 @@
 package schema
 
 import (
-	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
 
-	"github.com/santhosh-tekuri/jsonschema/v6"
-	"github.com/santhosh-tekuri/jsonschema/v6/kind"
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// violation is a failed keyword and the path to it. The path is relative to the value that was validated, so that
-// outcomes can be reused: it is either the keyword's own violation, or one step into the value followed by inner.
-type violation struct {
-	kind  jsonschema.ErrorKind
-	inner *violation
-	name  string // of the property; also set for a property that is missing or not allowed
-	index int    // of the item, or -1
-	depth int    // the number of steps
+// Violation describes where data or a schema is invalid, and which rule it breaks. It never contains a value from the
+// data.
+type Violation struct {
+	// Field is the path of the value, such as data.items[2].price. For an invalid schema, it is a path in the schema.
+	Field string
+	// Rule completes a sentence that starts with Field, for example "is missing".
+	Rule string
+	// Known lists the valid names to suggest if the last name in Field is unknown.
+	Known []string
+	// Limit is set if validation was abandoned because it exceeded this limit.
+	Limit string
+	// Panic is set if validation was abandoned because it panicked. It wraps an *errs.Panic.
+	Panic error
 }
 
-// before orders violations by path. Only a bounded prefix is compared, so that the order takes constant time.
-func (a *violation) before(b *violation) bool {
-	const maxCompared = 32
-	for i := 0; i < maxCompared && a != nil && b != nil; i, a, b = i+1, a.inner, b.inner {
-		if order := cmp.Or(cmp.Compare(a.index, b.index), cmp.Compare(a.name, b.name)); order != 0 {
-			return order < 0
-		}
+// Guard returns the result of check. If check panics, it returns a Violation with Panic set, so that the data is not
+// mistaken for valid.
+func Guard(check func() *Violation) (m *Violation) {
+	if err := errs.Guard(func() error { m = check(); return nil }); err != nil {
+		return &Violation{Field: root, Rule: "cannot be validated: " + err.Error(), Panic: err}
 	}
-	return a == nil && b != nil
+	return m
 }
 
-// describe reports the violation without revealing any value of the data.
-func (a *violation) describe() *Violation {
-	const maxPlace = 1024
-	path := root
-	for ; a.inner != nil; a = a.inner {
-		switch {
-		case len(path) > maxPlace:
-		case a.index >= 0:
-			path = itemPath(path, a.index)
-		default:
-			path = memberPath(path, a.name)
-		}
-	}
-	if len(path) > maxPlace {
-		path += "…"
-	}
-	return newViolation(path, a.kind)
+// limitViolation returns the Violation for data that is too large or too deeply nested to decode. err is the too_large
+// error, whose limit name is copied to Violation.Limit.
+func limitViolation(err error) *Violation {
+	return &Violation{Field: root, Rule: "cannot be decoded: " + err.Error(), Limit: errs.As(err).Details["limit"]}
 }
 
-// outcome is the result of applying a subschema to a value. It summarizes the violations in constant space.
-type outcome struct {
-	// first is the violation to report, or nil if the value is valid. deepest is the first of those with the longest
-	// path.
-	first, deepest *violation
-	// specific counts the violations other than a wrong type, and lastSpecific is one of them.
-	specific     int
-	lastSpecific *violation
-	// cyclic is set if a violation is a reference cycle.
-	cyclic bool
-	// evaluated marks the properties or items that a keyword has covered, if the graph annotates.
-	evaluated []bool
-}
-
-func (o *outcome) valid() bool { return o.first == nil }
-
-// fail records a violation of the value itself.
-func (o *outcome) fail(k jsonschema.ErrorKind) { o.failAt("", k) }
-
-// failAt records a violation that concerns a property as a whole.
-func (o *outcome) failAt(name string, k jsonschema.ErrorKind) {
-	o.merge(outcomeOf(&violation{kind: k, name: name, index: -1}))
-}
-
-// outcomeOf returns an outcome with a single violation.
-func outcomeOf(v *violation) outcome {
-	o := outcome{first: v, deepest: v}
-	_, o.cyclic = v.kind.(*kind.RefCycle)
-	if _, wrongType := v.kind.(*kind.Type); !wrongType {
-		o.specific, o.lastSpecific = 1, v
-	}
-	return o
-}
-
-// merge adds the violations of another outcome for the same value.
-func (o *outcome) merge(other outcome) {
-	if other.valid() {
-		return
-	}
-	if o.first == nil || other.first.before(o.first) {
-		o.first = other.first
-	}
-	if d := other.deepest; o.deepest == nil || d.depth > o.deepest.depth || d.depth == o.deepest.depth && d.before(o.deepest) {
-		o.deepest = d
-	}
-	o.specific, o.lastSpecific = min(o.specific+other.specific, 2), cmp.Or(other.lastSpecific, o.lastSpecific)
-	o.cyclic = o.cyclic || other.cyclic
-}
-
-// within returns the violations of the i-th child as violations of its parent.
-func (o outcome) within(parent *instance, i int) outcome {
-	step := func(inner *violation) *violation {
-		if parent.names != nil {
-			return &violation{inner: inner, name: parent.names[i], index: -1, depth: inner.depth + 1}
-		}
-		return &violation{inner: inner, index: i, depth: inner.depth + 1}
-	}
-	moved := outcomeOf(step(o.first))
-	if o.deepest != o.first {
-		moved.deepest = step(o.deepest)
-	}
-	return moved
-}
-
-// closest reduces the violations of all alternatives of anyOf or oneOf to that of the alternative that came closest:
-// the one that got deepest into the value, or else the only one of the right type. Otherwise it reports none.
-func (o outcome) closest(none jsonschema.ErrorKind) outcome {
+// Code returns the error code with which to refuse the data.
+func (v *Violation) Code() errs.Code {
 	switch {
-	case o.deepest.depth > 0:
-		return outcomeOf(o.deepest)
-	case o.specific == 1:
-		return outcomeOf(o.lastSpecific)
+	case v.Panic != nil:
+		return errs.Internal
+	case v.Limit != "":
+		return errs.TooLarge
 	}
-	return outcomeOf(&violation{kind: none, index: -1})
+	return errs.Invalid
 }
+
+// Unwrap returns the recovered panic, if there is one.
+func (v *Violation) Unwrap() error { return v.Panic }
+
+// Error returns the field followed by the rule.
+func (v *Violation) Error() string { return strings.TrimSpace(v.Field + " " + v.Rule) }
+
+// plainName matches the names that need no quotes in a path.
+var plainName = regexp.MustCompile(`^[\pL_$][\pL\pN_$-]{0,59}$`)
+
+// memberPath returns the path of an object's member.
+func memberPath(path, name string) string {
+	if !plainName.MatchString(name) {
+		return fmt.Sprintf("%s[%.60q]", path, name)
+	}
+	if path == "" {
+		return name
+	}
+	return path + "." + name
+}
+
+// itemPath returns the path of a list's item.
+func itemPath(path string, i int) string { return fmt.Sprintf("%s[%d]", path, i) }

@@ -68,7 +68,7 @@ func firstAcceptable(accept, prefix string) (first responseFormat, ok bool) {
 }
 
 // acceptWeight returns the q value of a media type or range in an Accept header, and whether the header lists it.
-func acceptWeight(accept, media string) (weight float64, named bool) {
+func acceptWeight(accept, media string) (weight float64, listed bool) {
 	for one := range strings.SplitSeq(accept, ",") {
 		if mediaType(one) != media {
 			continue

@@ -146,15 +146,15 @@ func readQuery(c *call, a *admin.Call, request proto.Message) error {
 
 // respondMessage writes a response as JSON, including the link to the next page of a list.
 func respondMessage(w http.ResponseWriter, c *call, a *admin.Call, response proto.Message) {
-	address := ""
+	nextURL := ""
 	if last, more := admin.Last(response); more {
-		address = setNextLink(w, c, last)
+		nextURL = setNextLink(w, c, last)
 	}
 	status := http.StatusOK
 	if a.Created {
 		status = http.StatusCreated
 	}
-	if body := a.Answer(response, address); body != nil {
+	if body := a.Answer(response, nextURL); body != nil {
 		respond(w, status, body)
 	} else {
 		w.WriteHeader(http.StatusNoContent)

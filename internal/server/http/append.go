@@ -125,66 +125,66 @@ func (srv *Server) append(w http.ResponseWriter, c *call, s scope) error {
 }
 
 // decode builds the commit. It returns nil for an empty batch of CloudEvents, which is valid.
-func (q *appendRequest) decode(body []byte) (*event.Commit, error) {
-	if err := q.parseHeaders(); err != nil {
+func (req *appendRequest) decode(body []byte) (*event.Commit, error) {
+	if err := req.parseHeaders(); err != nil {
 		return nil, err
 	}
-	if err := q.parseBody(body); err != nil {
+	if err := req.parseBody(body); err != nil {
 		return nil, err
 	}
-	if q.format == bodyBatch && len(q.byStream) == 0 {
-		return nil, event.CheckTopic(q.path[0])
+	if req.format == bodyBatch && len(req.byStream) == 0 {
+		return nil, event.CheckTopic(req.path[0])
 	}
-	traceparent := q.Header.Get("Traceparent")
-	if q.format != bodyNative {
-		return event.New(q.cloudCommit(traceparent), q.gw.Limits(), rand.Text)
+	traceparent := req.Header.Get("Traceparent")
+	if req.format != bodyNative {
+		return event.New(req.cloudCommit(traceparent), req.gw.Limits(), rand.Text)
 	}
-	q.out.EndAppend(string(q.command), q.noCreate, false)
-	return event.DecodeTraced(q.out.Bytes(), q.gw.Limits(), rand.Text, traceparent)
+	req.out.EndAppend(string(req.command), req.noCreate, false)
+	return event.DecodeTraced(req.out.Bytes(), req.gw.Limits(), rand.Text, traceparent)
 }
 
 // parseHeaders sets the condition, format and options of the request from its headers and query.
-func (q *appendRequest) parseHeaders() (err error) {
-	if q.condition, err = headerCondition(q.Header); err != nil {
+func (req *appendRequest) parseHeaders() (err error) {
+	if req.condition, err = headerCondition(req.Header); err != nil {
 		return err
 	}
-	if q.scope == scopeCommit && q.condition.given {
+	if req.scope == scopeCommit && req.condition.given {
 		return invalidField("If-Match", "If-Match and If-None-Match apply to a single stream, but a commit can have several; set each stream's expectation in the body")
 	}
-	if q.URL.RawQuery != "" {
-		values, err := parseQuery(q.Request, "no_create")
+	if req.URL.RawQuery != "" {
+		values, err := parseQuery(req.Request, "no_create")
 		if err != nil {
 			return err
 		}
-		if q.noCreate, err = values.boolean("no_create", false); err != nil {
+		if req.noCreate, err = values.boolean("no_create", false); err != nil {
 			return err
 		}
 	}
-	q.format, err = q.detectFormat()
-	if err == nil && len(q.Header["Idempotency-Key"]) > 0 {
-		err = q.setIdempotencyKey()
+	req.format, err = req.detectFormat()
+	if err == nil && len(req.Header["Idempotency-Key"]) > 0 {
+		err = req.setIdempotencyKey()
 	}
 	return err
 }
 
 // detectFormat determines the body's format from the headers.
-func (q *appendRequest) detectFormat() (bodyFormat, error) {
+func (req *appendRequest) detectFormat() (bodyFormat, error) {
 	f := bodyBinary
-	switch contentType := q.Header.Get("Content-Type"); mediaType(contentType) {
+	switch contentType := req.Header.Get("Content-Type"); mediaType(contentType) {
 	case typeCloudEvent:
 		f = bodyStructured
 	case typeCloudBatch:
 		f = bodyBatch
 	case typeJSON:
-		if _, isData := q.Header["Ce-Type"]; !isData {
+		if _, isData := req.Header["Ce-Type"]; !isData {
 			f = bodyNative
 		}
 	}
-	if err := checkEncoding(q.Header); err != nil {
+	if err := checkEncoding(req.Header); err != nil {
 		return f, err
 	}
-	if q.scope == scopeCommit && f != bodyNative {
-		return f, withStatus(http.StatusUnsupportedMediaType, "unsupported media type", invalidField("Content-Type", "unsupported Content-Type %.80q; a commit must be %s", q.Header.Get("Content-Type"), typeJSON))
+	if req.scope == scopeCommit && f != bodyNative {
+		return f, withStatus(http.StatusUnsupportedMediaType, "unsupported media type", invalidField("Content-Type", "unsupported Content-Type %.80q; a commit must be %s", req.Header.Get("Content-Type"), typeJSON))
 	}
 	return f, nil
 }
@@ -199,69 +199,69 @@ func checkEncoding(h http.Header) error {
 }
 
 // setIdempotencyKey uses the Idempotency-Key header as the command ID.
-func (q *appendRequest) setIdempotencyKey() error {
-	key, err := idempotencyKey(q.Header)
+func (req *appendRequest) setIdempotencyKey() error {
+	key, err := idempotencyKey(req.Header)
 	if err != nil {
 		return err
 	}
-	return q.setCommand("Idempotency-Key", []byte(key))
+	return req.setCommand("Idempotency-Key", []byte(key))
 }
 
 // setCommand sets the command ID, which deduplicates retries. It rejects an ID that differs from one already set, and
 // attributes the error to field.
-func (q *appendRequest) setCommand(field string, id []byte) error {
-	if len(q.command) > 0 && string(q.command) != string(id) {
+func (req *appendRequest) setCommand(field string, id []byte) error {
+	if len(req.command) > 0 && string(req.command) != string(id) {
 		return invalidField(field, "Idempotency-Key and command_id differ; set only one")
 	}
-	q.command = id
+	req.command = id
 	return nil
 }
 
-// parseBody parses the body according to q.format.
-func (q *appendRequest) parseBody(body []byte) error {
-	if q.format == bodyBinary {
-		return q.parseBinary(body, q.Header)
+// parseBody parses the body according to req.format.
+func (req *appendRequest) parseBody(body []byte) error {
+	if req.format == bodyBinary {
+		return req.parseBinary(body, req.Header)
 	}
 	body, err := checkJSON(body)
 	if err != nil {
 		return err
 	}
-	if q.format == bodyNative {
-		return q.nativeRequest(body) // transcoded in place, without a struct per element
+	if req.format == bodyNative {
+		return req.nativeRequest(body) // transcoded in place, without a struct per element
 	}
 	if err := cost.CheckJSON(body, cost.MaxMessage, "data"); err != nil {
 		return errs.As(err).With("field", "body")
 	}
-	if q.format == bodyStructured {
-		return q.parseStructured(body)
+	if req.format == bodyStructured {
+		return req.parseStructured(body)
 	}
-	return q.parseBatch(body)
+	return req.parseBatch(body)
 }
 
 // typicalStreamBytes is the estimated encoded size of one stream in a request.
 const typicalStreamBytes = 512
 
-// openStream starts encoding a stream with the values from the path and headers. q.out.Close ends it.
-func (q *appendRequest) openStream() {
-	if q.scope == scopeCommit {
-		q.out.BeginStream("", "", wire.Expectation{}, typicalStreamBytes)
+// openStream starts encoding a stream with the values from the path and headers. req.out.Close ends it.
+func (req *appendRequest) openStream() {
+	if req.scope == scopeCommit {
+		req.out.BeginStream("", "", wire.Expectation{}, typicalStreamBytes)
 		return
 	}
 	key := ""
-	if q.scope == scopeStream {
-		key = q.path[1]
+	if req.scope == scopeStream {
+		key = req.path[1]
 	}
-	q.out.BeginStream(q.path[0], key, q.condition.expect().OnWire(), typicalStreamBytes)
+	req.out.BeginStream(req.path[0], key, req.condition.expect().OnWire(), typicalStreamBytes)
 }
 
 // fieldPath returns the full name of a field at the current parse position, in the format of package event.
-func (q *appendRequest) fieldPath(name string) string {
+func (req *appendRequest) fieldPath(name string) string {
 	var path string
-	if q.stream >= 0 {
-		path = "streams[" + strconv.Itoa(q.stream) + "]"
+	if req.stream >= 0 {
+		path = "streams[" + strconv.Itoa(req.stream) + "]"
 	}
-	if q.event >= 0 {
-		path += ".events[" + strconv.Itoa(q.event) + "]"
+	if req.event >= 0 {
+		path += ".events[" + strconv.Itoa(req.event) + "]"
 	}
 	switch {
 	case path == "":
@@ -273,11 +273,11 @@ func (q *appendRequest) fieldPath(name string) string {
 }
 
 // translateError rewrites an error about a field of gesta.v1.AppendRequest to name the corresponding field of the body.
-func (q *appendRequest) translateError(err error) error {
+func (req *appendRequest) translateError(err error) error {
 	e := errs.As(err)
 	field := e.Details["field"]
-	name := q.requestFieldName(field)
-	if name == field || q.format == bodyNative && q.scope == scopeCommit {
+	name := req.requestFieldName(field)
+	if name == field || req.format == bodyNative && req.scope == scopeCommit {
 		return err
 	}
 	translated := e.With("field", name)
@@ -288,10 +288,10 @@ func (q *appendRequest) translateError(err error) error {
 }
 
 // requestFieldName maps a field path of gesta.v1.AppendRequest to its name in the HTTP request.
-func (q *appendRequest) requestFieldName(field string) string {
+func (req *appendRequest) requestFieldName(field string) string {
 	rest, inStream := strings.CutPrefix(field, "streams[")
 	if !inStream {
-		if field == "streams" && q.scope != scopeCommit {
+		if field == "streams" && req.scope != scopeCommit {
 			return "body"
 		}
 		return field
@@ -299,34 +299,34 @@ func (q *appendRequest) requestFieldName(field string) string {
 	number, rest, _ := strings.Cut(rest, "]")
 	stream, _ := strconv.Atoi(number)
 	name := strings.TrimPrefix(rest, ".")
-	if q.format == bodyNative {
+	if req.format == bodyNative {
 		return orBody(name)
 	}
-	return q.cloudName(stream, name)
+	return req.cloudName(stream, name)
 }
 
 // cloudName returns the name of a stream's field in terms of the CloudEvent that it came from.
-func (q *appendRequest) cloudName(stream int, name string) string {
+func (req *appendRequest) cloudName(stream int, name string) string {
 	var eventAt int
 	if _, err := fmt.Sscanf(name, "events[%d]", &eventAt); err == nil {
 		_, name, _ = strings.Cut(name, "]")
 		name = strings.TrimPrefix(name, ".")
 	}
-	if stream >= len(q.byStream) || eventAt >= len(q.byStream[stream]) {
+	if stream >= len(req.byStream) || eventAt >= len(req.byStream[stream]) {
 		return orBody(name)
 	}
-	at := q.byStream[stream][eventAt].index
-	if attr, ok := cloudAttributes[name]; ok && (name != "key" || q.scope == scopeTopic) {
+	at := req.byStream[stream][eventAt].index
+	if attr, ok := cloudAttributes[name]; ok && (name != "key" || req.scope == scopeTopic) {
 		name = attr
 	}
 	switch {
-	case q.format == bodyBatch && name != "topic" && name != "key":
+	case req.format == bodyBatch && name != "topic" && name != "key":
 		return batchField(at, name)
-	case q.format == bodyBinary && name == "datacontenttype":
+	case req.format == bodyBinary && name == "datacontenttype":
 		return "Content-Type"
-	case q.format == bodyBinary && (name == "data" || name == ""):
+	case req.format == bodyBinary && (name == "data" || name == ""):
 		return "body"
-	case q.format == bodyBinary && name != "topic" && name != "key":
+	case req.format == bodyBinary && name != "topic" && name != "key":
 		return "Ce-" + strings.ToUpper(name[:1]) + name[1:]
 	}
 	return orBody(name)

@@ -24,11 +24,11 @@ type scratch struct {
 // maxPooledBytes is the capacity of the largest buffer that is kept for reuse.
 const maxPooledBytes = limits.MiB
 
-// scratches pools the buffers of requests.
-var scratches = sync.Pool{New: func() any { return new(scratch) }}
+// scratchPool pools the buffers of requests.
+var scratchPool = sync.Pool{New: func() any { return new(scratch) }}
 
 // newScratch returns pooled buffers, which the caller must free.
-func newScratch() *scratch { return scratches.Get().(*scratch) }
+func newScratch() *scratch { return scratchPool.Get().(*scratch) }
 
 // free returns the buffers to the pool, except for oversized ones.
 func (s *scratch) free() {
@@ -38,7 +38,7 @@ func (s *scratch) free() {
 	if cap(s.out) > maxPooledBytes {
 		s.out = nil
 	}
-	scratches.Put(s)
+	scratchPool.Put(s)
 }
 
 // requestOverhead is the estimated memory cost of a request, in addition to its body.

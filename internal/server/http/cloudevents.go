@@ -23,7 +23,7 @@ type cloudEvent struct {
 }
 
 // parseStructured parses a body that is a single CloudEvent in JSON.
-func (q *appendRequest) parseStructured(body []byte) error {
+func (req *appendRequest) parseStructured(body []byte) error {
 	if len(body) == 0 || body[0] != '{' {
 		return invalidField("body", "body must be a single CloudEvent (a JSON object)")
 	}
@@ -31,11 +31,11 @@ func (q *appendRequest) parseStructured(body []byte) error {
 	if err != nil {
 		return err
 	}
-	return q.groupBySubject([]cloudEvent{one})
+	return req.groupBySubject([]cloudEvent{one})
 }
 
 // parseBatch parses a body that is a JSON array of CloudEvents, which form one commit.
-func (q *appendRequest) parseBatch(body []byte) error {
+func (req *appendRequest) parseBatch(body []byte) error {
 	list, ok := jsonwalk.List(body)
 	if !ok {
 		return invalidField("body", "body must be a batch of CloudEvents (a JSON array)")
@@ -57,7 +57,7 @@ func (q *appendRequest) parseBatch(body []byte) error {
 		one.index = len(events)
 		events = append(events, one)
 	}
-	return q.groupBySubject(events)
+	return req.groupBySubject(events)
 }
 
 // parseCloudEvent parses one CloudEvent in JSON. Errors are attributed to field.
@@ -69,17 +69,17 @@ func parseCloudEvent(v []byte, field string) (one cloudEvent, err error) {
 }
 
 // groupBySubject groups events by subject, preserving their order. Each subject becomes one stream of the commit.
-func (q *appendRequest) groupBySubject(events []cloudEvent) error {
+func (req *appendRequest) groupBySubject(events []cloudEvent) error {
 	var streams [][]cloudEvent
 	indexOf := map[string]int{}
 	for _, e := range events {
-		if q.scope == scopeStream {
-			if e.key != "" && e.key != q.path[1] {
+		if req.scope == scopeStream {
+			if e.key != "" && e.key != req.path[1] {
 				field := "subject"
-				if q.format == bodyBatch {
+				if req.format == bodyBatch {
 					field = batchField(e.index, field)
 				}
-				return invalidField(field, "subject %.100q does not match key %.100q in the path; omit the subject, or post to /v1/topics/%s/events", e.key, q.path[1], q.path[0])
+				return invalidField(field, "subject %.100q does not match key %.100q in the path; omit the subject, or post to /v1/topics/%s/events", e.key, req.path[1], req.path[0])
 			}
 			e.key = ""
 		}
@@ -90,20 +90,20 @@ func (q *appendRequest) groupBySubject(events []cloudEvent) error {
 		}
 		streams[i] = append(streams[i], e)
 	}
-	if len(streams) > 1 && q.condition.header {
+	if len(streams) > 1 && req.condition.header {
 		return invalidField("If-Match", "If-Match and If-None-Match apply to a single stream, but the events have %d subjects (stream keys); use /v1/commits to set an expected revision for each stream", len(streams))
 	}
-	q.byStream = streams
+	req.byStream = streams
 	return nil
 }
 
 // cloudCommit returns the commit for the parsed CloudEvents.
-func (q *appendRequest) cloudCommit(traceparent string) *event.CommitSpec {
-	spec := &event.CommitSpec{CommandID: string(q.command), NoCreate: q.noCreate, Traceparent: traceparent}
-	for _, events := range q.byStream {
-		s := event.AppendSpec{Topic: q.path[0], Key: events[0].key, Expect: q.condition.expect()}
-		if q.scope == scopeStream {
-			s.Key = q.path[1]
+func (req *appendRequest) cloudCommit(traceparent string) *event.CommitSpec {
+	spec := &event.CommitSpec{CommandID: string(req.command), NoCreate: req.noCreate, Traceparent: traceparent}
+	for _, events := range req.byStream {
+		s := event.AppendSpec{Topic: req.path[0], Key: events[0].key, Expect: req.condition.expect()}
+		if req.scope == scopeStream {
+			s.Key = req.path[1]
 		}
 		for i := range events {
 			s.Events = append(s.Events, events[i].event)
@@ -115,7 +115,7 @@ func (q *appendRequest) cloudCommit(traceparent string) *event.CommitSpec {
 
 // parseBinary parses a CloudEvent in binary mode: the body is the event's data, and the Ce-* headers are its
 // attributes. Only the type is required.
-func (q *appendRequest) parseBinary(body []byte, h http.Header) error {
+func (req *appendRequest) parseBinary(body []byte, h http.Header) error {
 	if h.Get("Ce-Type") == "" {
 		return invalidField("Ce-Type", "missing Ce-Type header: with Content-Type %.80q, the body is the event's data and Ce-Type is its type; to send events as JSON, use Content-Type: application/json", h.Get("Content-Type"))
 	}
@@ -132,7 +132,7 @@ func (q *appendRequest) parseBinary(body []byte, h http.Header) error {
 			return err
 		}
 	}
-	return q.groupBySubject([]cloudEvent{one})
+	return req.groupBySubject([]cloudEvent{one})
 }
 
 // dataOf returns the data and content type to store for a raw body. CloudEvents readers treat data without a content

@@ -19,22 +19,22 @@ import (
 
 // eventEncoder encodes recorded events as JSON, in the native format or as CloudEvents.
 type eventEncoder struct {
-	cloud bool // encode as a CloudEvent instead of native JSON
-	lines bool // encode on a single line
+	cloudEvents bool // encode as a CloudEvent instead of native JSON
+	singleLine  bool // encode on a single line
 	// toJSON, if not nil, converts an event's data to JSON where a schema makes that possible.
 	toJSON func(recorded []byte) []byte
 }
 
 // append appends the encoding of a recorded event, and sets view to its fields.
-func (x eventEncoder) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte, error) {
-	if x.toJSON != nil {
-		recorded = x.toJSON(recorded)
+func (enc eventEncoder) append(dst, recorded []byte, view *eventwire.Recorded) ([]byte, error) {
+	if enc.toJSON != nil {
+		recorded = enc.toJSON(recorded)
 	}
 	if err := eventwire.AliasRecorded(recorded, view); err != nil {
 		return dst, errs.New(errs.Corrupt, "cannot decode stored event: %w", err)
 	}
-	if !x.cloud {
-		return x.native(dst, view), nil
+	if !enc.cloudEvents {
+		return enc.native(dst, view), nil
 	}
 	grown, err := cloudevents.AppendJSON(dst, view)
 	if err != nil {
@@ -44,7 +44,7 @@ func (x eventEncoder) append(dst, recorded []byte, view *eventwire.Recorded) ([]
 }
 
 // native appends an event in the native JSON format. Empty fields are omitted.
-func (x eventEncoder) native(dst []byte, r *eventwire.Recorded) []byte {
+func (enc eventEncoder) native(dst []byte, r *eventwire.Recorded) []byte {
 	dst = strconv.AppendUint(append(dst, `{"offset":`...), r.Offset, 10)
 	dst = strconv.AppendUint(append(dst, `,"revision":`...), r.Revision, 10)
 	dst = jsonquote.Append(append(dst, `,"topic":`...), r.Topic)
@@ -66,7 +66,7 @@ func (x eventEncoder) native(dst []byte, r *eventwire.Recorded) []byte {
 	if r.ContentType != "" {
 		dst = jsonquote.Append(append(dst, `,"content_type":`...), r.ContentType)
 	}
-	return append(x.data(dst, &r.Event), '}')
+	return append(enc.data(dst, &r.Event), '}')
 }
 
 // appendTime appends t as a JSON string in RFC 3339 format and UTC.
@@ -108,12 +108,12 @@ func appendTags(dst []byte, tags []string) []byte {
 
 // data appends the event's data in the most readable form that round-trips when posted again: JSON as is, other text as
 // a string, and anything else in base64.
-func (x eventEncoder) data(dst []byte, e *eventwire.Event) []byte {
+func (enc eventEncoder) data(dst []byte, e *eventwire.Event) []byte {
 	if len(e.Data) == 0 {
 		return dst
 	}
 	if isJSONType(e.ContentType) {
-		if grown, ok := x.value(append(dst, `,"data":`...), e.Data); ok {
+		if grown, ok := enc.value(append(dst, `,"data":`...), e.Data); ok {
 			return grown
 		}
 	} else if isText(e.Data) {
@@ -125,8 +125,8 @@ func (x eventEncoder) data(dst []byte, e *eventwire.Event) []byte {
 
 // value appends JSON data as stored, and reports whether the data is valid JSON. For line-based formats, it removes
 // line breaks.
-func (x eventEncoder) value(dst, data []byte) ([]byte, bool) {
-	if x.lines {
+func (enc eventEncoder) value(dst, data []byte) ([]byte, bool) {
+	if enc.singleLine {
 		return jsondata.AppendLine(dst, data)
 	}
 	value := jsondata.Value(data)

@@ -171,8 +171,8 @@ func expectedRevision(c *call, q query) (x condition, err error) {
 }
 
 // mapConflict turns a conflict into status 412 if the condition came from a header.
-func (x condition) mapConflict(err error) error {
-	if x.header && errs.CodeOf(err) == errs.Conflict {
+func (cond condition) mapConflict(err error) error {
+	if cond.header && errs.CodeOf(err) == errs.Conflict {
 		return withStatus(http.StatusPreconditionFailed, "precondition failed", err)
 	}
 	return err

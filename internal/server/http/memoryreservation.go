@@ -11,28 +11,28 @@ import (
 // reservation is the number of bytes that one request or response has reserved from a memory budget.
 type reservation struct {
 	budget *gateway.Budget // nil means no limit
-	taken  int
+	bytes  int
 }
 
 // reserve grows the reservation to cover a body of size bytes. It waits up to timeout for other requests to release
 // budget.
 func (r *reservation) reserve(ctx context.Context, size int, timeout time.Duration) error {
-	more := size + requestOverhead - r.taken
+	more := size + requestOverhead - r.bytes
 	if r.budget == nil || more <= 0 {
 		return nil
 	}
 	err := r.budget.WaitUntil(ctx, more, time.Now().Add(timeout))
 	if err == nil {
-		r.taken += more
+		r.bytes += more
 	}
 	return err
 }
 
 // free releases the whole reservation.
 func (r *reservation) free() {
-	if r.taken > 0 {
-		r.budget.Release(r.taken)
-		r.taken = 0
+	if r.bytes > 0 {
+		r.budget.Release(r.bytes)
+		r.bytes = 0
 	}
 }
 
@@ -54,13 +54,13 @@ func (srv *Server) responseReservation() reservation {
 
 // tryGrow reports whether a response of size bytes may keep growing, and extends the reservation if necessary.
 func (r *reservation) tryGrow(size int) bool {
-	if r.budget == nil || size < r.taken {
+	if r.budget == nil || size < r.bytes {
 		return true
 	}
 	if r.budget.Acquire(responseStep) != nil {
 		return false
 	}
-	r.taken += responseStep
+	r.bytes += responseStep
 	return true
 }
 
@@ -69,8 +69,8 @@ func (r *reservation) shrink(size int) {
 	if size <= smallResponseBytes {
 		size = 0
 	}
-	if r.taken > size {
-		r.budget.Release(r.taken - size)
-		r.taken = size
+	if r.bytes > size {
+		r.budget.Release(r.bytes - size)
+		r.bytes = size
 	}
 }

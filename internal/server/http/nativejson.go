@@ -14,34 +14,34 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// nativeRequest transcodes a body in the native JSON format to q.out. The body of a commit is
+// nativeRequest transcodes a body in the native JSON format to req.out. The body of a commit is
 //
 //	{"streams": [{"topic", "key", "expectation", "events"}], "command_id", "no_create"}
 //
 // An append to a topic or stream has the members of its single stream in place of "streams", except for those that the
 // path provides.
-func (q *appendRequest) nativeRequest(body []byte) error {
-	allowed := q.scope.allows()
+func (req *appendRequest) nativeRequest(body []byte) error {
+	allowed := req.scope.allows()
 	w, ok := jsonwalk.Object(body)
 	if !ok {
 		return invalidField("body", "body must be a JSON object; allowed fields: %s", allowed.names())
 	}
-	if q.scope == scopeCommit {
-		return q.nativeCommit(w)
+	if req.scope == scopeCommit {
+		return req.nativeCommit(w)
 	}
-	q.openStream()
-	if err := q.nativeStream(w, allowed); err != nil {
+	req.openStream()
+	if err := req.nativeStream(w, allowed); err != nil {
 		return err
 	}
-	q.out.Close()
+	req.out.Close()
 	return nil
 }
 
 // nativeCommit transcodes the top-level object of a commit.
-func (q *appendRequest) nativeCommit(w jsonwalk.Members) error {
+func (req *appendRequest) nativeCommit(w jsonwalk.Members) error {
 	seen := memberSet(0)
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
-		m, err := q.lookupMember(&seen, scopeCommit.allows(), name)
+		m, err := req.lookupMember(&seen, scopeCommit.allows(), name)
 		if err != nil {
 			return err
 		}
@@ -49,12 +49,12 @@ func (q *appendRequest) nativeCommit(w jsonwalk.Members) error {
 			continue
 		}
 		if m != memberStreams {
-			if err := q.nativeOption(m, value); err != nil {
+			if err := req.nativeOption(m, value); err != nil {
 				return err
 			}
 			continue
 		}
-		if err := q.nativeStreams(value); err != nil {
+		if err := req.nativeStreams(value); err != nil {
 			return err
 		}
 	}
@@ -62,41 +62,41 @@ func (q *appendRequest) nativeCommit(w jsonwalk.Members) error {
 }
 
 // nativeStreams transcodes the "streams" array of a commit.
-func (q *appendRequest) nativeStreams(v []byte) error {
+func (req *appendRequest) nativeStreams(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
 		return invalidField("streams", "streams must be an array")
 	}
-	for q.stream = 0; ; q.stream++ {
+	for req.stream = 0; ; req.stream++ {
 		one, ok := list.Next()
 		if !ok {
-			q.stream = -1
+			req.stream = -1
 			return nil
 		}
 		w, ok := jsonwalk.Object(one)
 		if !ok {
-			return q.invalidField("", "must be an object")
+			return req.invalidField("", "must be an object")
 		}
-		q.openStream()
-		if err := q.nativeStream(w, memberTopic|memberKey|memberExpectation|memberEvents); err != nil {
+		req.openStream()
+		if err := req.nativeStream(w, memberTopic|memberKey|memberExpectation|memberEvents); err != nil {
 			return err
 		}
-		q.out.Close()
+		req.out.Close()
 	}
 }
 
 // nativeStream transcodes the members of one stream, and any request-level members in the same object.
-func (q *appendRequest) nativeStream(w jsonwalk.Members, allowed memberSet) error {
+func (req *appendRequest) nativeStream(w jsonwalk.Members, allowed memberSet) error {
 	seen := memberSet(0)
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
-		m, err := q.lookupMember(&seen, allowed, name)
+		m, err := req.lookupMember(&seen, allowed, name)
 		if err != nil {
 			return err
 		}
 		if isNull(value) {
 			continue
 		}
-		if err := q.nativeMember(m, value); err != nil {
+		if err := req.nativeMember(m, value); err != nil {
 			return err
 		}
 	}
@@ -104,84 +104,84 @@ func (q *appendRequest) nativeStream(w jsonwalk.Members, allowed memberSet) erro
 }
 
 // nativeMember transcodes the value of member m of a stream object.
-func (q *appendRequest) nativeMember(m memberSet, value []byte) error {
+func (req *appendRequest) nativeMember(m memberSet, value []byte) error {
 	switch m {
 	case memberTopic:
-		return q.nativeString(1, "topic", value)
+		return req.nativeString(1, "topic", value)
 	case memberKey:
-		return q.nativeString(2, "key", value)
+		return req.nativeString(2, "key", value)
 	case memberExpectation:
 		x, ok := parseExpectation(value)
 		if !ok {
-			return q.invalidField("expectation", `has invalid value %.60s; use a revision, "any", "none" or "exists"`, value)
+			return req.invalidField("expectation", `has invalid value %.60s; use a revision, "any", "none" or "exists"`, value)
 		}
-		if q.condition.given {
-			return q.invalidField("expectation", "cannot be combined with If-Match or If-None-Match")
+		if req.condition.given {
+			return req.invalidField("expectation", "cannot be combined with If-Match or If-None-Match")
 		}
-		q.out.Expect(x.expect().OnWire())
+		req.out.Expect(x.expect().OnWire())
 		return nil
 	case memberEvents:
-		return q.nativeEvents(value)
+		return req.nativeEvents(value)
 	}
-	return q.nativeOption(m, value)
+	return req.nativeOption(m, value)
 }
 
 // nativeOption parses a member that applies to the whole request.
-func (q *appendRequest) nativeOption(m memberSet, value []byte) error {
+func (req *appendRequest) nativeOption(m memberSet, value []byte) error {
 	if m == memberCommandID {
 		if !isString(value) {
 			return invalidField("command_id", "command_id must be a string")
 		}
-		return q.setCommand("command_id", jsonwalk.Unquote(value))
+		return req.setCommand("command_id", jsonwalk.Unquote(value))
 	}
 	create, err := strconv.ParseBool(string(value))
 	if err != nil || len(value) < len("true") {
 		return invalidField("no_create", "no_create must be true or false")
 	}
-	q.noCreate = q.noCreate || create
+	req.noCreate = req.noCreate || create
 	return nil
 }
 
 // nativeString transcodes a JSON string to the given field number of the current message.
-func (q *appendRequest) nativeString(number uint32, name string, value []byte) error {
+func (req *appendRequest) nativeString(number uint32, name string, value []byte) error {
 	if !isString(value) {
-		return q.invalidField(name, "must be a string, not %.60s", value)
+		return req.invalidField(name, "must be a string, not %.60s", value)
 	}
 	text := jsonwalk.Unquote(value)
-	q.out.Part(number, &text)
+	req.out.Part(number, &text)
 	return nil
 }
 
 // nativeEvents transcodes the "events" array of a stream.
-func (q *appendRequest) nativeEvents(v []byte) error {
+func (req *appendRequest) nativeEvents(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
-		return q.invalidField("events", "must be an array")
+		return req.invalidField("events", "must be an array")
 	}
-	for q.event = 0; ; q.event++ {
+	for req.event = 0; ; req.event++ {
 		one, ok := list.Next()
 		if !ok {
-			q.event = -1
+			req.event = -1
 			return nil
 		}
 		w, ok := jsonwalk.Object(one)
 		if !ok {
-			return q.invalidField("", "must be an object")
+			return req.invalidField("", "must be an object")
 		}
-		q.out.OpenAbout(4, typicalStreamBytes)
-		if err := q.nativeEvent(w); err != nil {
+		req.out.OpenAbout(4, typicalStreamBytes)
+		if err := req.nativeEvent(w); err != nil {
 			return err
 		}
-		q.out.Close()
+		req.out.Close()
 	}
 }
 
 // nativeEvent transcodes one event. It handles the data last, because its meaning depends on the content type.
-func (q *appendRequest) nativeEvent(w jsonwalk.Members) error {
+func (req *appendRequest) nativeEvent(w jsonwalk.Members) error {
 	var data, contentType []byte
 	seen := memberSet(0)
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
-		m, err := q.lookupMember(&seen, membersOfEvent, name)
+		m, err := req.lookupMember(&seen, membersOfEvent, name)
 		if err != nil {
 			return err
 		}
@@ -196,22 +196,22 @@ func (q *appendRequest) nativeEvent(w jsonwalk.Members) error {
 		if m == memberContentType && isString(value) {
 			contentType = jsonwalk.Unquote(value)
 		}
-		if err := q.nativeEventMember(m, value); err != nil {
+		if err := req.nativeEventMember(m, value); err != nil {
 			return err
 		}
 	}
 	if seen&(memberData|memberDataBase64) == memberData|memberDataBase64 {
-		return q.invalidField("data_base64", "cannot be combined with data")
+		return req.invalidField("data_base64", "cannot be combined with data")
 	}
 	if data == nil {
 		return nil
 	}
 	if isString(data) && !isJSONType(string(contentType)) { // the data is the string's content
 		if data = jsonwalk.Unquote(data); !utf8.Valid(data) {
-			return q.invalidField("data", "contains an unpaired UTF-16 surrogate")
+			return req.invalidField("data", "contains an unpaired UTF-16 surrogate")
 		}
 	}
-	q.out.Part(5, &data)
+	req.out.Part(5, &data)
 	return nil
 }
 
@@ -225,90 +225,90 @@ func mediaType(contentType string) string {
 }
 
 // nativeEventMember transcodes the value of member m of an event. The numbers are the event's Protobuf field numbers.
-func (q *appendRequest) nativeEventMember(m memberSet, v []byte) error {
+func (req *appendRequest) nativeEventMember(m memberSet, v []byte) error {
 	switch m {
 	case memberID:
-		return q.nativeString(1, "id", v)
+		return req.nativeString(1, "id", v)
 	case memberType:
-		return q.nativeString(2, "type", v)
+		return req.nativeString(2, "type", v)
 	case memberContentType:
-		return q.nativeString(4, "content_type", v)
+		return req.nativeString(4, "content_type", v)
 	case memberSource:
-		return q.nativeString(7, "source", v)
+		return req.nativeString(7, "source", v)
 	case memberSchemaVersion:
 		version, err := strconv.ParseUint(string(v), 10, 32)
 		if err != nil {
-			return q.invalidField("schema_version", "must be an integer from 0 to 4294967295, got %.40s", v)
+			return req.invalidField("schema_version", "must be an integer from 0 to 4294967295, got %.40s", v)
 		}
-		wire.Number(&q.out, 3, &version)
+		wire.Number(&req.out, 3, &version)
 		return nil
 	case memberTime:
-		return q.nativeTime(v)
+		return req.nativeTime(v)
 	case memberMetadata:
-		return q.nativeMetadata(v)
+		return req.nativeMetadata(v)
 	case memberTags:
-		return q.nativeTags(v)
+		return req.nativeTags(v)
 	}
-	return q.nativeBase64(v)
+	return req.nativeBase64(v)
 }
 
 // nativeTime transcodes an event's time to a google.protobuf.Timestamp.
-func (q *appendRequest) nativeTime(v []byte) error {
+func (req *appendRequest) nativeTime(v []byte) error {
 	if !isString(v) {
-		return q.invalidField("time", "must be a string like 2006-01-02T15:04:05Z")
+		return req.invalidField("time", "must be a string like 2006-01-02T15:04:05Z")
 	}
 	t, err := cloudevents.ParseTime(string(jsonwalk.Unquote(v)))
 	if err != nil {
-		return q.invalidField("time", "%w", err)
+		return req.invalidField("time", "%w", err)
 	}
 	seconds, nanos := t.Unix(), t.Nanosecond()
-	q.out.Open(6, true)
-	wire.Number(&q.out, 1, &seconds)
-	wire.Number(&q.out, 2, &nanos)
-	q.out.Close()
+	req.out.Open(6, true)
+	wire.Number(&req.out, 1, &seconds)
+	wire.Number(&req.out, 2, &nanos)
+	req.out.Close()
 	return nil
 }
 
 // nativeBase64 decodes "data_base64" into the event's data.
-func (q *appendRequest) nativeBase64(v []byte) error {
+func (req *appendRequest) nativeBase64(v []byte) error {
 	if !isString(v) {
-		return q.invalidField("data_base64", "must be a string")
+		return req.invalidField("data_base64", "must be a string")
 	}
 	text, err := jsonwalk.Unquote(v), error(nil)
-	q.out.Encoded(5, base64.StdEncoding.DecodedLen(len(text)), func(dst []byte) []byte {
+	req.out.Encoded(5, base64.StdEncoding.DecodedLen(len(text)), func(dst []byte) []byte {
 		dst, err = base64.StdEncoding.AppendDecode(dst, text)
 		return dst
 	})
 	if err != nil {
-		return q.invalidField("data_base64", "is not valid base64 (standard alphabet, with padding): %w", err)
+		return req.invalidField("data_base64", "is not valid base64 (standard alphabet, with padding): %w", err)
 	}
 	return nil
 }
 
 // nativeMetadata transcodes an event's metadata, which is an object of strings.
-func (q *appendRequest) nativeMetadata(v []byte) error {
+func (req *appendRequest) nativeMetadata(v []byte) error {
 	w, ok := jsonwalk.Object(v)
 	if !ok {
-		return q.invalidField("metadata", "must be an object of strings")
+		return req.invalidField("metadata", "must be an object of strings")
 	}
 	for name, value, ok := w.Next(); ok; name, value, ok = w.Next() {
 		if !isString(value) {
-			return q.invalidField("metadata", "entry %.80q must be a string", name)
+			return req.invalidField("metadata", "entry %.80q must be a string", name)
 		}
 		name, value = jsonwalk.UnquoteName(name), jsonwalk.Unquote(value)
-		q.out.Open(8, true)
-		q.out.Part(1, &name)
-		q.out.Part(2, &value)
-		q.out.Close()
+		req.out.Open(8, true)
+		req.out.Part(1, &name)
+		req.out.Part(2, &value)
+		req.out.Close()
 	}
 	return nil
 }
 
 // nativeTags transcodes an event's tags, which are an array of strings.
-func (q *appendRequest) nativeTags(v []byte) error {
+func (req *appendRequest) nativeTags(v []byte) error {
 	list, ok := jsonwalk.List(v)
 	if !ok {
-		return q.invalidField("tags", "must be an array of strings")
+		return req.invalidField("tags", "must be an array of strings")
 	}
 	for i := 0; ; i++ {
 		tag, ok := list.Next()
@@ -316,10 +316,10 @@ func (q *appendRequest) nativeTags(v []byte) error {
 			return nil
 		}
 		if !isString(tag) {
-			return q.invalidField("tags["+strconv.Itoa(i)+"]", "must be a string")
+			return req.invalidField("tags["+strconv.Itoa(i)+"]", "must be a string")
 		}
 		tag = jsonwalk.Unquote(tag)
-		q.out.Part(9, &tag)
+		req.out.Part(9, &tag)
 	}
 }
 
@@ -385,13 +385,13 @@ func (m memberSet) names() string {
 
 // lookupMember returns the bit for the JSON object member with the given name, and adds it to seen. It rejects members
 // that are duplicated or not allowed here.
-func (q *appendRequest) lookupMember(seen *memberSet, allowed memberSet, name []byte) (memberSet, error) {
+func (req *appendRequest) lookupMember(seen *memberSet, allowed memberSet, name []byte) (memberSet, error) {
 	m := memberNames[string(jsonwalk.UnquoteName(name))] & allowed
 	switch {
 	case m == 0:
-		return 0, q.invalidField(displayName(name), "is not a known field; allowed fields: %s", allowed.names())
+		return 0, req.invalidField(displayName(name), "is not a known field; allowed fields: %s", allowed.names())
 	case *seen&m != 0:
-		return 0, q.invalidField(displayName(name), "is specified more than once")
+		return 0, req.invalidField(displayName(name), "is specified more than once")
 	}
 	*seen |= m
 	return m, nil
@@ -405,7 +405,7 @@ func displayName(name []byte) string {
 }
 
 // invalidField returns an Invalid error for a field at the current parse position, named as in package event.
-func (q *appendRequest) invalidField(name, format string, args ...any) error {
-	field := q.fieldPath(name)
+func (req *appendRequest) invalidField(name, format string, args ...any) error {
+	field := req.fieldPath(name)
 	return errs.New(errs.Invalid, "%s "+format, append([]any{field}, args...)...).With("field", field)
 }

@@ -24,14 +24,14 @@ type pageBuilder struct {
 	full     bool        // more events follow this page
 	reserved reservation // reserved from the response budget
 
-	position    position.Position
-	others      position.List // positions in the other shards
-	hasPosition bool
-	resolved    uint64             // see event.Batch.ResolvedOffset
-	last        eventwire.Recorded // its strings alias the batch; only its numbers are used later
-	empty       string             // reason why the page is empty
+	position       position.Position
+	others         position.List // positions in the other shards
+	hasPosition    bool
+	resolvedOffset uint64             // first retained offset, if the read started between retained events
+	last           eventwire.Recorded // its strings alias the batch; only its numbers are used later
+	emptyCause     string             // reason why the page is empty
 
-	unmigrated event.Unmigrated
+	unmigrated event.Unmigrated // events returned as stored because their schema migration failed
 }
 
 // servePage serves a read with a single page of events.
@@ -63,7 +63,7 @@ func (srv *Server) servePage(w http.ResponseWriter, c *call, r *readParams) erro
 		}
 	}
 	if p.n == 0 && !p.full {
-		if p.empty, err = p.emptyReason(ctx, c); err != nil {
+		if p.emptyCause, err = p.emptyReason(ctx, c); err != nil {
 			return err
 		}
 	}
@@ -121,8 +121,8 @@ func (p *pageBuilder) collect(ctx context.Context, reader event.Reader) error {
 		if err != nil {
 			return err
 		}
-		if p.resolved == 0 {
-			p.resolved = b.ResolvedOffset
+		if p.resolvedOffset == 0 {
+			p.resolvedOffset = b.ResolvedOffset
 		}
 		if err := p.addBatch(b); err != nil || b.Live {
 			return err
@@ -201,14 +201,14 @@ func (p *pageBuilder) write(w http.ResponseWriter, c *call, dst []byte) ([]byte,
 	if p.hasPosition {
 		dst = append(p.appendPosition(append(dst, `,"position":"`...)), '"')
 	}
-	if p.resolved > 0 {
-		dst = strconv.AppendUint(append(dst, `,"resolved_offset":`...), p.resolved, 10)
+	if p.resolvedOffset > 0 {
+		dst = strconv.AppendUint(append(dst, `,"resolved_offset":`...), p.resolvedOffset, 10)
 	}
 	if next != "" {
 		dst = jsonquote.Append(append(dst, `,"next":`...), next)
 	}
-	if p.empty != "" {
-		dst = jsonquote.Append(append(dst, `,"empty":`...), p.empty)
+	if p.emptyCause != "" {
+		dst = jsonquote.Append(append(dst, `,"empty":`...), p.emptyCause)
 	}
 	if p.unmigrated.Events > 0 {
 		dst = appendUnmigrated(append(dst, `,"unmigrated":`...), p.unmigrated)
@@ -223,8 +223,8 @@ func (p *pageBuilder) setHeaders(h http.Header) {
 	if p.hasPosition {
 		h.Set("Gesta-Position", string(p.appendPosition(nil)))
 	}
-	if p.resolved > 0 {
-		h.Set("Gesta-Resolved-Offset", strconv.FormatUint(p.resolved, 10))
+	if p.resolvedOffset > 0 {
+		h.Set("Gesta-Resolved-Offset", strconv.FormatUint(p.resolvedOffset, 10))
 	}
 	if p.unmigrated.Events > 0 {
 		h.Set("Gesta-Unmigrated", strconv.FormatUint(p.unmigrated.Events, 10))

@@ -168,12 +168,12 @@ func (r *readParams) parseSchema(c *call, q query) error {
 
 // parseEnvelope parses whether events are encoded in the native format or as CloudEvents.
 func (r *readParams) parseEnvelope(q query) error {
-	r.encoder.lines = r.format == formatNDJSON || r.format == formatSSE
+	r.encoder.singleLine = r.format == formatNDJSON || r.format == formatSSE
 	switch v := q.text("envelope"); {
 	case v == "" && !q.has("envelope"):
-		r.encoder.cloud = r.format == formatBatch
+		r.encoder.cloudEvents = r.format == formatBatch
 	case v == "cloudevents":
-		r.encoder.cloud = true
+		r.encoder.cloudEvents = true
 	case v == "gesta" && r.format != formatBatch:
 	default:
 		return invalidField("envelope", "invalid envelope %.40q: must be gesta or cloudevents; when Accept requests a CloudEvents batch, it must be cloudevents", v)

@@ -133,39 +133,39 @@ type streamWriter struct {
 }
 
 // begin sends the headers and, for server-sent events, the reconnection delay.
-func (f *streamWriter) begin(first event.Batch) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.begun {
+func (s *streamWriter) begin(first event.Batch) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.begun {
 		return
 	}
-	f.begun = true
-	h := f.w.Header()
+	s.begun = true
+	h := s.w.Header()
 	h.Set("Cache-Control", "no-store")
 	h.Set("Vary", "Accept")
 	h.Set("X-Accel-Buffering", "no")
 	if first.ResolvedOffset > 0 {
 		h.Set("Gesta-Resolved-Offset", strconv.FormatUint(first.ResolvedOffset, 10))
 	}
-	if f.format == formatNDJSON {
+	if s.format == formatNDJSON {
 		h.Set("Content-Type", typeNDJSON)
-		f.w.WriteHeader(http.StatusOK)
-		f.send(nil)
+		s.w.WriteHeader(http.StatusOK)
+		s.send(nil)
 		return
 	}
 	h.Set("Content-Type", typeSSE)
-	f.w.WriteHeader(http.StatusOK)
-	f.send(appendRetry(nil))
-	f.heartbeatTimer = time.AfterFunc(f.heartbeatInterval, f.heartbeat)
+	s.w.WriteHeader(http.StatusOK)
+	s.send(appendRetry(nil))
+	s.heartbeatTimer = time.AfterFunc(s.heartbeatInterval, s.heartbeat)
 }
 
 // cancelBegin reports whether the response has not started, so that an error can still replace it. After this call,
 // begin does nothing.
-func (f *streamWriter) cancelBegin() bool {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	begun := f.begun
-	f.begun = true
+func (s *streamWriter) cancelBegin() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	begun := s.begun
+	s.begun = true
 	return !begun
 }
 
@@ -176,47 +176,47 @@ func appendRetry(dst []byte) []byte {
 
 // clearDeadline removes the write deadline, because a streaming response may be idle indefinitely. With HTTP/2, a
 // deadline that expires even while nothing is being written would end the response.
-func (f *streamWriter) clearDeadline() { _ = f.control.SetWriteDeadline(time.Time{}) }
+func (s *streamWriter) clearDeadline() { _ = s.control.SetWriteDeadline(time.Time{}) }
 
 // stop stops the heartbeat, including one that has already fired.
-func (f *streamWriter) stop() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.stopped = true
-	if f.heartbeatTimer != nil {
-		f.heartbeatTimer.Stop()
+func (s *streamWriter) stop() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.stopped = true
+	if s.heartbeatTimer != nil {
+		s.heartbeatTimer.Stop()
 	}
 }
 
-// send writes and flushes b. After one failure, later calls do nothing. The caller must hold f.mu.
-func (f *streamWriter) send(b []byte) {
-	if f.err != nil || f.stopped {
+// send writes and flushes b. After one failure, later calls do nothing. The caller must hold s.mu.
+func (s *streamWriter) send(b []byte) {
+	if s.err != nil || s.stopped {
 		return
 	}
-	_ = f.control.SetWriteDeadline(time.Now().Add(f.timeout))
-	if _, f.err = f.w.Write(b); f.err == nil {
-		f.err = f.control.Flush()
+	_ = s.control.SetWriteDeadline(time.Now().Add(s.timeout))
+	if _, s.err = s.w.Write(b); s.err == nil {
+		s.err = s.control.Flush()
 	}
-	f.clearDeadline()
-	if f.err != nil {
-		f.cancel()
+	s.clearDeadline()
+	if s.err != nil {
+		s.cancel()
 	}
-	if f.heartbeatTimer != nil {
-		f.heartbeatTimer.Reset(f.heartbeatInterval)
+	if s.heartbeatTimer != nil {
+		s.heartbeatTimer.Reset(s.heartbeatInterval)
 	}
 }
 
 // heartbeat sends a comment so that the client, the server and proxies see that the connection is alive. If the reader
 // has advanced past filtered events, it also sends the position, so that a reconnecting client resumes there.
-func (f *streamWriter) heartbeat() {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (s *streamWriter) heartbeat() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	b := []byte(":\n")
-	if !bytes.Equal(f.reached, f.sent) {
-		b = appendID(b, f.reached)
-		f.sent = append(f.sent[:0], f.reached...)
+	if !bytes.Equal(s.reached, s.sent) {
+		b = appendID(b, s.reached)
+		s.sent = append(s.sent[:0], s.reached...)
 	}
-	f.send(append(b, '\n'))
+	s.send(append(b, '\n'))
 }
 
 // appendID appends the ID line of a server-sent event. The ID is a position token.
@@ -225,53 +225,53 @@ func appendID(dst, token []byte) []byte {
 }
 
 // sendBatch sends a batch, in several chunks if it is large.
-func (f *streamWriter) sendBatch(b event.Batch) error {
+func (s *streamWriter) sendBatch(b event.Batch) error {
 	buf := newScratch()
 	defer buf.free()
-	f.mu.Lock()
-	defer f.mu.Unlock()
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	buf.out = buf.out[:0]
 	var view eventwire.Recorded
 	for _, e := range b.Events {
-		if err := f.encodeEvent(buf, e, &view, &b); err != nil {
+		if err := s.encodeEvent(buf, e, &view, &b); err != nil {
 			return err
 		}
 		if len(buf.out) >= chunkBytes {
-			f.send(buf.out)
+			s.send(buf.out)
 			buf.out = buf.out[:0]
 		}
 	}
-	if b.Unmigrated.Events > 0 && f.format == formatSSE {
+	if b.Unmigrated.Events > 0 && s.format == formatSSE {
 		buf.out = appendUnmigrated(append(buf.out, "event: unmigrated\ndata: "...), b.Unmigrated)
 		buf.out = append(buf.out, "\n\n"...)
 	}
-	f.unmigrated.Add(b.Unmigrated)
-	f.reached = b.Position.AppendAmong(f.reached[:0], b.Others)
-	if b.Live && f.format == formatSSE {
-		buf.out = appendLive(buf.out, f.reached)
-		f.sent = append(f.sent[:0], f.reached...)
+	s.unmigrated.Add(b.Unmigrated)
+	s.reached = b.Position.AppendAmong(s.reached[:0], b.Others)
+	if b.Live && s.format == formatSSE {
+		buf.out = appendLive(buf.out, s.reached)
+		s.sent = append(s.sent[:0], s.reached...)
 	}
 	if len(buf.out) > 0 || b.Live {
-		f.send(buf.out)
+		s.send(buf.out)
 	}
-	return f.err
+	return s.err
 }
 
 // encodeEvent appends the event e of batch b to buf.out, as an NDJSON line or a server-sent event. view is scratch
 // space.
-func (f *streamWriter) encodeEvent(buf *scratch, e []byte, view *eventwire.Recorded, b *event.Batch) (err error) {
-	if f.format == formatNDJSON {
-		if buf.out, err = f.encoder.append(buf.out, e, view); err == nil {
+func (s *streamWriter) encodeEvent(buf *scratch, e []byte, view *eventwire.Recorded, b *event.Batch) (err error) {
+	if s.format == formatNDJSON {
+		if buf.out, err = s.encoder.append(buf.out, e, view); err == nil {
 			buf.out = append(buf.out, '\n')
 		}
 		return err
 	}
 	// The ID precedes the data, but the event's offset is known only after encoding, so encode into a separate buffer.
-	if buf.in, err = f.encoder.append(buf.in[:0], e, view); err != nil {
+	if buf.in, err = s.encoder.append(buf.in[:0], e, view); err != nil {
 		return err
 	}
-	f.sent = f.positionOf(b.Position, view.Offset).AppendAmong(f.sent[:0], b.Others)
-	buf.out = appendID(buf.out, f.sent)
+	s.sent = s.positionOf(b.Position, view.Offset).AppendAmong(s.sent[:0], b.Others)
+	buf.out = appendID(buf.out, s.sent)
 	buf.out = append(append(buf.out, "data: "...), buf.in...)
 	buf.out = append(buf.out, "\n\n"...)
 	return nil
@@ -286,25 +286,25 @@ func appendLive(dst, token []byte) []byte {
 
 // end writes the end of the read, or the error that ended it early, as a server-sent event or a final NDJSON line.
 // After an error, it aborts an NDJSON response so that clients cannot mistake it for complete.
-func (f *streamWriter) end(err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+func (s *streamWriter) end(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	whole := errors.Is(err, io.EOF)
-	if f.format == formatSSE && whole {
-		f.send([]byte("event: end\ndata: {}\n\n"))
+	if s.format == formatSSE && whole {
+		s.send([]byte("event: end\ndata: {}\n\n"))
 	}
-	if f.format == formatNDJSON && whole && f.unmigrated.Events > 0 {
-		f.send(append(appendUnmigrated([]byte(`{"unmigrated":`), f.unmigrated), "}\n"...))
+	if s.format == formatNDJSON && whole && s.unmigrated.Events > 0 {
+		s.send(append(appendUnmigrated([]byte(`{"unmigrated":`), s.unmigrated), "}\n"...))
 	}
 	if whole {
 		return
 	}
 	problemJSON, _ := json.Marshal(problemOf(err))
-	if f.format == formatSSE {
-		f.send(appendProblem(nil, problemJSON))
+	if s.format == formatSSE {
+		s.send(appendProblem(nil, problemJSON))
 		return
 	}
-	f.send(append(append([]byte(`{"problem":`), problemJSON...), "}\n"...))
+	s.send(append(append([]byte(`{"problem":`), problemJSON...), "}\n"...))
 	panic(http.ErrAbortHandler)
 }
 

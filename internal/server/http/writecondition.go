@@ -21,11 +21,11 @@ type condition struct {
 }
 
 // expect converts the condition to an expectation of package event.
-func (x condition) expect() event.Expect {
-	if x.exact {
-		return event.Expect{Kind: event.Exact, Revision: x.revision}
+func (cond condition) expect() event.Expect {
+	if cond.exact {
+		return event.Expect{Kind: event.Exact, Revision: cond.revision}
 	}
-	return event.Expect{Kind: x.kind}
+	return event.Expect{Kind: cond.kind}
 }
 
 // parseExpectation parses the expectation field: a revision, "any", "none" or "exists".
@@ -86,13 +86,13 @@ func parseRevisions(list string) (revisions []uint64, ok bool) {
 
 // choose selects the stream's current revision if it is one of several acceptable revisions. A write between this
 // lookup and the append causes a conflict, as it does with a single revision.
-func (x *condition) choose(c *call, topic, key []byte) error {
-	if len(x.oneOf) == 0 {
+func (cond *condition) choose(c *call, topic, key []byte) error {
+	if len(cond.oneOf) == 0 {
 		return nil
 	}
 	head, _, err := c.gw.Head(c.Context(), c.caller, topic, key)
-	if err == nil && slices.Contains(x.oneOf, head.Revision) {
-		x.revision = head.Revision
+	if err == nil && slices.Contains(cond.oneOf, head.Revision) {
+		cond.revision = head.Revision
 	}
 	return err
 }

@@ -31,11 +31,11 @@ type dump struct {
 // timeoutConn is a connection whose reads fail after readTimeout.
 type timeoutConn struct{ net.Conn }
 
-func (a timeoutConn) Read(b []byte) (int, error) {
-	if err := a.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
+func (c timeoutConn) Read(b []byte) (int, error) {
+	if err := c.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
 		return 0, err
 	}
-	return a.Conn.Read(b)
+	return c.Conn.Read(b)
 }
 
 // dial connects with the go-mysql client, because the SQL driver cannot request a binlog stream.

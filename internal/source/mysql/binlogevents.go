@@ -93,8 +93,8 @@ func (l *listener) decode(e *replication.RowsEvent, data []byte) error {
 	return nil
 }
 
-// guarded calls into the binlog library, which panics on truncated input.
-func guarded(call func() error) (err error) {
+// callRecovering calls into the binlog library, which panics on truncated input.
+func callRecovering(call func() error) (err error) {
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("%v", r)
@@ -171,7 +171,7 @@ func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) 
 	}
 	var e *replication.BinlogEvent
 	var parseErr error
-	err = guarded(func() error {
+	err = callRecovering(func() error {
 		e, parseErr = p.Parse(slices.Clip(raw))
 		return nil
 	})
@@ -268,7 +268,7 @@ func (l *listener) describe(e *replication.TableMapEvent, raw []byte) (err error
 		}
 		known.name, l.wanted[key] = name, known
 	}
-	flagged, changed, err := l.into.flag(known.name, known.relation)
+	flagged, changed, err := l.into.flagExcluded(known.name, known.relation)
 	if err != nil {
 		return err
 	}
@@ -288,7 +288,7 @@ func (l *listener) namedTypes(name string) map[string]string {
 	if err != nil { // the stream can be behind a change of the table
 		return nil
 	}
-	return t.named()
+	return t.mariadbTypes()
 }
 
 // inTable adds a table's name to an error, which stays a *source.Stop if it was one.

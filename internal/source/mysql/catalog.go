@@ -28,11 +28,11 @@ type table struct {
 
 // catalogColumn describes a column as information_schema reports it. typ is the full type, such as varchar(20).
 type catalogColumn struct {
-	name, typ string
-	data      string // the type name without its length
-	charset   string
-	filled    bool // adding the column gives existing rows a value
-	nullable  bool
+	name, typ  string
+	dataType   string // the type name without its length
+	charset    string
+	backfilled bool // adding the column gives existing rows a value
+	nullable   bool
 }
 
 // tablesCondition returns a SQL condition that matches the given tables, and its arguments.
@@ -95,12 +95,12 @@ func (t *table) checkSupported(kind, engine string) error {
 	return nil
 }
 
-// named returns the columns whose types the binlog does not identify, with their type names.
-func (t *table) named() map[string]string {
+// mariadbTypes returns the columns whose types the binlog does not identify, with their type names.
+func (t *table) mariadbTypes() map[string]string {
 	all := map[string]string{}
 	for _, c := range t.columns {
-		if c.data == "uuid" || c.data == "inet4" || c.data == "inet6" {
-			all[c.name] = c.data
+		if c.dataType == "uuid" || c.dataType == "inet4" || c.dataType == "inet6" {
+			all[c.name] = c.dataType
 		}
 	}
 	return all
@@ -124,16 +124,16 @@ type tableState struct {
 }
 
 // stateOf returns a table's current state, including its target and excluded columns.
-func (o *Connector) stateOf(t *table) *tableState {
+func (cn *Connector) stateOf(t *table) *tableState {
 	m := &tableState{Key: t.key}
 	for _, c := range t.columns {
 		m.Columns = append(m.Columns, strings.ReplaceAll(c.typ, " ", "_")+" "+c.charset+" "+c.name)
 	}
-	if o.declared != nil {
-		rows, of := databaseOf(o.declared.MySQL, o.address.Database), &cdc.Relation{Schema: t.schema, Table: t.name}
-		m.To = cdc.TopicOf(o.declared, of) + "/" + rows.KeyPrefix(o.declared, of)
+	if cn.declared != nil {
+		rows, rel := databaseOf(cn.declared.MySQL, cn.address.Database), &cdc.Relation{Schema: t.schema, Table: t.name}
+		m.To = cdc.TopicOf(cn.declared, rel) + "/" + rows.KeyPrefix(cn.declared, rel)
 		for _, c := range t.columns {
-			if rows.Excludes(of, c.name) {
+			if rows.Excludes(rel, c.name) {
 				m.Excluded = append(m.Excluded, c.name)
 			}
 		}
@@ -142,17 +142,17 @@ func (o *Connector) stateOf(t *table) *tableState {
 }
 
 // changed returns why a table needs a new snapshot, or "".
-func (m *tableState) changed(now *tableState, t *table) string {
+func (s *tableState) changed(now *tableState, t *table) string {
 	switch {
-	case len(m.Key) > 0 && len(now.Key) > 0 && !slices.Equal(m.Key, now.Key):
+	case len(s.Key) > 0 && len(now.Key) > 0 && !slices.Equal(s.Key, now.Key):
 		return "has a different primary key"
-	case m.To != "" && m.To != now.To:
+	case s.To != "" && s.To != now.To:
 		return "has a different target topic or key prefix"
-	case slices.ContainsFunc(m.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
+	case slices.ContainsFunc(s.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
 		return "has a column that is no longer excluded"
 	}
-	was, gone := map[string][]string{}, len(m.Columns)
-	for _, text := range m.Columns {
+	was, gone := map[string][]string{}, len(s.Columns)
+	for _, text := range s.Columns {
 		parts := strings.SplitN(text, " ", 3)
 		was[parts[2]] = parts
 	}
@@ -163,7 +163,7 @@ func (m *tableState) changed(now *tableState, t *table) string {
 	}
 	for i, c := range t.columns {
 		switch before, now := was[c.name], strings.SplitN(now.Columns[i], " ", 3); {
-		case before == nil && (c.filled || gone > 0): // it may be a renamed column
+		case before == nil && (c.backfilled || gone > 0): // it may be a renamed column
 			return "has a new column " + c.name + " that may contain values"
 		case before != nil && !slices.Equal(before, now) && !widened(before[0], now[0]):
 			return "has a modified column " + c.name
@@ -186,23 +186,23 @@ func widened(was, now string) bool {
 }
 
 // same reports whether the stored state already matches the current one.
-func (m *tableState) same(now *tableState) bool {
-	return m.To == now.To && slices.Equal(m.Columns, now.Columns) && slices.Equal(m.Key, now.Key) && slices.Equal(m.Excluded, now.Excluded)
+func (s *tableState) same(now *tableState) bool {
+	return s.To == now.To && slices.Equal(s.Columns, now.Columns) && slices.Equal(s.Key, now.Key) && slices.Equal(s.Excluded, now.Excluded)
 }
 
 // splitTableName parses a table name from the source's configuration, database.table or just table. A name without a
-// database belongs to home, the database in the source's URL.
-func splitTableName(name, home string) (schema, table string) {
+// database belongs to defaultDB, the database in the source's URL.
+func splitTableName(name, defaultDB string) (schema, table string) {
 	if schema, table = resource.SplitDatabase(name); schema == "" {
-		schema = home
+		schema = defaultDB
 	}
 	return schema, table
 }
 
-// databaseOf returns the cdc.Database for a MySQL source.
-func databaseOf(s *resource.MySQLSource, home string) *cdc.Database {
+// databaseOf returns the cdc.Database for a MySQL source. defaultDB is the database in the source's URL.
+func databaseOf(s *resource.MySQLSource, defaultDB string) *cdc.Database {
 	return &cdc.Database{
-		Tables: s.Tables, Excluded: s.ExcludeColumns, Folded: true, Home: home, Split: func(name string) (schema, table string) { return splitTableName(name, home) },
+		Tables: s.Tables, Excluded: s.ExcludeColumns, Folded: true, Home: defaultDB, Split: func(name string) (schema, table string) { return splitTableName(name, defaultDB) },
 		NotUTF8: "the row contains text that is invalid in its column's character set",
 		Codec:   func(c *cdc.Column) cdc.Codec { return codecs[c.Type] },
 	}

@@ -90,22 +90,22 @@ func (c *charsets) load(name string, length int) (*charset, error) {
 }
 
 // convert asks the server to convert text to UTF-8.
-func (s *charset) convert(text []byte) (utf8 []byte, err error) {
-	err = s.all.sql.QueryRowContext(s.all.ctx, "select convert(_"+s.name+" x'"+hex.EncodeToString(text)+"' using utf8mb4)").Scan(&utf8)
+func (c *charset) convert(text []byte) (utf8 []byte, err error) {
+	err = c.all.sql.QueryRowContext(c.all.ctx, "select convert(_"+c.name+" x'"+hex.EncodeToString(text)+"' using utf8mb4)").Scan(&utf8)
 	return utf8, err
 }
 
 // append appends text converted to UTF-8.
-func (s *charset) append(to, text []byte) ([]byte, error) {
-	if s.isUTF8 || len(text) == 0 {
+func (c *charset) append(to, text []byte) ([]byte, error) {
+	if c.isUTF8 || len(text) == 0 {
 		return append(to, text...), nil
 	}
-	if s.noSingleBytes || s.multiByte && !isASCII(text) {
-		utf8, err := s.convert(text)
+	if c.noSingleBytes || c.multiByte && !isASCII(text) {
+		utf8, err := c.convert(text)
 		return append(to, utf8...), err
 	}
 	for _, b := range text {
-		to = append(to, s.single[b]...)
+		to = append(to, c.single[b]...)
 	}
 	return to, nil
 }

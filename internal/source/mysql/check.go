@@ -14,8 +14,8 @@ import (
 )
 
 // Check implements source.Checker. It verifies that the source would work, without modifying anything.
-func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
-	f, err := o.connect(ctx)
+func (cn *Connector) Check(ctx context.Context) (notes []string, err error) {
+	f, err := cn.connect(ctx)
 	defer f.disconnect()
 	if err == nil {
 		notes, err = f.check(ctx)
@@ -24,7 +24,7 @@ func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 		return notes, err
 	}
 	var stopped *source.Stop
-	if err = classify(err, o.secrets); errors.As(err, &stopped) {
+	if err = classify(err, cn.secrets); errors.As(err, &stopped) {
 		return nil, errs.New(errs.Invalid, "%s", stopped.Message)
 	}
 	return notes, err

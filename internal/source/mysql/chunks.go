@@ -19,11 +19,11 @@ import (
 )
 
 const (
-	// The first chunk is small because the row size is unknown. Later chunks grow until they reach maxRows or
+	// The first chunk is small because the row size is unknown. Later chunks grow until they reach maxChunkRows or
 	// chunkBytes.
-	firstRows  = 100
-	maxRows    = 10_000
-	chunkBytes = 4 << 20
+	initialChunkRows = 100
+	maxChunkRows     = 10_000
+	chunkBytes       = 4 << 20
 
 	// visibilityInterval is how often the server is polled to see whether streamed transactions have become visible.
 	visibilityInterval = 20 * time.Millisecond
@@ -39,20 +39,20 @@ type snapshotter struct {
 }
 
 // run takes a snapshot of each unread table, and then waits for more to be scheduled.
-func (c *snapshotter) run(ctx context.Context) error {
+func (s *snapshotter) run(ctx context.Context) error {
 	for {
-		name, m := c.unread()
+		name, m := s.unread()
 		if m == nil {
-			c.merger.end()
-			c.state.Phase("streaming")
+			s.merger.end()
+			s.state.Phase("streaming")
 			select {
-			case <-c.snapshotWake:
+			case <-s.snapshotWake:
 				continue
 			case <-ctx.Done():
 				return ctx.Err()
 			}
 		}
-		if err := c.read(ctx, name, m); err != nil {
+		if err := s.read(ctx, name, m); err != nil {
 			return err
 		}
 	}
@@ -78,29 +78,29 @@ func (f *feed) stillCurrent(name string, m *tableState) bool {
 }
 
 // read takes a snapshot of a table. It stops early if another snapshot of the table is scheduled.
-func (c *snapshotter) read(ctx context.Context, name string, m *tableState) error {
-	q, err := c.queryOf(ctx, name)
+func (s *snapshotter) read(ctx context.Context, name string, m *tableState) error {
+	q, err := s.queryOf(ctx, name)
 	if err != nil {
 		return err
 	}
-	c.state.Change(func(is *source.FeedStatus) { is.Phase, is.Read, is.Total = "reading", 0, q.rows })
+	s.state.Change(func(status *source.FeedStatus) { status.Phase, status.Read, status.Total = "reading", 0, q.rows })
 	if len(q.keys) == 0 { // without a key, its rows cannot be matched with streamed changes
-		return c.finishSnapshot(ctx, name, m, nil)
+		return s.finishSnapshot(ctx, name, m, nil)
 	}
 	if m.After == nil {
-		if err = c.recordStartOffset(ctx, name, q.rel); err != nil {
+		if err = s.recordStartOffset(ctx, name, q.rel); err != nil {
 			return err
 		}
 	}
-	before, after, limit := c.merger.begin(), m.After, firstRows
-	for c.stillCurrent(name, m) {
-		found, size, err := c.chunk(ctx, q, q.afterKey(after), limit)
+	before, after, limit := s.merger.begin(), m.After, initialChunkRows
+	for s.stillCurrent(name, m) {
+		found, size, err := s.chunk(ctx, q, q.afterKey(after), limit)
 		if tooLong := errorNumber(err) == errQueryTimeout || errorNumber(err) == errQueryTimeoutMariaDB; tooLong && limit > 1 {
 			limit = max(1, limit/8)
 			continue
 		}
 		if tableChanged(err) { // the stream will deliver the DDL statement
-			if q, err = c.queryOf(ctx, name); err == nil {
+			if q, err = s.queryOf(ctx, name); err == nil {
 				continue
 			}
 		}
@@ -113,34 +113,34 @@ func (c *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 			}
 			continue
 		}
-		if err = c.awaitEmitted(ctx, found.high); err != nil {
+		if err = s.awaitEmitted(ctx, found.high); err != nil {
 			return err
 		}
 		count := len(found.rows)
-		written, err := c.write(ctx, name, m, q, found)
+		written, err := s.write(ctx, name, m, q, found)
 		if err != nil {
 			return err
 		}
 		if !written {
-			if q, err = c.queryOf(ctx, name); err != nil {
+			if q, err = s.queryOf(ctx, name); err != nil {
 				return err
 			}
-			before = c.merger.begin()
+			before = s.merger.begin()
 			continue
 		}
 		if found.last == nil {
-			return c.finishSnapshot(ctx, name, m, found.rel)
+			return s.finishSnapshot(ctx, name, m, found.rel)
 		}
-		after, limit = found.last, min(2*max(limit, 1), maxRows, max(1, chunkBytes*count/max(size, 1)))
+		after, limit = found.last, min(2*max(limit, 1), maxChunkRows, max(1, chunkBytes*count/max(size, 1)))
 	}
 	return nil
 }
 
 // awaitEmitted waits until the stream has emitted the given transactions.
-func (c *snapshotter) awaitEmitted(ctx context.Context, high gtids) error {
-	for !c.merger.hasEmitted(high) {
+func (s *snapshotter) awaitEmitted(ctx context.Context, high gtids) error {
+	for !s.merger.hasEmitted(high) {
 		select {
-		case <-c.merger.progressed:
+		case <-s.merger.progressed:
 		case <-ctx.Done():
 			return ctx.Err()
 		}
@@ -157,22 +157,23 @@ type tableQuery struct {
 	selects string
 	from    string
 	order   string
-	// tracked reports that the table has excluded columns, and ddlCount is feed.ddlCount before the catalog was read.
-	tracked  bool
-	ddlCount uint64
+	// hasExclusions reports that the table has excluded columns, and ddlCount is feed.ddlCount before the catalog was
+	// read.
+	hasExclusions bool
+	ddlCount      uint64
 }
 
 // queryOf builds the query for a table's current definition.
-func (c *snapshotter) queryOf(ctx context.Context, name string) (*tableQuery, error) {
-	c.merger.mu.Lock()
-	tracked, ddlCount := c.at.Lineages[name] != nil, c.ddlCount
-	c.merger.mu.Unlock()
-	all, err := c.catalog(ctx)
+func (s *snapshotter) queryOf(ctx context.Context, name string) (*tableQuery, error) {
+	s.merger.mu.Lock()
+	tracked, ddlCount := s.at.Lineages[name] != nil, s.ddlCount
+	s.merger.mu.Unlock()
+	all, err := s.catalog(ctx)
 	if err != nil {
 		return nil, err
 	}
 	q := queryOf(all[name])
-	q.tracked, q.ddlCount = tracked, ddlCount
+	q.hasExclusions, q.ddlCount = tracked, ddlCount
 	return q, nil
 }
 
@@ -253,7 +254,7 @@ func (f *feed) chunk(ctx context.Context, q *tableQuery, where string, limit int
 	found = &chunk{rel: q.rel}
 	if f.server.mariadb {
 		size, err = f.inSnapshot(ctx, session, q, query, found)
-		if err == nil && q.tracked { // the query sees renames that are newer than its snapshot
+		if err == nil && q.hasExclusions { // the query sees renames that are newer than its snapshot
 			found.high, err = f.server.executed(ctx, f.sql)
 		}
 	} else if found.low, err = f.server.gtids(ctx, session, "select @@global.gtid_executed"); err == nil {
@@ -359,17 +360,17 @@ func (q *tableQuery) keyOf(row []cdc.Cell) []string {
 
 // write queues a chunk's rows, together with checkpoint updates that record the snapshot's progress. It returns false
 // if the query must be repeated.
-func (c *snapshotter) write(ctx context.Context, name string, m *tableState, q *tableQuery, found *chunk) (bool, error) {
-	c.merger.mu.Lock() // keeps the stream from queuing changes in between
-	defer c.merger.mu.Unlock()
+func (s *snapshotter) write(ctx context.Context, name string, m *tableState, q *tableQuery, found *chunk) (bool, error) {
+	s.merger.mu.Lock() // keeps the stream from queuing changes in between
+	defer s.merger.mu.Unlock()
 	// The stream has passed the query. If it saw no DDL since before the query, the lineage applies to the query's
 	// names.
-	if c.at.Tables[name] != m || q.tracked && q.ddlCount != c.ddlCount || !c.merger.merge(found) {
+	if s.at.Tables[name] != m || q.hasExclusions && q.ddlCount != s.ddlCount || !s.merger.merge(found) {
 		return false, nil
 	}
-	flagged, changed, err := c.flagExcluded(name, found.rel)
+	flagged, changed, err := s.flagExcluded(name, found.rel)
 	if err == nil && changed != nil {
-		_, err = c.queue.Put(ctx, checkpointBatch(patch{"lineages": patch{name: changed}}), 0)
+		_, err = s.queue.Put(ctx, checkpointBatch(patch{"lineages": patch{name: changed}}), 0)
 	}
 	if err != nil {
 		return false, err
@@ -378,31 +379,31 @@ func (c *snapshotter) write(ctx context.Context, name string, m *tableState, q *
 	b, size, at := source.Batch{}, 0, &changePos{}
 	for _, row := range found.rows {
 		before := len(b.Events)
-		b.Events = c.translator.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}, at)
+		b.Events = s.translator.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}, at)
 		if size += cdc.SizesOf(b.Events[before:]); len(b.Events) < cdc.SnapshotEvents && size < cdc.SnapshotBytes {
 			continue
 		}
-		b.Patch = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, q.keyOf(row))}}}.Bytes()
-		if _, err := c.queue.Put(ctx, b, 0); err != nil {
+		b.Patch = patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, q.keyOf(row))}}}.Bytes()
+		if _, err := s.queue.Put(ctx, b, 0); err != nil {
 			return false, err
 		}
 		b, size = source.Batch{}, 0
 	}
-	c.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
+	s.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
 	if found.last != nil {
-		b.Due, b.Patch = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, found.last)}}}.Bytes()
+		b.Due, b.Patch = true, patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, found.last)}}}.Bytes()
 	}
 	if len(b.Events) == 0 && !b.Due {
 		return true, nil
 	}
-	_, err = c.queue.Put(ctx, b, 0)
+	_, err = s.queue.Put(ctx, b, 0)
 	return true, err
 }
 
 // columnOf returns the information needed to convert a query's values to the same text as the binlog's.
 func columnOf(c *catalogColumn) column {
 	column := column{}
-	switch c.data {
+	switch c.dataType {
 	case "tinyint", "smallint", "mediumint", "int", "bigint":
 		column.form = asNumber
 	case "decimal":

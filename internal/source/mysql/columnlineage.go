@@ -41,7 +41,7 @@ type alias struct {
 // excludes reports whether the column with this name is excluded.
 func (l *lineage) excludes(name string) bool { return len(l.excludedBy(name)) > 0 }
 
-// excludedBy returns the entries that exclude a name.
+// excludedBy returns the entries of exclude_columns that exclude the named column, directly or through a rename.
 func (l *lineage) excludedBy(name string) (entries []string) {
 	if slices.Contains(l.Entries, name) {
 		entries = append(entries, name)

@@ -26,14 +26,14 @@ type layout struct {
 
 // column holds the information needed to convert a binlog value to the same text as a query returns.
 type column struct {
-	form    form
-	typ     byte
-	bits    int      // size of a floating-point type
-	length  int      // length of a BINARY, whose trailing zeros the binlog omits
-	decimal int      // digits of fractional seconds
-	labels  [][]byte // labels of an ENUM or SET
-	charset *charset
-	named   string // MariaDB's uuid, inet4 or inet6, which the binlog encodes as bytes
+	form           form
+	typ            byte
+	bits           int      // size of a floating-point type
+	length         int      // length of a BINARY, whose trailing zeros the binlog omits
+	fractionDigits int      // digits of fractional seconds
+	labels         [][]byte // labels of an ENUM or SET
+	charset        *charset
+	mariadbType    string // MariaDB's uuid, inet4 or inet6, which the binlog encodes as bytes
 }
 
 // layoutOf builds a layout from a table map. charsets resolves collations, and named lists the columns whose types the
@@ -44,7 +44,7 @@ func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, name
 	}
 	l := &layout{raw: bytes.Clone(raw), relation: &cdc.Relation{Schema: string(e.Schema), Table: string(e.Table)}, keyed: len(e.PrimaryKey) > 0}
 	var collations, labelled map[int]uint64
-	if err := guarded(func() error {
+	if err := callRecovering(func() error {
 		collations, labelled = e.CollationMap(), e.EnumSetCollationMap()
 		return nil
 	}); err != nil {
@@ -105,11 +105,11 @@ func (c *column) complete(collation uint64, length int, named string, charsets *
 	case mysql.MYSQL_TYPE_JSON:
 		c.form = asJSON
 	case mysql.MYSQL_TYPE_DATETIME, mysql.MYSQL_TYPE_DATETIME2:
-		c.form, c.decimal = asLocal, length
+		c.form, c.fractionDigits = asLocal, length
 	case mysql.MYSQL_TYPE_TIMESTAMP, mysql.MYSQL_TYPE_TIMESTAMP2:
-		c.form, c.decimal = asInstant, length
+		c.form, c.fractionDigits = asInstant, length
 	case mysql.MYSQL_TYPE_TIME, mysql.MYSQL_TYPE_TIME2:
-		c.decimal = length
+		c.fractionDigits = length
 	case mysql.MYSQL_TYPE_DATE:
 	case mysql.MYSQL_TYPE_GEOMETRY, mysql.MYSQL_TYPE_VECTOR:
 		c.form = asBytes
@@ -121,7 +121,7 @@ func (c *column) complete(collation uint64, length int, named string, charsets *
 		return stop("MariaDB's COMPRESSED columns are not supported; remove the attribute, then resync the source")
 	case mysql.MYSQL_TYPE_STRING:
 		if c.length = length; collation == binaryCollation && named != "" {
-			c.named = named
+			c.mariadbType = named
 			return nil
 		}
 		fallthrough
@@ -214,15 +214,15 @@ func (c *column) appendNumber(to []byte, v int64) ([]byte, error) {
 // that a query would return.
 func (c *column) appendText(to []byte, v string) ([]byte, error) {
 	switch {
-	case c.named != "":
-		return appendNamed(to, c.named, pad([]byte(v), c.length))
+	case c.mariadbType != "":
+		return appendMariaDBType(to, c.mariadbType, pad([]byte(v), c.length))
 	case c.form == asBytes:
 		return appendBytes(to, pad([]byte(v), c.length)), nil
 	case c.charset != nil:
 		return c.charset.append(to, []byte(v))
-	case c.decimal > 0 && len(v) > c.decimal && v[len(v)-c.decimal-1] != '.':
+	case c.fractionDigits > 0 && len(v) > c.fractionDigits && v[len(v)-c.fractionDigits-1] != '.':
 		to = append(append(to, v...), '.')
-		return append(to, "000000"[:c.decimal]...), nil
+		return append(to, "000000"[:c.fractionDigits]...), nil
 	}
 	return append(to, v...), nil
 }

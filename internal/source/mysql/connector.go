@@ -76,8 +76,8 @@ func serverIDOf(id string) uint32 {
 }
 
 // translatorOf returns a function that creates the translator for each feed of a source.
-func translatorOf(s *resource.Source, home string) func() cdc.Translator {
-	of := databaseOf(s.MySQL, home)
+func translatorOf(s *resource.Source, defaultDB string) func() cdc.Translator {
+	of := databaseOf(s.MySQL, defaultDB)
 	if s.MySQL.Outbox == "" {
 		return func() cdc.Translator { return cdc.NewEvents(s, of) }
 	}
@@ -85,15 +85,15 @@ func translatorOf(s *resource.Source, home string) func() cdc.Translator {
 }
 
 // Remove implements source.Connector. The source creates nothing upstream.
-func (o *Connector) Remove(context.Context, source.Cursor) error { return nil }
+func (cn *Connector) Remove(context.Context, source.Cursor) error { return nil }
 
 // Open implements source.Connector.
-func (o *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+func (cn *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err != nil {
 		return nil, err
 	}
-	f, err := o.connect(ctx)
+	f, err := cn.connect(ctx)
 	if err == nil {
 		f.at = p
 		if err = f.open(ctx); err == nil {
@@ -102,14 +102,14 @@ func (o *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, er
 		}
 	}
 	f.disconnect()
-	return nil, o.classify(err)
+	return nil, cn.classify(err)
 }
 
 // connect connects to the server and verifies its settings. The caller must disconnect the returned feed, even after an
 // error.
-func (o *Connector) connect(ctx context.Context) (f *feed, err error) {
-	f = &feed{connector: o, queue: cdc.NewQueue(), snapshotWake: make(chan struct{}, 1), pending: patch{}}
-	if f.sql, err = open(o.address); err != nil {
+func (cn *Connector) connect(ctx context.Context) (f *feed, err error) {
+	f = &feed{connector: cn, queue: cdc.NewQueue(), snapshotWake: make(chan struct{}, 1), pending: patch{}}
+	if f.sql, err = open(cn.address); err != nil {
 		return f, err
 	}
 	if f.server, err = inspectServer(ctx, f.sql); err != nil {
@@ -119,13 +119,13 @@ func (o *Connector) connect(ctx context.Context) (f *feed, err error) {
 }
 
 // catalog looks up the selected tables and fails if one is missing.
-func (o *Connector) catalog(ctx context.Context, db querier, folded bool) (map[string]*table, error) {
-	found, err := findTables(ctx, db, o.tables)
+func (cn *Connector) catalog(ctx context.Context, db querier, folded bool) (map[string]*table, error) {
+	found, err := findTables(ctx, db, cn.tables)
 	if err != nil {
 		return nil, err
 	}
 	all := map[string]*table{}
-	for _, name := range o.tables {
+	for _, name := range cn.tables {
 		t := found[name]
 		for other := range found {
 			if t == nil && folded && strings.EqualFold(other.String(), name.String()) {

@@ -10,50 +10,50 @@ import (
 
 // recordStartOffset records the log's end offset when a snapshot starts for a table that already has rows in the log.
 // Every row that exists upstream gets an event after that offset, from the snapshot or from the stream.
-func (c *snapshotter) recordStartOffset(ctx context.Context, name string, of *cdc.Relation) error {
-	known, err := c.streams.HasRows(ctx, of)
+func (s *snapshotter) recordStartOffset(ctx context.Context, name string, of *cdc.Relation) error {
+	known, err := s.streams.HasRows(ctx, of)
 	if err != nil || !known {
 		return err
 	}
-	if err = c.streams.Flush(ctx); err != nil {
+	if err = s.streams.Flush(ctx); err != nil {
 		return err
 	}
-	end, err := c.connector.written.End(ctx)
+	end, err := s.connector.written.End(ctx)
 	if err != nil {
 		return err
 	}
-	if c.began == nil {
-		c.began = map[string]uint64{}
+	if s.began == nil {
+		s.began = map[string]uint64{}
 	}
-	c.began[name] = end
-	return c.queue.Settle(ctx, checkpointBatch(patch{"began": patch{name: end}}))
+	s.began[name] = end
+	return s.queue.Settle(ctx, checkpointBatch(patch{"began": patch{name: end}}))
 }
 
 // finishSnapshot records in the checkpoint that a table's snapshot is complete. It first deletes the rows that are in
 // the log but no longer in the table, because they were deleted while the source was not capturing.
-func (c *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableState, of *cdc.Relation) error {
-	if since := c.began[name]; since != 0 && of != nil && c.streams.Keyed(of) != nil {
-		err := c.streams.Flush(ctx)
+func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableState, of *cdc.Relation) error {
+	if since := s.began[name]; since != 0 && of != nil && s.streams.Keyed(of) != nil {
+		err := s.streams.Flush(ctx)
 		if err == nil {
-			err = c.checkMassDeletion(ctx, of, since)
+			err = s.checkMassDeletion(ctx, of, since)
 		}
 		if err == nil {
-			err = c.streams.DeleteStale(ctx, of, since, c.translator, &changePos{})
+			err = s.streams.DeleteStale(ctx, of, since, s.translator, &changePos{})
 		}
 		if err != nil {
 			return err
 		}
 	}
-	c.merger.mu.Lock()
-	defer c.merger.mu.Unlock()
-	if c.at.Tables[name] != m {
+	s.merger.mu.Lock()
+	defer s.merger.mu.Unlock()
+	if s.at.Tables[name] != m {
 		return nil
 	}
 	done := *m
 	done.Unread, done.After, done.Read = false, nil, time.Now().Unix()
-	c.at.Tables[name] = &done
-	delete(c.began, name)
-	_, err := c.queue.Put(ctx, checkpointBatch(patch{"tables": patch{name: patch{"after": nil, "unread": false, "read": done.Read}}, "began": patch{name: nil}}), 0)
+	s.at.Tables[name] = &done
+	delete(s.began, name)
+	_, err := s.queue.Put(ctx, checkpointBatch(patch{"tables": patch{name: patch{"after": nil, "unread": false, "read": done.Read}}, "began": patch{name: nil}}), 0)
 	return err
 }
 
@@ -62,18 +62,18 @@ const maxUnconfirmedDeletes = 1000
 
 // checkMassDeletion stops the source until an operator confirms if the resync would delete more rows than the table
 // contains.
-func (c *snapshotter) checkMassDeletion(ctx context.Context, of *cdc.Relation, since uint64) error {
+func (s *snapshotter) checkMassDeletion(ctx context.Context, of *cdc.Relation, since uint64) error {
 	gone := 0
-	for _, err := range c.streams.Stale(ctx, of, since) {
+	for _, err := range s.streams.Stale(ctx, of, since) {
 		if err != nil {
 			return err
 		}
 		gone++
 	}
-	if gone <= maxUnconfirmedDeletes || c.accepted {
+	if gone <= maxUnconfirmedDeletes || s.accepted {
 		return nil
 	}
-	all, err := queryRows(ctx, c.sql, "select count(*) from (select 1 from "+quoted(of.Schema, of.Table)+" limit "+strconv.Itoa(gone)+") r")
+	all, err := queryRows(ctx, s.sql, "select count(*) from (select 1 from "+quoted(of.Schema, of.Table)+" limit "+strconv.Itoa(gone)+") r")
 	if err != nil {
 		return err
 	}

@@ -5,13 +5,14 @@
 //   - The log is Gesta's event log, and the stream is the database's binlog.
 //   - A feed is a running capture, from Connector.Open until an error or Close. A reconnect opens a new feed.
 //   - The checkpoint (type position) is stored in the log with the events, and is updated with JSON merge patches.
-//   - A gap means that changes may have been lost, and a stop that an operator must fix something. Both halt the
-//     source; see source.Gap and source.Stop.
+//   - Two kinds of error halt the source. A gap (source.Gap) means that changes may have been lost. A stop
+//     (source.Stop) means that an operator must fix something.
 //   - A snapshot reads a table's existing rows, one query (chunk) at a time. A table is unread until it is complete.
 //   - A chunk's low and high watermarks are the GTID sets that its query certainly saw and may have seen.
 //   - A note records that a streamed transaction changed a row, so that a chunk does not overwrite it with older data.
 //   - A part is one of the commits into which an oversized transaction is split.
-//   - A lineage follows a table's columns through renames, so that excluded columns stay excluded.
+//   - A lineage follows a table's columns through renames, so that excluded columns stay excluded. An entry is a
+//     column name that is listed in the exclude_columns setting.
 //   - An outbox is a table whose inserted rows are the events themselves.
 //
 // # Guarantees
@@ -38,7 +39,8 @@
 //	a session uses statement-based logging           a new snapshot; a gap for an outbox
 //	a session logs partial rows                      the missing values are read from the table
 //	a column's values, type or name change           a new snapshot
-//	a shadow copy is renamed into place              the source continues; any other table gets a new snapshot
+//	gh-ost or pt-osc swaps in its shadow table       the source continues
+//	any other table is renamed to a captured name    a new snapshot
 //	an excluded column is renamed                    it stays excluded; the source stops if it cannot identify it
 //	a partition is dropped or exchanged              a new snapshot
 //	a key changes or a table is truncated            deletions are generated for the rows that no longer exist

@@ -9,7 +9,7 @@ import (
 func TestSnapshotOmitsExcludedKey(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		r := newPrivacyRig(d)
-		const count = 3 * firstRows // several chunks, so that the snapshot writes checkpoints
+		const count = 3 * initialChunkRows // several chunks, so that the snapshot writes checkpoints
 		rows := make([]string, count)
 		for i := range rows {
 			rows[i] = fmt.Sprintf("('secret-%d')", i)

@@ -90,10 +90,10 @@ func (f *feed) run(ctx context.Context) error {
 			_, err := f.queue.Put(ctx, b, 0)
 			return err
 		},
-		passed:     f.merger.markEmitted,
+		onEmitted:  f.merger.markEmitted,
 		onXACommit: f.merger.commitXA,
 		onRollback: f.merger.forget,
-		flag: func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error) {
+		flagExcluded: func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error) {
 			f.merger.mu.Lock()
 			defer f.merger.mu.Unlock()
 			return f.flagExcluded(name, of)
@@ -145,9 +145,9 @@ type recordingTranslator struct {
 	merger *merger
 }
 
-func (n *recordingTranslator) Append(to []source.Event, c *cdc.Change, at cdc.Position) []source.Event {
-	n.merger.change(c, at.(*changePos))
-	return n.Translator.Append(to, c, at)
+func (r *recordingTranslator) Append(to []source.Event, c *cdc.Change, at cdc.Position) []source.Event {
+	r.merger.change(c, at.(*changePos))
+	return r.Translator.Append(to, c, at)
 }
 
 // Next implements source.Feed.

@@ -5,8 +5,8 @@ import (
 	"net/netip"
 )
 
-// appendNamed appends the text form of a MariaDB uuid, inet4 or inet6 value.
-func appendNamed(to []byte, typ string, value []byte) ([]byte, error) {
+// appendMariaDBType appends the text form of a MariaDB uuid, inet4 or inet6 value.
+func appendMariaDBType(to []byte, typ string, value []byte) ([]byte, error) {
 	switch {
 	case typ == "uuid" && len(value) == 16:
 		return fmt.Appendf(to, "%x-%x-%x-%x-%x", value[:4], value[4:6], value[6:8], value[8:10], value[10:]), nil

@@ -46,7 +46,7 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 	}
 	q := orderedBy(t, f.connector.orderBy)
 	f.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", q.rows })
-	for after, limit := f.at.Tables[name].After, firstRows; ; limit = min(2*limit, maxRows) {
+	for after, limit := f.at.Tables[name].After, initialChunkRows; ; limit = min(2*limit, maxChunkRows) {
 		found, _, err := f.chunk(ctx, q, q.afterKey(after), limit)
 		if err != nil {
 			return err
@@ -141,18 +141,18 @@ func (n *newRows) transactions(from gtids) *transactions {
 	return &transactions{
 		Translator: n, bounds: cdc.Bounds{Events: math.MaxInt, Bytes: math.MaxInt}, at: from.clone(), held: map[string]preparedTxn{},
 		xa: xaStates{waiting: map[string]*bufferedXA{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
-		emit:        func(source.Batch) error { return nil },
-		passed:      n.merger.markEmitted,
-		onXACommit:  func([]note, gtid) {},
-		onRollback:  func() {},
-		onUnseenXA:  func(string) patch { return nil },
-		onPrepared:  func(map[string]preparedTxn) {},
-		draining:    func() bool { return false },
-		drained:     func(gtids) {},
-		flag:        func(_ string, of *cdc.Relation) (*cdc.Relation, *lineage, error) { return of, nil, nil },
-		complete:    func(*cdc.Change, omitted, *changePos) error { return nil },
-		truncated:   func(*cdc.Relation, []source.Event, func(*cdc.Change) error) error { return nil },
-		onStatement: func(string, string) ([]*cdc.Relation, patch, error) { return nil, nil, nil },
+		emit:         func(source.Batch) error { return nil },
+		onEmitted:    n.merger.markEmitted,
+		onXACommit:   func([]note, gtid) {},
+		onRollback:   func() {},
+		onUnseenXA:   func(string) patch { return nil },
+		onPrepared:   func(map[string]preparedTxn) {},
+		draining:     func() bool { return false },
+		drained:      func(gtids) {},
+		flagExcluded: func(_ string, of *cdc.Relation) (*cdc.Relation, *lineage, error) { return of, nil, nil },
+		complete:     func(*cdc.Change, omitted, *changePos) error { return nil },
+		truncated:    func(*cdc.Relation, []source.Event, func(*cdc.Change) error) error { return nil },
+		onStatement:  func(string, string) ([]*cdc.Relation, patch, error) { return nil, nil, nil },
 	}
 }
 

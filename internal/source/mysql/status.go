@@ -39,7 +39,7 @@ func (f *feed) updateStatus(executed gtids, warnings []string) {
 	}
 	oldest := ""
 	for name, h := range f.merger.prepared {
-		if since := time.Since(time.Unix(h.Since, 0)); since > longXA {
+		if since := time.Since(time.Unix(h.Since, 0)); since > xaWarningAge {
 			oldest = fmt.Sprintf("XA transaction %s has been open for %s; commit it or roll it back, because the source needs the binlog from that point",
 				name, since.Round(time.Minute))
 		}
@@ -63,8 +63,8 @@ func (f *feed) updateStatus(executed gtids, warnings []string) {
 	})
 }
 
-// longXA is how long an XA transaction may stay unresolved before a warning is shown.
-const longXA = time.Hour
+// xaWarningAge is how long an XA transaction may stay unresolved before a warning is shown.
+const xaWarningAge = time.Hour
 
 // binlogRetention returns how long the server keeps its binlog, or 0 if it never expires.
 func (s *server) binlogRetention() time.Duration {

@@ -27,10 +27,10 @@ type transactions struct {
 	cdc.Translator
 	bounds cdc.Bounds
 	emit   func(source.Batch) error
-	// passed is called for each transaction after it has been emitted.
-	passed func(gtid, time.Time)
-	// flag marks the excluded columns of a table; see feed.flagExcluded.
-	flag func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error)
+	// onEmitted is called for each transaction after it has been emitted.
+	onEmitted func(gtid, time.Time)
+	// flagExcluded marks the excluded columns of a table; see feed.flagExcluded.
+	flagExcluded func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error)
 	// complete fetches the values that the binlog omitted from a row.
 	complete func(*cdc.Change, omitted, *changePos) error
 	// truncated generates the deletions for the rows that a TRUNCATE removes. pending holds the transaction's events
@@ -57,16 +57,16 @@ type transactions struct {
 	held   map[string]preparedTxn
 	xa     xaStates
 
-	open       bool
-	standalone bool // the next statement is a transaction of its own
-	covered    bool // the current transaction is already in the log
-	pos        changePos
-	behind     string // MariaDB only: the domain's position before the current transaction
-	rows       uint64
-	events     []source.Event
-	bytes      int
-	saved      []savepoint
-	changes    patch // checkpoint changes other than the position
+	open             bool
+	standalone       bool // the next statement is a transaction of its own
+	covered          bool // the current transaction is already in the log
+	pos              changePos
+	previousInDomain string // MariaDB only: the domain's position before the current transaction
+	rows             uint64
+	events           []source.Event
+	bytes            int
+	saved            []savepoint
+	changes          patch // checkpoint changes other than the position
 
 	dirty   map[string]bool // source IDs that have advanced since the checkpoint was written
 	size    uint64          // binlog bytes read since then
@@ -145,9 +145,9 @@ func (t *transactions) beginMariaDB(h *replication.EventHeader, e *replication.M
 // it. standalone means that the next statement completes it, unless that is BEGIN.
 func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
 	t.open, t.standalone, t.rows, t.saved, t.changes = true, standalone, 0, nil, nil
-	t.pos, t.behind = changePos{gtid: g, time: at, seen: g}, ""
+	t.pos, t.previousInDomain = changePos{gtid: g, time: at, seen: g}, ""
 	if t.at.mariadb && len(t.at.bySource[g.sourceID].spans) > 0 {
-		t.behind = string(t.at.bySource[g.sourceID].append(nil))
+		t.previousInDomain = string(t.at.bySource[g.sourceID].append(nil))
 	}
 	t.events, t.bytes = nil, 0
 	if t.covered = t.at.has(g); !t.covered {
@@ -330,13 +330,13 @@ func (t *transactions) finish() error {
 	events, due := t.events, t.changes["tables"] != nil || t.changes["lineages"] != nil
 	t.events, t.bytes = nil, 0
 	if len(events) == 0 && t.changes == nil {
-		t.passed(t.pos.gtid, t.pos.time)
+		t.onEmitted(t.pos.gtid, t.pos.time)
 		return t.idle()
 	}
 	if err := t.emit(source.Batch{Events: events, Patch: t.checkpointPatch(), Due: due}); err != nil {
 		return err
 	}
-	t.passed(t.pos.gtid, t.pos.time)
+	t.onEmitted(t.pos.gtid, t.pos.time)
 	return nil
 }
 
@@ -347,7 +347,7 @@ func (t *transactions) markCaptured() {
 		return // an XA transaction whose rows were read again
 	}
 	t.at.add(g)
-	t.newest = &commitStamp{GTID: g.String(), Time: t.pos.time.UnixMicro(), Behind: t.behind}
+	t.newest = &commitStamp{GTID: g.String(), Time: t.pos.time.UnixMicro(), Behind: t.previousInDomain}
 	t.dirty[g.sourceID] = true
 }
 

@@ -31,10 +31,10 @@ type merger struct {
 
 // note records that a transaction changed a row or a whole table.
 type note struct {
-	by    gtid
-	table string
-	key   string
-	all   bool
+	txn        gtid
+	table      string
+	key        string
+	wholeTable bool
 }
 
 // maxNotes limits the number of streamed changes that a merger remembers during a snapshot. Beyond it, the merger
@@ -47,19 +47,19 @@ func newMerger(passed gtids) *merger {
 }
 
 // change records a streamed change.
-func (b *merger) change(c *cdc.Change, at *changePos) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !b.active && at.notes == nil {
+func (m *merger) change(c *cdc.Change, at *changePos) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.active && at.notes == nil {
 		return
 	}
-	into := &b.notes
+	into := &m.notes
 	if at.notes != nil {
 		into = at.notes
 	}
-	n := note{by: at.seen, table: c.Relation.Schema + "." + c.Relation.Table}
+	n := note{txn: at.seen, table: c.Relation.Schema + "." + c.Relation.Table}
 	if c.Op == cdc.Truncate {
-		n.all = true
+		n.wholeTable = true
 		*into = append(*into, n)
 	} else {
 		for _, row := range [][]cdc.Cell{c.Old, c.New} {
@@ -69,91 +69,91 @@ func (b *merger) change(c *cdc.Change, at *changePos) {
 			}
 		}
 	}
-	b.enforceLimit()
+	m.enforceLimit()
 }
 
-// enforceLimit discards the notes if there are more than maxNotes. The caller holds b.mu.
-func (b *merger) enforceLimit() {
-	if len(b.notes) > maxNotes {
-		b.notes, b.discarded = nil, true
+// enforceLimit discards the notes if there are more than maxNotes. The caller holds m.mu.
+func (m *merger) enforceLimit() {
+	if len(m.notes) > maxNotes {
+		m.notes, m.discarded = nil, true
 	}
 }
 
 // commitXA adds the notes of an XA transaction, attributed to the GTID of its commit.
-func (b *merger) commitXA(notes []note, by gtid) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if !b.active {
+func (m *merger) commitXA(notes []note, by gtid) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if !m.active {
 		return
 	}
 	for i := range notes {
-		notes[i].by = by
+		notes[i].txn = by
 	}
-	b.notes = append(b.notes, notes...)
-	b.enforceLimit()
+	m.notes = append(m.notes, notes...)
+	m.enforceLimit()
 }
 
 // forget discards all notes, which forces the current query to be repeated.
-func (b *merger) forget() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.notes, b.discarded = nil, true
+func (m *merger) forget() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.notes, m.discarded = nil, true
 }
 
 // markEmitted records that the binlog stream has emitted transaction g, which committed at the given time. It wakes a
 // snapshot that is waiting for the stream to reach its high watermark.
-func (b *merger) markEmitted(g gtid, at time.Time) {
-	b.mu.Lock()
-	b.emitted.add(g)
-	b.newest = at
-	b.mu.Unlock()
+func (m *merger) markEmitted(g gtid, at time.Time) {
+	m.mu.Lock()
+	m.emitted.add(g)
+	m.newest = at
+	m.mu.Unlock()
 	select {
-	case b.progressed <- struct{}{}:
+	case m.progressed <- struct{}{}:
 	default:
 	}
 }
 
 // setPrepared records the unresolved XA transactions for status reports.
-func (b *merger) setPrepared(all map[string]preparedTxn) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.prepared = maps.Clone(all)
+func (m *merger) setPrepared(all map[string]preparedTxn) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.prepared = maps.Clone(all)
 }
 
 // begin starts recording changes and returns the transactions that the first low watermark must include.
-func (b *merger) begin() gtids {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.active, b.notes, b.discarded = true, nil, false
-	return b.emitted.clone()
+func (m *merger) begin() gtids {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.active, m.notes, m.discarded = true, nil, false
+	return m.emitted.clone()
 }
 
 // end stops recording changes, because no snapshot is running.
-func (b *merger) end() {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.active, b.notes = false, nil
+func (m *merger) end() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.active, m.notes = false, nil
 }
 
 // hasEmitted reports whether the stream has emitted all of the given transactions.
-func (b *merger) hasEmitted(high gtids) bool {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return high.within(b.emitted)
+func (m *merger) hasEmitted(high gtids) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return high.within(m.emitted)
 }
 
 // merge removes from a chunk the rows that the stream supersedes. It returns false if the query must be repeated. The
-// caller must hold b.mu until the remaining rows are queued.
-func (b *merger) merge(c *chunk) bool {
-	if b.discarded {
+// caller must hold m.mu until the remaining rows are queued.
+func (m *merger) merge(c *chunk) bool {
+	if m.discarded {
 		return false
 	}
 	// later queries see these transactions too
-	b.notes = slices.DeleteFunc(b.notes, func(n note) bool { return c.low.has(n.by) })
+	m.notes = slices.DeleteFunc(m.notes, func(n note) bool { return c.low.has(n.txn) })
 	table := c.rel.Schema + "." + c.rel.Table
 	changed := map[string]bool{}
-	for _, n := range b.notes {
-		if n.table == table && n.all {
+	for _, n := range m.notes {
+		if n.table == table && n.wholeTable {
 			c.rows = nil // truncated; all rows inserted since are in the stream
 			return true
 		}

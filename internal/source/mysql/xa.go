@@ -101,7 +101,7 @@ func (t *transactions) prepared(decided bool) error {
 		u = &bufferedXA{large: true}
 	}
 	x.waiting[x.name] = u
-	t.held[x.name] = preparedTxn{GTID: g, Behind: t.behind, Since: t.pos.time.Unix()}
+	t.held[x.name] = preparedTxn{GTID: g, Behind: t.previousInDomain, Since: t.pos.time.Unix()}
 	t.set("held", patch{x.name: t.held[x.name]})
 	t.onPrepared(t.held)
 	return t.finish()

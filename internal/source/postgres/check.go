@@ -12,19 +12,19 @@ import (
 )
 
 // Check implements source.Checker. It verifies that the source would work, without modifying anything.
-func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
-	f := &feed{connector: o, types: typeCache{}}
+func (c *Connector) Check(ctx context.Context) (notes []string, err error) {
+	f := &feed{connector: c, types: typeCache{}}
 	defer func() {
 		f.sql.disconnect()
 		f.replication.disconnect()
 	}()
 	if err = f.connectAndInspect(ctx); err == nil {
-		err = f.requireTables(len(o.tables))
+		err = f.requireTables(len(c.tables))
 	}
 	if err == nil {
 		err = f.checkPublishable(ctx)
 	}
-	if err == nil && o.outbox {
+	if err == nil && c.outbox {
 		err = f.checkOutbox(ctx)
 	}
 	if err == nil {
@@ -34,7 +34,7 @@ func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 		return notes, err
 	}
 	var stopped *source.Stop
-	if err = classify(err, o.secrets); errors.As(err, &stopped) {
+	if err = classify(err, c.secrets); errors.As(err, &stopped) {
 		return nil, errs.New(errs.Invalid, "%s", stopped.Message)
 	}
 	return notes, err

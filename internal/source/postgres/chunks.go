@@ -18,11 +18,11 @@ import (
 const (
 	watermarkPrefix = "gesta" // prefix of the logical messages that serve as watermarks
 
-	// The first chunk is small because the row size is unknown. Later chunks grow until they reach maxRows or
+	// The first chunk is small because the row size is unknown. Later chunks grow until they reach maxChunkRows or
 	// chunkBytes.
-	firstRows  = 100
-	maxRows    = 10_000
-	chunkBytes = 4 << 20
+	initialChunkRows = 100
+	maxChunkRows     = 10_000
+	chunkBytes       = 4 << 20
 
 	// visibilityInterval is how often the server is polled to see whether older transactions have ended.
 	visibilityInterval = 20 * time.Millisecond
@@ -62,83 +62,83 @@ func (f *feed) unread() (all []*table) {
 
 // Append implements cdc.Translator for the replication stream. During a snapshot, it also records each change for the
 // merge.
-func (c *snapshotter) Append(to []source.Event, change *Change, at cdc.Position) []source.Event {
-	c.locked(func() {
-		if c.active {
-			c.merger.note(at.(*changePos).xid, change)
+func (s *snapshotter) Append(to []source.Event, change *Change, at cdc.Position) []source.Event {
+	s.locked(func() {
+		if s.active {
+			s.merger.note(at.(*changePos).xid, change)
 		}
 	})
-	return c.translator.Append(to, change, at)
+	return s.translator.Append(to, change, at)
 }
 
 // locked calls f with mu held. It releases mu if f panics, because the feed waits for the snapshot goroutine before it
 // reports a panic.
-func (c *snapshotter) locked(f func()) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
+func (s *snapshotter) locked(f func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	f()
 }
 
 // run takes a snapshot of each unread table in turn.
-func (c *snapshotter) run(ctx context.Context) (err error) {
-	all := c.unread()
+func (s *snapshotter) run(ctx context.Context) (err error) {
+	all := s.unread()
 	if len(all) == 0 {
 		return nil
 	}
-	if c.sql, err = connect(ctx, c.connector.config, map[string]string{"synchronous_commit": "local"}); err != nil {
+	if s.sql, err = connect(ctx, s.connector.config, map[string]string{"synchronous_commit": "local"}); err != nil {
 		return err
 	}
-	defer c.sql.disconnect()
+	defer s.sql.disconnect()
 	for _, t := range all {
-		c.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", is.Total+t.rows })
+		s.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", is.Total+t.rows })
 	}
 	for _, t := range all {
 		if !t.keyed { // without a key, its rows cannot be matched with streamed changes
-			err = c.markRead(ctx, t)
+			err = s.markRead(ctx, t)
 		} else {
-			err = c.read(ctx, t)
+			err = s.read(ctx, t)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	c.state.Phase("streaming")
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.active, c.merger = false, merger{}
+	s.state.Phase("streaming")
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.active, s.merger = false, merger{}
 	return nil
 }
 
 // read takes the snapshot of one table, chunk by chunk, starting after the key in the checkpoint.
-func (c *snapshotter) read(ctx context.Context, t *table) error {
-	q, err := c.queryOf(ctx, t)
+func (s *snapshotter) read(ctx context.Context, t *table) error {
+	q, err := s.queryOf(ctx, t)
 	if err != nil {
 		return err
 	}
-	after, limit := c.at.Tables[t.String()].After, firstRows
+	after, limit := s.at.Tables[t.String()].After, initialChunkRows
 	for {
-		if err = c.awaitFence(ctx); err != nil {
+		if err = s.awaitFence(ctx); err != nil {
 			return err
 		}
-		found, size, err := c.chunk(ctx, q, after, limit)
+		found, size, err := s.chunk(ctx, q, after, limit)
 		if unsendable(err) {
-			if _, err := c.sql.run(ctx, "rollback"); err != nil {
+			if _, err := s.sql.run(ctx, "rollback"); err != nil {
 				return err
 			}
 			if limit /= 2; limit > 0 {
 				continue
 			}
-			found, err = c.unsendableRowChunk(ctx, q, after, err)
+			found, err = s.unsendableRowChunk(ctx, q, after, err)
 		}
 		if err != nil {
 			return err
 		}
 		count, last := len(found.rows), found.last
-		if err = c.emitWatermark(ctx, found); err != nil {
+		if err = s.emitWatermark(ctx, found); err != nil {
 			return err
 		}
 		select {
-		case ok := <-c.written:
+		case ok := <-s.written:
 			if !ok {
 				continue
 			}
@@ -148,31 +148,31 @@ func (c *snapshotter) read(ctx context.Context, t *table) error {
 		if last == nil {
 			return nil
 		}
-		after, limit = last, min(2*max(limit, 1), maxRows, max(1, chunkBytes*count/max(size, 1)))
+		after, limit = last, min(2*max(limit, 1), maxChunkRows, max(1, chunkBytes*count/max(size, 1)))
 	}
 }
 
 // emitWatermark hands a chunk to the merger and writes its watermark to the WAL.
-func (c *snapshotter) emitWatermark(ctx context.Context, found *chunk) error {
+func (s *snapshotter) emitWatermark(ctx context.Context, found *chunk) error {
 	var number int
-	c.locked(func() { number = c.merger.addChunk(found) })
-	_, err := c.sql.query(ctx, "select pg_logical_emit_message(true, $1, $2)", watermarkPrefix, fmt.Sprint(c.session, " ", number))
+	s.locked(func() { number = s.merger.addChunk(found) })
+	_, err := s.sql.query(ctx, "select pg_logical_emit_message(true, $1, $2)", watermarkPrefix, fmt.Sprint(s.session, " ", number))
 	return err
 }
 
 // awaitFence waits until all transactions older than the merger's fence have ended. The merger may not have recorded
 // their changes, so the next query must see them.
-func (c *snapshotter) awaitFence(ctx context.Context) error {
+func (s *snapshotter) awaitFence(ctx context.Context) error {
 	tick := time.NewTicker(visibilityInterval)
 	defer tick.Stop()
 	for {
-		c.mu.Lock()
-		past, set := c.merger.fencePassed, c.merger.fence != 0
-		c.mu.Unlock()
+		s.mu.Lock()
+		past, set := s.merger.fencePassed, s.merger.fence != 0
+		s.mu.Unlock()
 		if past {
 			return nil
 		}
-		if err := c.pollFence(ctx, set); err != nil {
+		if err := s.pollFence(ctx, set); err != nil {
 			return err
 		}
 		select {
@@ -185,9 +185,9 @@ func (c *snapshotter) awaitFence(ctx context.Context) error {
 
 // pollFence sets the merger's fence to a new transaction ID unless set is true, and then checks whether all older
 // transactions have ended.
-func (c *snapshotter) pollFence(ctx context.Context, set bool) error {
+func (s *snapshotter) pollFence(ctx context.Context, set bool) error {
 	if !set {
-		all, err := c.sql.run(ctx, "select pg_current_xact_id()")
+		all, err := s.sql.run(ctx, "select pg_current_xact_id()")
 		if err != nil {
 			return err
 		}
@@ -195,15 +195,15 @@ func (c *snapshotter) pollFence(ctx context.Context, set bool) error {
 		if err != nil {
 			return err
 		}
-		c.locked(func() { c.merger.setFence(xid) })
+		s.locked(func() { s.merger.setFence(xid) })
 	}
-	all, err := c.sql.run(ctx, "select pg_current_snapshot()")
+	all, err := s.sql.run(ctx, "select pg_current_snapshot()")
 	if err != nil {
 		return err
 	}
 	now, err := readSnapshot(all[0][0])
 	if err == nil {
-		c.locked(func() { c.merger.ready(&now) })
+		s.locked(func() { s.merger.ready(&now) })
 	}
 	return err
 }
@@ -212,7 +212,7 @@ func (c *snapshotter) pollFence(ctx context.Context, set bool) error {
 type tableQuery struct {
 	table    *table
 	rel      *Relation
-	numbers  []int // the attribute numbers of the columns
+	attnums  []int // the attribute numbers of the columns
 	keys     []int // indexes of the key columns, in index order
 	sql      string
 	keyOnly  string // like sql, but with NULL for all non-key columns
@@ -226,20 +226,20 @@ const keyOrderSQL = `select a.attname from pg_class c join pg_index i on i.indre
 	where c.oid = $1 and a.attrelid = c.oid and k.place <= i.indnkeyatts order by k.place`
 
 // queryOf builds the snapshot query for a table's current definition.
-func (c *snapshotter) queryOf(ctx context.Context, t *table) (*tableQuery, error) {
-	if _, err := c.sql.run(ctx, beginLocked(t)); err != nil {
+func (s *snapshotter) queryOf(ctx context.Context, t *table) (*tableQuery, error) {
+	if _, err := s.sql.run(ctx, beginLocked(t)); err != nil {
 		return nil, err
 	}
-	rel, numbers, where, err := c.publishedRelation(ctx, c.sql, t)
+	rel, numbers, where, err := s.publishedRelation(ctx, s.sql, t)
 	if err != nil {
 		return nil, err
 	}
-	q := &tableQuery{table: t, rel: rel, numbers: numbers}
-	order, err := c.sql.query(ctx, keyOrderSQL, t.oid)
+	q := &tableQuery{table: t, rel: rel, attnums: numbers}
+	order, err := s.sql.query(ctx, keyOrderSQL, t.oid)
 	if err != nil {
 		return nil, err
 	}
-	if _, err = c.sql.run(ctx, "rollback"); err != nil {
+	if _, err = s.sql.run(ctx, "rollback"); err != nil {
 		return nil, err
 	}
 	var names, places []string
@@ -265,18 +265,18 @@ func (c *snapshotter) queryOf(ctx context.Context, t *table) (*tableQuery, error
 
 // chunk reads up to limit rows after the given key. Only the server compares keys, because their order depends on its
 // collations.
-func (c *snapshotter) chunk(ctx context.Context, q *tableQuery, after []string, limit int) (found *chunk, size int, err error) {
-	all, err := c.sql.run(ctx, beginLocked(q.table)+"; select pg_current_snapshot()")
+func (s *snapshotter) chunk(ctx context.Context, q *tableQuery, after []string, limit int) (found *chunk, size int, err error) {
+	all, err := s.sql.run(ctx, beginLocked(q.table)+"; select pg_current_snapshot()")
 	if err != nil {
 		return nil, 0, err
 	}
 	// The query names its columns. After a rename it could read one that is excluded or not published.
-	if numbers, err := attributeNumbers(ctx, c.sql, q.rel); err != nil {
+	if numbers, err := attributeNumbers(ctx, s.sql, q.rel); err != nil {
 		return nil, 0, err
-	} else if !slices.Equal(numbers, q.numbers) {
+	} else if !slices.Equal(numbers, q.attnums) {
 		return nil, 0, errAltered(q.rel)
 	}
-	found = &chunk{rel: q.rel, numbers: q.numbers}
+	found = &chunk{rel: q.rel, attnums: q.attnums}
 	if found.seen, err = readSnapshot(all[0][0]); err != nil {
 		return nil, 0, err
 	}
@@ -287,7 +287,7 @@ func (c *snapshotter) chunk(ctx context.Context, q *tableQuery, after []string, 
 			params[i] = []byte(text)
 		}
 	}
-	size, cut, err := c.collectRows(ctx, c.sql.ExecParams(ctx, sql+q.order+" limit "+strconv.Itoa(limit), params, nil, nil, nil), found)
+	size, cut, err := s.collectRows(ctx, s.sql.ExecParams(ctx, sql+q.order+" limit "+strconv.Itoa(limit), params, nil, nil, nil), found)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -295,7 +295,7 @@ func (c *snapshotter) chunk(ctx context.Context, q *tableQuery, after []string, 
 		found.last = q.keyOf(found.rows[len(found.rows)-1])
 	}
 	found.keys = q.keys
-	_, err = c.sql.run(ctx, "rollback")
+	_, err = s.sql.run(ctx, "rollback")
 	return found, size, err
 }
 
@@ -308,19 +308,19 @@ func unsendable(err error) bool {
 // unsendableRowChunk handles a row that the server failed to send, for example because a value is too large. why is the
 // server's error, and after is the key of the preceding row. It returns a one-row chunk with only the row's key and the
 // reason, so that the snapshot can report the row and continue.
-func (c *snapshotter) unsendableRowChunk(ctx context.Context, q *tableQuery, after []string, why error) (*chunk, error) {
+func (s *snapshotter) unsendableRowChunk(ctx context.Context, q *tableQuery, after []string, why error) (*chunk, error) {
 	keyOnly := *q
 	keyOnly.sql = q.keyOnly
-	found, _, err := c.chunk(ctx, &keyOnly, after, 1)
+	found, _, err := s.chunk(ctx, &keyOnly, after, 1)
 	if err == nil {
-		found.unsendableReason = "the database cannot send the row: " + c.connector.secrets.Redact(why.Error())
+		found.unsendableReason = "the database cannot send the row: " + s.connector.secrets.Redact(why.Error())
 	}
 	return found, err
 }
 
 // collectRows stores the rows of a query result in found. If the rows are much larger than expected, it cancels the
 // query and reports the chunk as cut short.
-func (c *snapshotter) collectRows(ctx context.Context, result *pgconn.ResultReader, found *chunk) (size int, cut bool, err error) {
+func (s *snapshotter) collectRows(ctx context.Context, result *pgconn.ResultReader, found *chunk) (size int, cut bool, err error) {
 	var kept cdc.Memory
 	for !cut && result.NextRow() {
 		row, n := kept.Row(result.Values())
@@ -328,7 +328,7 @@ func (c *snapshotter) collectRows(ctx context.Context, result *pgconn.ResultRead
 		cut = size > 2*chunkBytes
 	}
 	if cut {
-		if err := c.sql.CancelRequest(ctx); err != nil {
+		if err := s.sql.CancelRequest(ctx); err != nil {
 			return 0, false, err
 		}
 	}
@@ -353,8 +353,8 @@ func keyTexts(row []Cell, keys []int) []string {
 }
 
 // onWatermark writes a chunk when its watermark arrives in the stream.
-func (c *snapshotter) onWatermark(ctx context.Context, prefix, text []byte) error {
-	rest, ours := strings.CutPrefix(string(text), c.session+" ")
+func (s *snapshotter) onWatermark(ctx context.Context, prefix, text []byte) error {
+	rest, ours := strings.CutPrefix(string(text), s.session+" ")
 	if !ours || string(prefix) != watermarkPrefix {
 		return nil
 	}
@@ -363,51 +363,51 @@ func (c *snapshotter) onWatermark(ctx context.Context, prefix, text []byte) erro
 		return err
 	}
 	var found *chunk
-	c.locked(func() { found = c.merger.merge(number) })
+	s.locked(func() { found = s.merger.merge(number) })
 	if found != nil {
-		err = c.write(ctx, found)
+		err = s.write(ctx, found)
 	}
-	c.written <- found != nil
+	s.written <- found != nil
 	return err
 }
 
 // write queues a chunk's rows, together with checkpoint updates that record the snapshot's progress.
-func (c *snapshotter) write(ctx context.Context, found *chunk) (err error) {
+func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 	// Exclusions are applied only now, when the stream has shown every name that the columns had before the query.
-	if found.rel, err = c.excluded.markExcluded(ctx, found.rel, found.numbers); err != nil {
+	if found.rel, err = s.excluded.markExcluded(ctx, found.rel, found.attnums); err != nil {
 		return err
 	}
 	name := found.rel.Schema + "." + found.rel.Table
-	b, size, at := source.Batch{}, 0, &changePos{lsn: c.at.At}
+	b, size, at := source.Batch{}, 0, &changePos{lsn: s.at.At}
 	for i, row := range found.rows {
 		before := len(b.Events)
-		b.Events = c.translator.Append(b.Events, &Change{Op: opRead, Relation: found.rel, New: row, Refused: found.unsendableReason}, at)
+		b.Events = s.translator.Append(b.Events, &Change{Op: opRead, Relation: found.rel, New: row, Refused: found.unsendableReason}, at)
 		for n := before; n < len(b.Events); n++ {
 			size += cdc.SizeOf(&b.Events[n])
 		}
 		if i < len(found.rows)-1 && (len(b.Events) >= cdc.SnapshotEvents || size >= cdc.SnapshotBytes) {
-			b.Patch = patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, keyTexts(row, found.keys))}}}.Bytes()
-			if _, err := c.queue.Put(ctx, b, 0); err != nil {
+			b.Patch = patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, keyTexts(row, found.keys))}}}.Bytes()
+			if _, err := s.queue.Put(ctx, b, 0); err != nil {
 				return err
 			}
 			b, size = source.Batch{}, 0
 		}
 	}
-	c.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
+	s.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
 	after := found.last
 	if after == nil && len(found.rows) > 0 {
 		after = keyTexts(found.rows[len(found.rows)-1], found.keys)
 	}
 	if after != nil {
-		b.Due, b.Patch = true, patch{"tables": patch{name: patch{"after": c.streams.ResumeKey(found.rel, after)}}}.Bytes()
-		if _, err := c.queue.Put(ctx, b, 0); err != nil || found.last != nil {
+		b.Due, b.Patch = true, patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, after)}}}.Bytes()
+		if _, err := s.queue.Put(ctx, b, 0); err != nil || found.last != nil {
 			return err
 		}
 	}
-	if err := c.deleteMissing(ctx, found.rel); err != nil {
+	if err := s.deleteMissing(ctx, found.rel); err != nil {
 		return err
 	}
 	done := patch{"tables": patch{name: patch{"after": nil, "unread": false}}, "began": patch{name: nil}}
-	_, err = c.queue.Put(ctx, source.Batch{Due: true, Patch: done.Bytes()}, 0)
+	_, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: done.Bytes()}, 0)
 	return err
 }

@@ -24,11 +24,11 @@ const resolveTypeSQL = `with recursive b as (select oid, typbasetype, typelem, t
 
 // resolve returns the resolved form of a type. A type that has been dropped, which can happen when the stream lags,
 // resolves to itself.
-func (k typeCache) resolve(ctx context.Context, sql session, oid uint32) (resolvedType, error) {
+func (tc typeCache) resolve(ctx context.Context, sql session, oid uint32) (resolvedType, error) {
 	if oid < firstUserOID {
 		return resolvedType{base: oid}, nil
 	}
-	if known, ok := k[oid]; ok {
+	if known, ok := tc[oid]; ok {
 		return known, nil
 	}
 	found := resolvedType{base: oid}
@@ -39,14 +39,14 @@ func (k typeCache) resolve(ctx context.Context, sql session, oid uint32) (resolv
 	if len(all) == 1 {
 		found = resolvedType{base: number(all[0][0]), element: number(all[0][1])}
 		if found.base >= firstUserOID && found.element != 0 {
-			inner, err := k.resolve(ctx, sql, found.element)
+			inner, err := tc.resolve(ctx, sql, found.element)
 			if err != nil {
 				return found, err
 			}
 			found.element = inner.base
 		}
 	}
-	k[oid] = found
+	tc[oid] = found
 	return found, nil
 }
 
@@ -65,9 +65,9 @@ const columnsSQL = `select a.attname, a.atttypid, coalesce(a.attnum = any(i.indk
 
 // complete adds the information that a Relation message lacks. It resolves the column types, and it looks up the key
 // columns if the replica identity is FULL or NOTHING or the primary key is deferrable.
-func (k typeCache) complete(ctx context.Context, sql session, rel *Relation) error {
+func (tc typeCache) complete(ctx context.Context, sql session, rel *Relation) error {
 	for i := range rel.Columns {
-		found, err := k.resolve(ctx, sql, rel.Columns[i].Type)
+		found, err := tc.resolve(ctx, sql, rel.Columns[i].Type)
 		if err != nil {
 			return err
 		}
@@ -92,7 +92,7 @@ func (k typeCache) complete(ctx context.Context, sql session, rel *Relation) err
 
 // relation describes a table's current published columns. If published is empty, it includes all columns except
 // generated ones.
-func (k typeCache) relation(ctx context.Context, sql session, t *table, published []string) (*Relation, error) {
+func (tc typeCache) relation(ctx context.Context, sql session, t *table, published []string) (*Relation, error) {
 	all, err := sql.query(ctx, columnsSQL, t.oid)
 	if err != nil {
 		return nil, err
@@ -107,7 +107,7 @@ func (k typeCache) relation(ctx context.Context, sql session, t *table, publishe
 		if len(published) > 0 && !wanted[row[0]] || len(published) == 0 && row[3] != "" {
 			continue
 		}
-		found, err := k.resolve(ctx, sql, number(row[1]))
+		found, err := tc.resolve(ctx, sql, number(row[1]))
 		if err != nil {
 			return nil, err
 		}

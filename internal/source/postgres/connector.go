@@ -17,10 +17,10 @@ import (
 
 // settings is the configuration of a PostgreSQL source.
 type settings struct {
-	url    string
-	hidden bool   // the whole URL is secret, not only its password
-	name   string // name of the slot and the publications, unique to this source
-	tables []tableName
+	url       string
+	secretURL bool   // the whole URL is secret, not only its password
+	name      string // name of the slot and the publications, unique to this source
+	tables    []tableName
 	// outbox means that the only table is a transactional outbox. orderBy is the column that orders its existing rows.
 	outbox      bool
 	orderBy     string
@@ -57,7 +57,7 @@ type Connector struct {
 func New(at source.Environment, s *resource.Source, url string) (*Connector, error) {
 	p := s.Postgres
 	set := settings{
-		url: url, hidden: p.URL.Secret != "", name: at.ID, publication: p.Publication, fromEnd: s.From == resource.FromEnd,
+		url: url, secretURL: p.URL.Secret != "", name: at.ID, publication: p.Publication, fromEnd: s.From == resource.FromEnd,
 		outbox: p.Outbox != "", orderBy: p.OrderBy, walLimit: uint64(p.WALLimit),
 		bounds: cdc.BoundsOf(at), rows: databaseOf(p),
 	}
@@ -80,7 +80,7 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 // newConnector returns a connector for the given settings. It parses the URL but does not connect.
 func newConnector(set settings, translate func() translator) (*Connector, error) {
 	secrets := redact.Of(redact.Passwords(set.url)...)
-	if set.hidden {
+	if set.secretURL {
 		secrets = redact.Of(set.url)
 	}
 	config, err := pgconn.ParseConfig(set.url)
@@ -96,7 +96,7 @@ func newConnector(set settings, translate func() translator) (*Connector, error)
 }
 
 // Held implements source.Holder.
-func (o *Connector) Held() uint64 { return o.retainedWAL.Load() }
+func (c *Connector) Held() uint64 { return c.retainedWAL.Load() }
 
 // slotTimeout is how long slot creation waits for open transactions.
 const slotTimeout = 30 * time.Second
@@ -106,33 +106,33 @@ const slotTimeout = 30 * time.Second
 const shutdownGrace = 10 * time.Second
 
 // Open implements source.Connector.
-func (o *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+func (c *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err == nil {
-		err = o.awaitShutdown(ctx)
+		err = c.awaitShutdown(ctx)
 	}
 	if err != nil {
 		return nil, err
 	}
-	f := &feed{connector: o, at: p, types: typeCache{}, queue: cdc.NewQueue()}
+	f := &feed{connector: c, at: p, types: typeCache{}, queue: cdc.NewQueue()}
 	if err = f.open(ctx); err != nil {
 		more := f.protectOnce(ctx)
 		f.sql.disconnect()
 		f.replication.disconnect()
 		if stopping(err) {
-			o.stopped.Store(time.Now().UnixNano())
+			c.stopped.Store(time.Now().UnixNano())
 		}
-		return nil, withSuffix(more, o.classify(err))
+		return nil, withSuffix(more, c.classify(err))
 	}
 	f.begin(ctx)
 	return f, nil
 }
 
 // awaitShutdown waits until a server that reported a shutdown has had time to complete it, or has restarted.
-func (o *Connector) awaitShutdown(ctx context.Context) error {
+func (c *Connector) awaitShutdown(ctx context.Context) error {
 	tick := time.NewTicker(time.Second)
 	defer tick.Stop()
-	for time.Since(time.Unix(0, o.stopped.Load())) < shutdownGrace && !o.restarted(ctx) {
+	for time.Since(time.Unix(0, c.stopped.Load())) < shutdownGrace && !c.restarted(ctx) {
 		select {
 		case <-tick.C:
 		case <-ctx.Done():
@@ -143,12 +143,12 @@ func (o *Connector) awaitShutdown(ctx context.Context) error {
 }
 
 // restarted reports whether the server has restarted since the source last connected.
-func (o *Connector) restarted(ctx context.Context) bool {
-	lastStart := o.serverStart.Load()
+func (c *Connector) restarted(ctx context.Context) bool {
+	lastStart := c.serverStart.Load()
 	if lastStart == nil {
 		return false
 	}
-	sql, err := connect(ctx, o.config, nil)
+	sql, err := connect(ctx, c.config, nil)
 	if err != nil {
 		return false
 	}
@@ -237,7 +237,7 @@ func (f *feed) resetCheckpoint(ctx context.Context, unread bool) error {
 	}
 	old := f.at.Tables
 	f.at.Tables = nil
-	changes, _ := f.at.compare(states, unread, (*tableState).changed)
+	changes, _ := f.at.compare(states, unread, (*tableState).snapshotReason)
 	for name := range old {
 		if states[name] == nil {
 			changes[name] = nil
@@ -301,11 +301,11 @@ func (f *feed) claimSlot(ctx context.Context, s *slot) error {
 
 // changed compares two states of a table. It returns why the table needs a new snapshot or, for an outbox, why events
 // may be missing. It returns "" if neither applies.
-func (o *Connector) changed(was, now *tableState) string {
-	if o.outbox {
+func (c *Connector) changed(was, now *tableState) string {
+	if c.outbox {
 		return was.missed(now)
 	}
-	return was.changed(now)
+	return was.snapshotReason(now)
 }
 
 // compare schedules a snapshot for each table that is new to the source or that changed in a way the stream does not
@@ -341,30 +341,30 @@ func (f *feed) compare(ctx context.Context, accepted bool) error {
 }
 
 // Remove implements source.Connector.
-func (o *Connector) Remove(ctx context.Context, at source.Cursor) error {
+func (c *Connector) Remove(ctx context.Context, at source.Cursor) error {
 	p, err := readPosition(at)
 	if err != nil || p.Slot == "" {
 		return err
 	}
-	sql, err := connect(ctx, o.config, nil)
+	sql, err := connect(ctx, c.config, nil)
 	if err != nil {
-		return o.cleanupError(p, err)
+		return c.cleanupError(p, err)
 	}
 	defer sql.disconnect()
 	if err = dropSlot(ctx, sql, p.Slot, 0); err == nil {
-		err = o.publications.drop(ctx, sql)
+		err = c.publications.drop(ctx, sql)
 	}
-	return o.cleanupError(p, err)
+	return c.cleanupError(p, err)
 }
 
 // cleanupError extends err with the statements that remove the remaining slot and publications manually.
-func (o *Connector) cleanupError(p position, err error) error {
+func (c *Connector) cleanupError(p position, err error) error {
 	if err == nil {
 		return nil
 	}
 	by := "select pg_drop_replication_slot(" + literal(p.Slot) + ")"
-	if !o.publications.userManaged {
-		by += "; drop publication if exists " + list(o.publications.names())
+	if !c.publications.userManaged {
+		by += "; drop publication if exists " + list(c.publications.names())
 	}
-	return errors.New(classify(err, o.secrets).Error() + ". The database retains WAL for this source until you run: " + by)
+	return errors.New(classify(err, c.secrets).Error() + ". The database retains WAL for this source until you run: " + by)
 }

@@ -10,17 +10,17 @@ import (
 // recordStartOffsets records the log's end offset for each table whose snapshot is about to start and that already has
 // rows in the log. Every row that exists upstream gets an event after that offset, from the snapshot or from the
 // stream.
-func (c *snapshotter) recordStartOffsets(ctx context.Context) error {
+func (s *snapshotter) recordStartOffsets(ctx context.Context) error {
 	began := patch{}
-	for _, t := range c.unread() {
-		if !t.keyed || c.at.Tables[t.String()].After != nil {
+	for _, t := range s.unread() {
+		if !t.keyed || s.at.Tables[t.String()].After != nil {
 			continue
 		}
-		rel, err := c.types.relation(ctx, c.feed.sql, t, nil)
+		rel, err := s.types.relation(ctx, s.feed.sql, t, nil)
 		if err != nil {
 			return err
 		}
-		if known, err := c.streams.HasRows(ctx, rel); err != nil {
+		if known, err := s.streams.HasRows(ctx, rel); err != nil {
 			return err
 		} else if known {
 			began[t.String()] = nil
@@ -29,20 +29,20 @@ func (c *snapshotter) recordStartOffsets(ctx context.Context) error {
 	if len(began) == 0 {
 		return nil
 	}
-	if err := c.streams.Flush(ctx); err != nil {
+	if err := s.streams.Flush(ctx); err != nil {
 		return err
 	}
-	end, err := c.connector.written.End(ctx)
+	end, err := s.connector.written.End(ctx)
 	if err != nil {
 		return err
 	}
-	if c.at.Began == nil {
-		c.at.Began = map[string]uint64{}
+	if s.at.Began == nil {
+		s.at.Began = map[string]uint64{}
 	}
 	for name := range began {
-		began[name], c.at.Began[name] = end, end
+		began[name], s.at.Began[name] = end, end
 	}
-	_, err = c.queue.Put(ctx, source.Batch{Due: true, Patch: patch{"began": began}.Bytes()}, 0)
+	_, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: patch{"began": began}.Bytes()}, 0)
 	return err
 }
 
@@ -51,34 +51,34 @@ const maxUnconfirmedDeletes = 1000
 
 // deleteMissing runs at the end of a table's snapshot. It deletes the rows that are in the log but no longer in the
 // table, because they were deleted while the source was not capturing.
-func (c *snapshotter) deleteMissing(ctx context.Context, rel *Relation) error {
-	began := c.at.Began[rel.Schema+"."+rel.Table]
-	if began == 0 || c.streams.Keyed(rel) == nil {
+func (s *snapshotter) deleteMissing(ctx context.Context, rel *Relation) error {
+	began := s.at.Began[rel.Schema+"."+rel.Table]
+	if began == 0 || s.streams.Keyed(rel) == nil {
 		return nil
 	}
-	if err := c.streams.Flush(ctx); err != nil {
+	if err := s.streams.Flush(ctx); err != nil {
 		return err
 	}
-	if err := c.checkMassDeletion(ctx, rel, began); err != nil {
+	if err := s.checkMassDeletion(ctx, rel, began); err != nil {
 		return err
 	}
-	return c.streams.DeleteStale(ctx, rel, began, c.translator, &changePos{lsn: c.at.At})
+	return s.streams.DeleteStale(ctx, rel, began, s.translator, &changePos{lsn: s.at.At})
 }
 
 // checkMassDeletion stops the source until an operator confirms if the resync would delete more rows than the table
 // contains.
-func (c *snapshotter) checkMassDeletion(ctx context.Context, rel *Relation, began uint64) error {
+func (s *snapshotter) checkMassDeletion(ctx context.Context, rel *Relation, began uint64) error {
 	gone := 0
-	for _, err := range c.streams.Stale(ctx, rel, began) {
+	for _, err := range s.streams.Stale(ctx, rel, began) {
 		if err != nil {
 			return err
 		}
 		gone++
 	}
-	if gone <= maxUnconfirmedDeletes || c.at.Resume == resumeAccept {
+	if gone <= maxUnconfirmedDeletes || s.at.Resume == resumeAccept {
 		return nil
 	}
-	all, err := c.feed.sql.query(ctx, "select count(*) from (select from "+quoted(rel.Schema, rel.Table)+" limit "+strconv.Itoa(gone)+") r")
+	all, err := s.feed.sql.query(ctx, "select count(*) from (select from "+quoted(rel.Schema, rel.Table)+" limit "+strconv.Itoa(gone)+") r")
 	if err != nil {
 		return err
 	}

@@ -6,14 +6,15 @@
 //   - The log is Gesta's event log, and the stream is the database's logical replication stream.
 //   - A feed is a running capture, from Connector.Open until an error or Close. A reconnect opens a new feed.
 //   - The checkpoint (type position) is stored in the log with the events, and is updated with JSON merge patches.
-//   - A gap means that changes may have been lost, and a stop that an operator must fix something. Both halt the
-//     source; see source.Gap and source.Stop.
+//   - Two kinds of error halt the source. A gap (source.Gap) means that changes may have been lost. A stop
+//     (source.Stop) means that an operator must fix something.
 //   - A snapshot reads a table's existing rows, one query (chunk) at a time. A table is unread until it is complete.
 //   - A watermark is a logical message, written after a chunk's query, that marks the chunk's place in the stream. The
 //     fence is a transaction ID: chunk queries wait until all older transactions have ended.
 //   - A note records that a streamed transaction changed a row, so that a chunk does not overwrite it with older data.
 //   - A part is one of the commits into which an oversized transaction is split.
-//   - A lineage follows a table's columns through renames, so that excluded columns stay excluded.
+//   - A lineage follows a table's columns through renames, so that excluded columns stay excluded. An entry is a
+//     column name that is listed in the exclude_columns setting.
 //   - An outbox is a table whose inserted rows are the events themselves.
 //
 // # Guarantees

@@ -35,8 +35,8 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 }
 
 // walEnd returns the server's current WAL flush position.
-func (o *Connector) walEnd(ctx context.Context) (end LSN, err error) {
-	sql, err := connect(ctx, o.config, nil)
+func (c *Connector) walEnd(ctx context.Context) (end LSN, err error) {
+	sql, err := connect(ctx, c.config, nil)
 	if err != nil {
 		return 0, err
 	}

@@ -62,9 +62,9 @@ func classify(err error, secrets redact.Redactor) error {
 }
 
 // classify classifies an error for this source. A gap in an outbox cannot be repaired by a resync.
-func (o *Connector) classify(err error) error {
+func (c *Connector) classify(err error) error {
 	var lost *source.Gap
-	if err = classify(err, o.secrets); o.outbox && errors.As(err, &lost) {
+	if err = classify(err, c.secrets); c.outbox && errors.As(err, &lost) {
 		return &source.Gap{Message: lost.Message + ". An outbox cannot be resynced because its earlier rows have been deleted; an operator must resume the source"}
 	}
 	return err
@@ -90,26 +90,26 @@ const maxFailures = 3
 
 // repeatedFailure tracks how the most recent feeds failed. Only one feed uses it at a time.
 type repeatedFailure struct {
-	at    LSN
-	text  string
-	times int
+	position LSN
+	text     string
+	count    int
 }
 
 // check returns a feed's error. It converts the error into a *source.Stop if the server keeps failing at the same
 // position, for example on a value that it cannot encode or that is too large to send.
-func (s *repeatedFailure) check(at LSN, err error, code string) error {
+func (f *repeatedFailure) check(at LSN, err error, code string) error {
 	var lost *source.Gap
 	var stopped *source.Stop
 	if err == nil || code == "" || strings.HasPrefix(code, "57") || errors.As(err, &lost) || errors.As(err, &stopped) {
 		return err
 	}
-	if s.at != at || s.text != err.Error() {
-		*s = repeatedFailure{at: at, text: err.Error()}
+	if f.position != at || f.text != err.Error() {
+		*f = repeatedFailure{position: at, text: err.Error()}
 	}
-	if s.times++; s.times < maxFailures {
+	if f.count++; f.count < maxFailures {
 		return err
 	}
-	return stop("the database repeatedly fails to send the changes after %s: %s. Fix the problem upstream, or resync the source to skip them", at, s.text)
+	return stop("the database repeatedly fails to send the changes after %s: %s. Fix the problem upstream, or resync the source to skip them", at, f.text)
 }
 
 // walRemoved reports whether a required WAL segment has been removed. PostgreSQL has no specific SQLSTATE for that.

@@ -8,7 +8,7 @@ import (
 
 func TestSnapshotOmitsExcludedKey(t *testing.T) {
 	r := newPrivacyRig(t, "")
-	const count = 3 * firstRows // several chunks, so that the snapshot writes checkpoints
+	const count = 3 * initialChunkRows // several chunks, so that the snapshot writes checkpoints
 	rows := make([]string, count)
 	for i := range rows {
 		rows[i] = fmt.Sprintf("('secret-%d')", i)

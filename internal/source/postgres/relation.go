@@ -32,13 +32,13 @@ const (
 	opTruncate = cdc.Truncate
 )
 
-// notUTF8 is the reason that is reported for a row whose text cannot be stored as JSON.
-const notUTF8 = "the row contains invalid UTF-8, which the database encoding SQL_ASCII permits"
+// invalidUTF8Reason is the reason that is reported for a row whose text cannot be stored as JSON.
+const invalidUTF8Reason = "the row contains invalid UTF-8, which the database encoding SQL_ASCII permits"
 
 // databaseOf returns the cdc.Database for a PostgreSQL source.
 func databaseOf(p *resource.PostgresSource) *cdc.Database {
 	return &cdc.Database{
-		Tables: p.Tables, Excluded: p.ExcludeColumns, Split: resource.SplitTable, Home: "public", NotUTF8: notUTF8,
+		Tables: p.Tables, Excluded: p.ExcludeColumns, Split: resource.SplitTable, Home: "public", NotUTF8: invalidUTF8Reason,
 		Codec: func(c *Column) cdc.Codec { return codecOf(c) },
 	}
 }

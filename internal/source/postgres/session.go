@@ -25,14 +25,14 @@ type session struct {
 	*pgconn.PgConn
 }
 
-// connect opens a session. more holds additional settings for it.
-func connect(ctx context.Context, config *pgconn.Config, more map[string]string) (session, error) {
+// connect opens a session. params holds additional run-time parameters for it.
+func connect(ctx context.Context, config *pgconn.Config, params map[string]string) (session, error) {
 	config = config.Copy()
 	if config.RuntimeParams["application_name"] == "" {
 		config.RuntimeParams["application_name"] = "gesta"
 	}
 	maps.Copy(config.RuntimeParams, sessionSettings)
-	maps.Copy(config.RuntimeParams, more)
+	maps.Copy(config.RuntimeParams, params)
 	if config.ConnectTimeout == 0 {
 		config.ConnectTimeout = connectTimeout
 	}

@@ -52,16 +52,16 @@ const tableStatesSQL = `select n.nspname || '.' || t.relname, t.oid,
 	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
 
 // readTableStates returns the current state of each existing selected table, by name.
-func (o *Connector) readTableStates(ctx context.Context, sql session) (map[string]*tableState, error) {
-	wanted, err := json.Marshal(o.tables)
+func (c *Connector) readTableStates(ctx context.Context, sql session) (map[string]*tableState, error) {
+	wanted, err := json.Marshal(c.tables)
 	if err != nil {
 		return nil, err
 	}
-	inserts := o.publications.inserts()
-	if o.publications.userManaged {
+	inserts := c.publications.inserts()
+	if c.publications.userManaged {
 		inserts = ""
 	}
-	all, err := sql.query(ctx, tableStatesSQL, string(wanted), o.publications.name, inserts)
+	all, err := sql.query(ctx, tableStatesSQL, string(wanted), c.publications.name, inserts)
 	if err != nil {
 		return nil, err
 	}
@@ -76,21 +76,21 @@ func (o *Connector) readTableStates(ctx context.Context, sql session) (map[strin
 		}
 		states[row[0]] = m
 	}
-	for _, t := range o.tables {
-		if m := states[t[0]+"."+t[1]]; m != nil && o.declared != nil {
-			m.setTarget(o.declared, &Relation{Schema: t[0], Table: t[1]})
+	for _, t := range c.tables {
+		if m := states[t[0]+"."+t[1]]; m != nil && c.declared != nil {
+			m.setTarget(c.declared, &Relation{Schema: t[0], Table: t[1]})
 		}
 	}
 	return states, nil
 }
 
 // setTarget records the table's target and excluded columns from the source's definition.
-func (m *tableState) setTarget(s *resource.Source, rel *Relation) {
+func (ts *tableState) setTarget(s *resource.Source, rel *Relation) {
 	rows := databaseOf(s.Postgres)
-	m.To = cdc.TopicOf(s, rel) + "/" + rows.KeyPrefix(s, rel)
-	for _, c := range m.Columns {
+	ts.To = cdc.TopicOf(s, rel) + "/" + rows.KeyPrefix(s, rel)
+	for _, c := range ts.Columns {
 		if name := column(c)[4]; rows.Excludes(rel, name) {
-			m.Excluded = append(m.Excluded, name)
+			ts.Excluded = append(ts.Excluded, name)
 		}
 	}
 }
@@ -100,13 +100,13 @@ const insertsOnly = " inserts"
 
 // missed returns why changes to a table may have been missed, or "". A move to the inserts-only publication does not
 // count, because the source makes that move itself.
-func (m *tableState) missed(now *tableState) string {
+func (ts *tableState) missed(now *tableState) string {
 	switch {
-	case m.OID != now.OID:
+	case ts.OID != now.OID:
 		return "was recreated"
-	case m.Published == interrupted && now.Published != interrupted:
+	case ts.Published == interrupted && now.Published != interrupted:
 		return "had changes that were not captured"
-	case m.Published == now.Published || strings.HasSuffix(now.Published, insertsOnly) && !strings.HasSuffix(m.Published, insertsOnly):
+	case ts.Published == now.Published || strings.HasSuffix(now.Published, insertsOnly) && !strings.HasSuffix(ts.Published, insertsOnly):
 		return ""
 	case now.Published == "":
 		return "was removed from the publication"
@@ -114,36 +114,36 @@ func (m *tableState) missed(now *tableState) string {
 	return "has a new or changed entry in the publication"
 }
 
-// changed returns why a table needs a new snapshot, or "".
-func (m *tableState) changed(now *tableState) string {
-	if why := m.missed(now); why != "" {
+// snapshotReason returns why a table needs a new snapshot, or "".
+func (ts *tableState) snapshotReason(now *tableState) string {
+	if why := ts.missed(now); why != "" {
 		return why
 	}
 	switch {
-	case m.Key != "" && now.Key != "" && m.Key != now.Key:
+	case ts.Key != "" && now.Key != "" && ts.Key != now.Key:
 		return "has a different primary key"
-	case m.Key == "" && now.Key != "" && !strings.HasSuffix(now.Published, insertsOnly):
+	case ts.Key == "" && now.Key != "" && !strings.HasSuffix(now.Published, insertsOnly):
 		return "has a new primary key"
-	case m.To != "" && m.To != now.To:
+	case ts.To != "" && ts.To != now.To:
 		return "has a different target topic or key prefix"
-	case slices.ContainsFunc(m.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
+	case slices.ContainsFunc(ts.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
 		return "has a column that is no longer excluded"
 	}
 	for _, c := range now.Columns {
-		if why := m.changedColumn(column(c)); why != "" {
+		if why := ts.changedColumn(column(c)); why != "" {
 			return why
 		}
 	}
-	return m.changedPartitions(now.Parts)
+	return ts.changedPartitions(now.Parts)
 }
 
 // column splits an entry of tableState.Columns into default flag, number, type, modifier and name.
 func column(text string) []string { return strings.SplitN(text, " ", 5) }
 
 // changedColumn returns why a column requires a new snapshot, or "". now is its current entry, split by column.
-func (m *tableState) changedColumn(now []string) string {
+func (ts *tableState) changedColumn(now []string) string {
 	namesake := false
-	for _, c := range m.Columns {
+	for _, c := range ts.Columns {
 		was := column(c)
 		if was[1] == now[1] {
 			if !slices.Equal(was[2:], now[2:]) {
@@ -160,8 +160,8 @@ func (m *tableState) changedColumn(now []string) string {
 }
 
 // changedPartitions returns why a change of the leaf partitions requires a new snapshot, or "".
-func (m *tableState) changedPartitions(now []string) string {
-	for _, was := range m.Parts {
+func (ts *tableState) changedPartitions(now []string) string {
+	for _, was := range ts.Parts {
 		oid, _, _ := strings.Cut(was, " ")
 		if !slices.ContainsFunc(now, func(p string) bool { return strings.HasPrefix(p, oid+" ") }) {
 			return "had a partition detached or dropped"
@@ -171,7 +171,7 @@ func (m *tableState) changedPartitions(now []string) string {
 		}
 	}
 	for _, p := range now {
-		if !slices.Contains(m.Parts, p) && strings.HasSuffix(p, " attached") {
+		if !slices.Contains(ts.Parts, p) && strings.HasSuffix(p, " attached") {
 			return "had a partition attached"
 		}
 	}
@@ -179,9 +179,9 @@ func (m *tableState) changedPartitions(now []string) string {
 }
 
 // same reports whether the stored state already matches the current one.
-func (m *tableState) same(now *tableState) bool {
-	return m.Published == now.Published && m.Key == now.Key && m.To == now.To && slices.Equal(m.Columns, now.Columns) &&
-		slices.Equal(m.Parts, now.Parts) && slices.Equal(m.Excluded, now.Excluded)
+func (ts *tableState) same(now *tableState) bool {
+	return ts.Published == now.Published && ts.Key == now.Key && ts.To == now.To && slices.Equal(ts.Columns, now.Columns) &&
+		slices.Equal(ts.Parts, now.Parts) && slices.Equal(ts.Excluded, now.Excluded)
 }
 
 // compare compares the current table states with those in the checkpoint. It returns the checkpoint changes and, as

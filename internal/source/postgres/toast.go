@@ -55,7 +55,7 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 // query.
 type publishedColumns struct {
 	rel         *Relation
-	numbers     []int
+	attnums     []int
 	fingerprint string // the value of fingerprintSQL when the columns were read
 }
 
@@ -92,7 +92,7 @@ func (f *feed) lockColumns(ctx context.Context, t *table) (*publishedColumns, er
 // fetchCaptured is like fetch, but skips the missing columns that are excluded or that are not among the published
 // columns in l. The table can be ahead of the stream, so a name from the stream may by now refer to such a column.
 func (f *feed) fetchCaptured(ctx context.Context, t *table, c *Change, missing []string, l *publishedColumns) (bool, error) {
-	rel, err := f.excluded.markExcluded(ctx, l.rel, l.numbers)
+	rel, err := f.excluded.markExcluded(ctx, l.rel, l.attnums)
 	if err != nil {
 		return false, err
 	}

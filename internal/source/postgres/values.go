@@ -31,14 +31,14 @@ var forms = map[uint32]form{
 }
 
 const (
-	boxes = 1020 // box[], the only array type whose delimiter is a semicolon
-	uuids = 2950
+	boxArrayOID = 1020 // box[], the only array type whose delimiter is a semicolon
+	uuids       = 2950
 )
 
-// elements maps built-in array types to their element types.
-var elements = map[uint32]uint32{
+// arrayElementTypes maps the OIDs of built-in array types to the OIDs of their element types.
+var arrayElementTypes = map[uint32]uint32{
 	1000: 16, 1001: 17, 1002: 18, 1003: 19, 1016: 20, 1005: 21, 1006: 22, 1007: 23, 1008: 24, 1009: 25, 1028: 26, 1010: 27,
-	1011: 28, 1012: 29, 1013: 30, 199: 114, 143: 142, 1017: 600, 1018: 601, 1019: 602, boxes: 603, 1027: 604, 629: 628,
+	1011: 28, 1012: 29, 1013: 30, 199: 114, 143: 142, 1017: 600, 1018: 601, 1019: 602, boxArrayOID: 603, 1027: 604, 629: 628,
 	651: 650, 1021: 700, 1022: 701, 719: 718, 775: 774, 791: 790, 1040: 829, 1041: 869, 1034: 1033, 1014: 1042, 1015: 1043,
 	1182: 1082, 1183: 1083, 1115: 1114, 1185: 1184, 1187: 1186, 1270: 1266, 1561: 1560, 1563: 1562, 1231: 1700, 2201: 1790,
 	2207: 2202, 2208: 2203, 2209: 2204, 2210: 2205, 2211: 2206, 2951: 2950, 2949: 2970, 3221: 3220, 3643: 3614, 3645: 3615,
@@ -59,12 +59,12 @@ type codec struct {
 func codecOf(c *Column) *codec {
 	element := c.Element
 	if element == 0 {
-		element = elements[c.Type]
+		element = arrayElementTypes[c.Type]
 	}
 	switch {
 	case element == 0:
 		return &codec{typ: c.Type, form: forms[c.Type]}
-	case c.Type == boxes:
+	case c.Type == boxArrayOID:
 		return &codec{typ: c.Type, form: asList, delimiter: ';'}
 	}
 	return &codec{typ: c.Type, form: asList, element: forms[element], delimiter: ','}

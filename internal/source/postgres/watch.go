@@ -137,7 +137,7 @@ type slotUsage struct {
 }
 
 // behind returns the number of WAL bytes that the source has not confirmed.
-func (k *slotUsage) behind() uint64 { return uint64(max(k.end, k.confirmed) - k.confirmed) }
+func (u *slotUsage) behind() uint64 { return uint64(max(u.end, u.confirmed) - u.confirmed) }
 
 // slotUsage returns the slot's usage, or nil if there is no slot.
 func (w *watcher) slotUsage(ctx context.Context) (*slotUsage, error) {
@@ -158,8 +158,8 @@ func (w *watcher) slotUsage(ctx context.Context) (*slotUsage, error) {
 }
 
 // exceedsLimits reports whether the slot retains more than is safe for the database.
-func (o *Connector) exceedsLimits(k *slotUsage) bool {
-	return o.walLimit != 0 && k.wal > o.walLimit || k.age >= o.maxCatalogAge
+func (c *Connector) exceedsLimits(k *slotUsage) bool {
+	return c.walLimit != 0 && k.wal > c.walLimit || k.age >= c.maxCatalogAge
 }
 
 // checkSlot monitors the data that the slot retains, and drops the slot before it endangers the database.

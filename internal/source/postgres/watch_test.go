@@ -293,7 +293,7 @@ func TestPartitions(t *testing.T) {
 	} {
 		was := states()["public.days"]
 		run(t, sql, c.do)
-		if got := was.changed(states()["public.days"]); got != c.want {
+		if got := was.snapshotReason(states()["public.days"]); got != c.want {
 			t.Errorf("%s: %q, wanted %q", c.do, got, c.want)
 		}
 	}

@@ -26,12 +26,12 @@ type merger struct {
 
 // note records the effect of one transaction on a row or on a whole table.
 type note struct {
-	xid     uint32
-	table   uint32
-	key     string
-	all     bool
-	updated bool     // the row was updated without a key change
-	lacks   []string // TOAST columns that the stream omitted
+	xid        uint32
+	table      uint32
+	key        string
+	wholeTable bool
+	updated    bool     // the row was updated without a key change
+	omitted    []string // TOAST columns that the stream omitted
 }
 
 // maxNotes limits the number of streamed changes that a merger remembers during a snapshot. Beyond it, the merger
@@ -44,7 +44,7 @@ type chunk struct {
 	watermark int
 	seen      snapshot
 	rel       *Relation
-	numbers   []int // the attribute numbers of the columns
+	attnums   []int // the attribute numbers of the columns
 	rows      [][]Cell
 	keys      []int // indexes of the key columns, in sort order
 	// unsendableReason is set if the server could not send the chunk's only row. It holds the reason, and the row has
@@ -54,66 +54,66 @@ type chunk struct {
 }
 
 // note records a streamed change.
-func (b *merger) note(xid uint32, c *Change) {
+func (m *merger) note(xid uint32, c *Change) {
 	n := note{xid: xid, table: c.Relation.ID}
 	switch {
 	case c.Op == opTruncate:
-		n.all = true
-		b.notes = append(b.notes, n)
+		n.wholeTable = true
+		m.notes = append(m.notes, n)
 	case c.Op == opUpdate && !c.MovesKey():
-		n.key, n.updated, n.lacks = c.Relation.NameOf(c.New), true, c.Lacks()
-		b.notes = append(b.notes, n)
+		n.key, n.updated, n.omitted = c.Relation.NameOf(c.New), true, c.Lacks()
+		m.notes = append(m.notes, n)
 	default:
 		for _, row := range [][]Cell{c.Old, c.New} {
 			if row != nil {
 				n.key = c.Relation.NameOf(row)
-				b.notes = append(b.notes, n)
+				m.notes = append(m.notes, n)
 			}
 		}
 	}
-	if len(b.notes) > maxNotes {
-		b.notes, b.fence, b.fencePassed, b.chunk = nil, 0, false, nil
+	if len(m.notes) > maxNotes {
+		m.notes, m.fence, m.fencePassed, m.chunk = nil, 0, false, nil
 	}
 }
 
 // setFence sets the fence to the ID of a transaction that has just begun.
-func (b *merger) setFence(xid uint64) { b.fence, b.fencePassed = xid, false }
+func (m *merger) setFence(xid uint64) { m.fence, m.fencePassed = xid, false }
 
 // ready reports whether queries may start, given a current transaction snapshot.
-func (b *merger) ready(now *snapshot) bool {
-	b.fencePassed = b.fencePassed || b.fence != 0 && now.xmin >= b.fence
-	return b.fencePassed
+func (m *merger) ready(now *snapshot) bool {
+	m.fencePassed = m.fencePassed || m.fence != 0 && now.xmin >= m.fence
+	return m.fencePassed
 }
 
 // addChunk registers the result of a query. The caller must then emit a watermark with the returned number.
-func (b *merger) addChunk(c *chunk) (mark int) {
-	b.watermarks++
-	c.watermark = b.watermarks
-	b.chunk = c
-	b.notes = slices.DeleteFunc(b.notes, func(n note) bool { return c.seen.sees(n.xid) })
+func (m *merger) addChunk(c *chunk) (mark int) {
+	m.watermarks++
+	c.watermark = m.watermarks
+	m.chunk = c
+	m.notes = slices.DeleteFunc(m.notes, func(n note) bool { return c.seen.sees(n.xid) })
 	return c.watermark
 }
 
 // merge returns the chunk for a watermark, reduced to the rows that must be written at this position. It returns nil if
 // the chunk was discarded, in which case the query must be repeated.
-func (b *merger) merge(mark int) *chunk {
-	c := b.chunk
+func (m *merger) merge(mark int) *chunk {
+	c := m.chunk
 	if c == nil || c.watermark != mark {
 		return nil
 	}
-	b.chunk = nil
+	m.chunk = nil
 	changed := map[string]note{}
-	for _, n := range b.notes {
+	for _, n := range m.notes {
 		if n.table != c.rel.ID || c.seen.sees(n.xid) {
 			continue
 		}
-		if n.all {
+		if n.wholeTable {
 			c.rows = nil // truncated; all rows inserted since are in the stream
 			return c
 		}
 		if before, ok := changed[n.key]; ok {
 			n.updated = n.updated && before.updated
-			n.lacks = slices.DeleteFunc(slices.Clone(n.lacks), func(name string) bool { return !slices.Contains(before.lacks, name) })
+			n.omitted = slices.DeleteFunc(slices.Clone(n.omitted), func(name string) bool { return !slices.Contains(before.omitted, name) })
 		}
 		changed[n.key] = n
 	}
@@ -127,11 +127,11 @@ func (b *merger) merge(mark int) *chunk {
 // keepOmitted reduces a snapshot row to its key and the columns that the stream omitted. It reports whether the row is
 // still needed.
 func (n *note) keepOmitted(rel *Relation, row []Cell) bool {
-	if !n.updated || len(n.lacks) == 0 {
+	if !n.updated || len(n.omitted) == 0 {
 		return false
 	}
 	for i := range row {
-		if !rel.Columns[i].Key && !slices.Contains(n.lacks, rel.Columns[i].Name) {
+		if !rel.Columns[i].Key && !slices.Contains(n.omitted, rel.Columns[i].Name) {
 			row[i] = Cell{Kind: cellUnchanged}
 		}
 	}

@@ -297,12 +297,12 @@ func (w *world) write() {
 		w.notes = nil
 	case ruleColumns:
 		for i := range w.notes {
-			w.notes[i].lacks = nil
+			w.notes[i].omitted = nil
 		}
 	case ruleUpdated:
 		for i := range w.notes {
 			w.notes[i].updated = true
-			w.notes[i].lacks = []string{"large"}
+			w.notes[i].omitted = []string{"large"}
 		}
 	}
 	c := w.merge(w.watermarks)

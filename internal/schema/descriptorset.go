@@ -65,7 +65,7 @@ func Parse(description []byte) (_ *Set, err error) {
 	s := &Set{files: &protoregistry.Files{}}
 	todo := map[string]*descriptorpb.FileDescriptorProto{}
 	for _, f := range set.File {
-		if longestScope(f) > maxNameBytes {
+		if longestScopeName(f) > maxNameBytes {
 			return nil, tooComplex(maxNameBytes, "bytes in a qualified name", "use shorter names")
 		}
 		todo[f.GetName()] = f
@@ -79,8 +79,9 @@ func Parse(description []byte) (_ *Set, err error) {
 	return s, nil
 }
 
-// longestScope returns the length of the longest qualified name in a file that is a prefix of other names.
-func longestScope(f *descriptorpb.FileDescriptorProto) int {
+// longestScopeName returns the length of the longest package-qualified message or service name in a file. It is limited
+// because every nested element stores a copy of that name.
+func longestScopeName(f *descriptorpb.FileDescriptorProto) int {
 	longest := longestMessageName(f.MessageType)
 	for _, service := range f.Service {
 		longest = max(longest, len(service.GetName()))

@@ -8,21 +8,21 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// greeting returns the option that prints a welcome message when a server is started in a terminal. It returns nil if
-// standard error is not a terminal or the log format is JSON.
-func (a *app) greeting(config *node.Config) []node.Option {
+// bannerOptions returns the option that prints a welcome message when a server is started in a terminal. It returns nil
+// if standard error is not a terminal or the log format is JSON.
+func (a *app) bannerOptions(config *node.Config) []node.Option {
 	if !a.ErrTerminal || config.LogFormat == "json" {
 		return nil
 	}
-	return []node.Option{node.WithGreeting(func(n *node.Node) { fmt.Fprint(a.Err, welcome(a.Called, config, n.Addr(), n.HTTPAddr())) })}
+	return []node.Option{node.WithGreeting(func(n *node.Node) { fmt.Fprint(a.Err, bannerText(a.Called, config, n.Addr(), n.HTTPAddr())) })}
 }
 
-// welcome returns the welcome message. Its example commands invoke the binary the way it was started, so they work even
-// if it is not on the PATH.
-func welcome(called string, config *node.Config, grpc, http string) string {
+// bannerText returns the welcome message. Its example commands invoke the binary the way it was started, so they work
+// even if it is not on the PATH.
+func bannerText(called string, config *node.Config, grpc, http string) string {
 	called = shellWord(called)
 	flags, scheme := "", "http"
-	if at := reachable(grpc); at != "127.0.0.1:7070" {
+	if at := dialableAddr(grpc); at != "127.0.0.1:7070" {
 		flags += " --addr " + at
 	}
 	if config.TLSCert != "" {
@@ -31,7 +31,7 @@ func welcome(called string, config *node.Config, grpc, http string) string {
 	if config.StartsEnforced() {
 		flags += " --token-file " + shellWord(filepath.Join(config.Data, node.TokenName))
 	}
-	web := scheme + "://" + reachable(http)
+	web := scheme + "://" + dialableAddr(http)
 	return fmt.Sprintf(`Gesta is listening on %s (gRPC) and %s. Data directory: %s
 Try these commands in another terminal, or press Ctrl-C to stop the server:
 
@@ -43,8 +43,8 @@ HTTP API reference: %s/docs
 `, grpc, web, visible(config.Data), called, flags, called, flags, web)
 }
 
-// reachable replaces a wildcard host in a listen address with 127.0.0.1.
-func reachable(addr string) string {
+// dialableAddr replaces a wildcard host in a listen address with 127.0.0.1.
+func dialableAddr(addr string) string {
 	host, port, err := net.SplitHostPort(addr)
 	if ip := net.ParseIP(host); err == nil && (host == "" || ip != nil && ip.IsUnspecified()) {
 		return net.JoinHostPort("127.0.0.1", port)

@@ -26,7 +26,7 @@ func (m *Message) JSON(data []byte, numbers bool) (text []byte, ok bool) {
 	var out bytes.Buffer
 	e := json.NewEncoder(&out)
 	e.SetEscapeHTML(false)
-	if e.Encode(withNumbers(m.kind, v)) != nil {
+	if e.Encode(withNumbers(m.descriptor, v)) != nil {
 		return nil, false
 	}
 	return bytes.TrimSpace(out.Bytes()), true
@@ -113,4 +113,4 @@ func (m *Message) FromJSON(text []byte) (data []byte, problem *Violation) {
 }
 
 // TooLarge reports whether data exceeds the limits on a decoded message, in which case JSON does not convert it.
-func (m *Message) TooLarge(data []byte) bool { return m.set.checkSize(data, m.kind) != nil }
+func (m *Message) TooLarge(data []byte) bool { return m.set.checkSize(data, m.descriptor) != nil }

@@ -65,12 +65,12 @@ func objectSchema(fields []field) map[string]any {
 	members, required := map[string]any{}, []string(nil)
 	for _, f := range fields {
 		s := f.shape.schema()
-		if about := comments()[f.of+"."+f.goName]; about != "" {
+		if about := comments()[f.goType+"."+f.goName]; about != "" {
 			s["description"] = about
 		}
-		if f.fallback != "" && f.fallback != noFields {
-			s["default"] = f.fallback
-			if n, err := strconv.Atoi(f.fallback); err == nil {
+		if f.defaultText != "" && f.defaultText != noFields {
+			s["default"] = f.defaultText
+			if n, err := strconv.Atoi(f.defaultText); err == nil {
 				s["default"] = n
 			}
 		}
@@ -97,8 +97,8 @@ func (s *shape) schema() map[string]any {
 	switch {
 	case s.object != nil:
 		forms = append(forms, objectSchema(s.object))
-	case s.each != nil:
-		forms = append(forms, map[string]any{"type": "object", "additionalProperties": s.each.schema()})
+	case s.mapValues != nil:
+		forms = append(forms, map[string]any{"type": "object", "additionalProperties": s.mapValues.schema()})
 	}
 	if s.items != nil {
 		forms = append(forms, map[string]any{"type": "array", "items": s.items.schema()})

@@ -27,16 +27,16 @@ type derivedInput struct {
 }
 
 // Shards returns the shards of a topic, or all shards if topic is empty.
-func (l derivedInput) Shards(topic string) []uint32 {
+func (d derivedInput) Shards(topic string) []uint32 {
 	if topic == "" {
-		return l.router.Shards()
+		return d.router.Shards()
 	}
-	return l.topics.Shards(topic)
+	return d.topics.Shards(topic)
 }
 
 // Read reads from a shard, which may be local or remote.
-func (l derivedInput) Read(ctx context.Context, shard uint32, spec event.ReadSpec) (event.Reader, error) {
-	s, err := l.router.Shard(shard)
+func (d derivedInput) Read(ctx context.Context, shard uint32, spec event.ReadSpec) (event.Reader, error) {
+	s, err := d.router.Shard(shard)
 	if err != nil {
 		return nil, err
 	}

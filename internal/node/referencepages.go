@@ -62,7 +62,7 @@ work as expected. The variables that Kubernetes injects for a service named gest
 }
 
 func fieldSection(b *strings.Builder, f Field) {
-	fmt.Fprintf(b, "### %s\n\n%s.\n\n", f.Name, capital(strings.TrimPrefix(f.Help, "limit: ")))
+	fmt.Fprintf(b, "### %s\n\n%s.\n\n", f.Name, capitalize(strings.TrimPrefix(f.Help, "limit: ")))
 	fmt.Fprintf(b, "- Default: %s\n- Flag: `--%s`\n- Environment variable: `%s`\n", quoted(f.Default), f.Flag(), f.Env())
 	if f.Range != "" {
 		fmt.Fprintf(b, "- Type: %s\n- Allowed values: %s\n", f.Kind, f.Range)
@@ -82,7 +82,7 @@ func quoted(s string) string {
 	return "`" + s + "`"
 }
 
-func capital(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
+func capitalize(s string) string { return strings.ToUpper(s[:1]) + s[1:] }
 
 func metricsPage() string {
 	m := newMetrics()
@@ -137,7 +137,7 @@ If a write fails without a code, for example because the connection was lost, tr
 		fmt.Fprintf(&b, "| [%s](#%s) | %s | %d | %d | %s |\n", r.Code, r.Code, codes.Code(r.GRPC), r.HTTP, r.Exit, r.Retry)
 	}
 	for _, r := range errs.Table() {
-		fmt.Fprintf(&b, "\n## %s\n\n%s.\n\nResolution: %s. Retry: %s.\n", r.Code, capital(r.Meaning), r.Remedy, r.Retry)
+		fmt.Fprintf(&b, "\n## %s\n\n%s.\n\nResolution: %s. Retry: %s.\n", r.Code, capitalize(r.Meaning), r.Remedy, r.Retry)
 	}
 	return b.String()
 }
