@@ -46,9 +46,9 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 // applyOptions controls how resources are applied.
 type applyOptions struct {
 	dry, force bool
-	rollback   bool // the resources restore an earlier version
-	now        bool // new retention policies apply without a grace period
-	expect     *uint64
+	rollback   bool    // the resources restore an earlier version
+	now        bool    // new retention policies apply without a grace period
+	expect     *uint64 // the resource version that must be current; nil for any
 	// written holds the schema versions as they appeared in the files.
 	written map[string]map[string]resource.SchemaVersion
 }
@@ -74,6 +74,8 @@ func isConcurrentChange(err error) bool {
 	return errs.CodeOf(err) == errs.Conflict && errs.As(err).Details["actual"] != ""
 }
 
+// applyOnce validates the resources against the current ones and, unless this is a dry run, stores them. It returns the
+// effect on each resource and the resource version.
 func (s *Server) applyOnce(
 	ctx context.Context, all []*resource.Declaration, opts applyOptions,
 ) ([]*gestav1.ResourceEffect, uint64, error) {
@@ -180,6 +182,7 @@ func (s *Server) reveal(all []*resource.Declaration) (full []*resource.Declarati
 	return full, &change, problems.Err()
 }
 
+// actorOf returns the name under which a change is recorded: the caller's name or, without one, its host.
 func actorOf(caller admin.Caller) string {
 	if caller.Name != "" {
 		return caller.Name

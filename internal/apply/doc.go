@@ -6,4 +6,20 @@
 //
 // The starting point of a new subscription is resolved to a position in each shard before the call returns. Events that
 // are appended afterwards are therefore delivered, no matter when its workers start.
+//
+// # Terms
+//
+//   - A resource is a named piece of configuration, such as a topic, schema, source, subscription or access rule. A
+//     declaration is a resource as parsed from the request's files.
+//   - The resource version (change) numbers the changes to all resources.
+//   - An effect is what an apply does to one resource: it creates it, changes it or leaves it unchanged. A problem
+//     fails the apply, while a note is a message for the operator that does not.
+//   - A reader is a resource that reads the log: a subscription or the source of a derived topic. A scope is a group of
+//     its topics that share a starting position.
+//   - To try a resource is to check on each node that its sink or upstream system is usable (connectivity.go). A trial
+//     tests a subscription's expressions on recent events (trial.go).
+//   - A schema view (event.Reading) defines how stored events are migrated to their newest version on read.
+//
+// The checks take three parallel slices with one element per resource: the declarations (all), their effects (effects)
+// and the API messages that collect the notes (answer).
 package apply

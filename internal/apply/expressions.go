@@ -49,6 +49,7 @@ type expressions struct {
 	tokens     *filter.Language
 }
 
+// check compiles the expression in a field of a subscription. withState makes the entity's state available to it.
 func (c *expressions) check(field, text string, withState bool) error {
 	if field == "where" {
 		return c.where(text, withState)
@@ -71,6 +72,7 @@ func (c *expressions) claims(field, text string) error {
 	return err
 }
 
+// valuesOf returns the language of value expressions, with or without the entity's state.
 func (c *expressions) valuesOf(withState bool) *filter.Language {
 	if c.values == nil {
 		c.values = map[bool]*filter.Language{}

@@ -47,6 +47,7 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 	return answer, true, err
 }
 
+// tryLocal checks a resource on this node. by is the schema view to use, or nil for the current one.
 func (s *Server) tryLocal(ctx context.Context, r *resource.Resource, by event.Reading) (o outcome) {
 	var notes []string
 	err := errs.Guard(func() (err error) {
@@ -66,6 +67,7 @@ type finding struct {
 	nodes []string // nil if all nodes reported it
 }
 
+// String describes the finding for the operator, naming the nodes unless all of them reported it.
 func (f *finding) String() string {
 	switch {
 	case f.unreachable:

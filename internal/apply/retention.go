@@ -43,6 +43,7 @@ func (s *Server) noteRemovals(ctx context.Context, all []*resource.Declaration, 
 	return nil
 }
 
+// notes describes for the operator what policy k deletes, and when.
 func (r *Removal) notes(k *resource.Keep, when *resource.RetentionState, dry bool) (notes []string) {
 	verb := "will be"
 	if dry {
@@ -116,6 +117,7 @@ func compactionText(k *resource.Keep, when *resource.RetentionState, verb string
 	return text
 }
 
+// sortedKeys returns the keys of m in order.
 func sorted(m map[string][]uint32) (names []string) {
 	for name := range m {
 		names = append(names, name)
@@ -124,6 +126,7 @@ func sorted(m map[string][]uint32) (names []string) {
 	return names
 }
 
+// shardsText formats shard numbers, as in "shard 1" or "shards 1, 2".
 func shardsText(all []uint32) string {
 	if len(all) == 1 {
 		return fmt.Sprintf("shard %d", all[0])

@@ -21,7 +21,7 @@ type reader interface {
 // derivation adapts the source of a derived topic to reader.
 type derivation struct {
 	*resource.EventsSource
-	from string
+	from string // the starting point
 }
 
 // Begin returns the starting point.
@@ -40,7 +40,7 @@ func readerOf(body any) reader {
 	return nil
 }
 
-// start sets the starting positions of a resource that reads the log: for all topics if it is new, and for the added
+// setStart sets the starting positions of a resource that reads the log: for all topics if it is new, and for the added
 // topics if it has changed.
 func (s *Server) start(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration,
@@ -64,7 +64,7 @@ func (s *Server) start(
 	return nil
 }
 
-// restartSource implements start for a changed source.
+// updateSourceStart implements setStart for a changed source.
 func (s *Server) restartSource(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration, now *resource.Source,
 	answer *gestav1.ResourceEffect,
@@ -90,7 +90,7 @@ func (s *Server) restartSource(
 	return nil
 }
 
-// restart implements start for a changed subscription.
+// updateSubscriptionStart implements setStart for a changed subscription.
 func (s *Server) restart(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration, now *resource.Subscription,
 	answer *gestav1.ResourceEffect,
@@ -169,7 +169,8 @@ func (s *Server) widen(
 	return nil
 }
 
-// from resolves the starting positions of the selected topics, and estimates the number of events to deliver.
+// resolveFrom resolves the starting positions of the topics that reads selects and stores them in *at as a position
+// token. It adds the estimated number of events to deliver to answer.
 func (s *Server) from(
 	ctx context.Context, d *resource.Declaration, reads func(topic string) bool, at *string,
 	answer *gestav1.ResourceEffect,

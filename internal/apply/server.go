@@ -103,6 +103,7 @@ func (s *Server) ListResources(ctx context.Context, q *gestav1.ListResourcesRequ
 	return list, nil
 }
 
+// resourceMessage converts the current version of a resource to its API message, with passwords redacted.
 func message(r *resource.Resource) *gestav1.Resource {
 	v := r.Version()
 	return &gestav1.Resource{
@@ -162,6 +163,7 @@ func (s *Server) ListResourceVersions(ctx context.Context, q *gestav1.ListResour
 	return list, nil
 }
 
+// differences returns the fields that differ between two specs of a resource, as API messages.
 func differences(kind string, was, now []byte) (all []*gestav1.ResourceDifference) {
 	for _, d := range resource.Differences(kind, was, now) {
 		all = append(all, &gestav1.ResourceDifference{Field: d.Field, WasJson: d.Was, NowJson: d.Now})

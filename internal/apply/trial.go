@@ -153,6 +153,7 @@ func statementOf(field string) string {
 	return rest
 }
 
+// testShard tests the expressions on a shard's newest matching events, until the trial has read trialEvents.
 func (t *trial) shard(ctx context.Context, log Log, shard uint32) error {
 	types := toBytes(t.spec.Types)
 	r, err := log.Read(ctx, event.ReadSpec{
@@ -187,6 +188,7 @@ func toBytes(all []string) (out [][]byte) {
 	return out
 }
 
+// testEvent tests the expressions on one recorded event.
 func (t *trial) event(recorded []byte, types [][]byte) error {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == trialEvents || !t.spec.Reads(string(v.Topic)) ||
@@ -229,12 +231,14 @@ func (t *trial) event(recorded []byte, types [][]byte) error {
 	return nil
 }
 
+// fail records that the expression failed on event v.
 func (x *exprResult) fail(v *eventwire.View, err error) {
 	if x.failed++; x.why == "" {
 		x.why = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, err)
 	}
 }
 
+// notes describes the results for the operator. Outside of a dry run, it reports only problems.
 func (t *trial) notes(dry bool) (notes []string) {
 	if t.read == 0 {
 		return nil

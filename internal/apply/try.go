@@ -15,9 +15,9 @@ import (
 
 // attempt is the check of one changed resource, with the nodes' results.
 type attempt struct {
-	of     *resource.Declaration
-	as     resource.Resource
-	answer *gestav1.ResourceEffect
+	of     *resource.Declaration   // the resource as submitted
+	as     resource.Resource       // the resource as it would be stored
+	answer *gestav1.ResourceEffect // receives the notes
 	found  []*finding
 	err    error
 }
@@ -60,6 +60,7 @@ func isExternal(body any) bool {
 // checkConcurrency limits how many resources are checked against external systems at once.
 const checkConcurrency = 16
 
+// try checks the resources concurrently on their nodes, and stores the results in the attempts.
 func (s *Server) try(ctx context.Context, attempts []*attempt, by event.Reading) {
 	room := make(chan struct{}, checkConcurrency)
 	var under sync.WaitGroup
@@ -73,7 +74,7 @@ func (s *Server) try(ctx context.Context, attempts []*attempt, by event.Reading)
 	under.Wait()
 }
 
-// connectionField returns the field that specifies the system that a resource connects to.
+// connectionField returns the name of the field that specifies the system that a resource connects to.
 func connectionField(body any) string {
 	switch b := body.(type) {
 	case *resource.Subscription:

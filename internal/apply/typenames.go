@@ -34,6 +34,8 @@ func (s *Server) checkTypeNames(
 	return nil
 }
 
+// withoutSchema returns the error for an edit of the named schema that leaves events of type typ without a schema.
+// example identifies one such event.
 func withoutSchema(name, typ, example string, was, now *resource.EventSchema) error {
 	advice := "to keep the schema of topic " + was.Topic + ", create a schema with another name for the new topic"
 	if was.Topic == now.Topic {

@@ -33,6 +33,7 @@ type builder struct {
 
 var builders = sync.Pool{New: func() any { return new(builder) }}
 
+// newBuilder returns a builder from the pool. The caller must release it.
 func newBuilder(lim *limits.Limits, newID func() string, traceparent []byte) *builder {
 	m := builders.Get().(*builder)
 	m.lim, m.newID, m.traceparent = lim, newID, traceparent
@@ -92,6 +93,7 @@ func (m *builder) setStream(s *Append, topic, key []byte) error {
 	return nil
 }
 
+// setCommandID validates and sets the commit's command ID.
 func (m *builder) setCommandID(id []byte) error {
 	if bad := idProblem(id, m.lim); bad != nil {
 		return m.reject("command_id", bad)
@@ -133,6 +135,7 @@ func idAndType(b []byte, id, typ int) (idBytes, typeBytes []byte) {
 	return b[i : i+id : i+id], b[t : t+typ : t+typ]
 }
 
+// makeID returns an ID for the current event, which has none. It is derived from the command ID if there is one.
 func (m *builder) makeID() []byte {
 	if len(m.commit.CommandID) == 0 {
 		return []byte(m.newID())
@@ -181,6 +184,7 @@ func (m *builder) checkCommit() error {
 	return nil
 }
 
+// checkIDs rejects two events with the same ID and source in the stream with the given index.
 func (m *builder) checkIDs(stream int) error {
 	events := m.commit.Streams[stream].Events
 	if first, second, found := m.seen.duplicateEvents(events); found {

@@ -53,6 +53,7 @@ const (
 	lastSecond  = 253402300799
 )
 
+// timeProblem validates the event's time.
 func (p *parts) timeProblem() *problem {
 	if p.seconds < firstSecond || p.seconds > lastSecond {
 		return invalid("must be between the years 1 and 9999")
@@ -63,6 +64,7 @@ func (p *parts) timeProblem() *problem {
 	return nil
 }
 
+// metadataProblem sorts the event's metadata by name and validates it.
 func (p *parts) metadataProblem(lim *limits.Limits) *problem {
 	if len(p.metadata) > lim.MetadataEntries {
 		return over("metadata_entries", len(p.metadata), lim.MetadataEntries, "entries")
@@ -90,6 +92,7 @@ func (p *parts) metadataProblem(lim *limits.Limits) *problem {
 
 func byName(a, b pair) int { return bytes.Compare(a.name, b.name) }
 
+// checkTags validates the event's tags. On failure, name is the field that has the problem.
 func (p *parts) checkTags(lim *limits.Limits, s *dupFinder) (name string, bad *problem) {
 	if len(p.tags) == 0 {
 		return "", nil
@@ -146,6 +149,7 @@ func appendBytes(dst []byte, number byte, v []byte) []byte {
 	return protowire.AppendBytes(append(dst, number<<3|2), v)
 }
 
+// appendVarint appends a varint field unless it is 0.
 func appendVarint(dst []byte, number byte, v uint64) []byte {
 	if v == 0 {
 		return dst
@@ -153,6 +157,7 @@ func appendVarint(dst []byte, number byte, v uint64) []byte {
 	return protowire.AppendVarint(append(dst, number<<3), v)
 }
 
+// sizeVarint returns the number of bytes that appendVarint appends for v.
 func sizeVarint(v uint64) int {
 	if v == 0 {
 		return 0

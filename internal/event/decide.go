@@ -132,6 +132,8 @@ func (s *Stamper) maxOverhead(st *Stamp) int {
 	return n
 }
 
+// prepare validates the decision's event b, which has index i. It appends its canonical encoding to slab and the event
+// to events, and returns both.
 func (s *Stamper) prepare(st *Stamp, i int, b []byte, events []Prepared, slab []byte, lim *limits.Limits) ([]Prepared, []byte, error) {
 	p := parts{metadata: s.metadata[:0], tags: s.tags[:0]}
 	name, bad := p.scan(b)
@@ -192,6 +194,7 @@ func (s *Stamper) copyString(text string) []byte {
 	return s.scratch[start:len(s.scratch):len(s.scratch)]
 }
 
+// tombstone is like prepare for the tombstone that ends a decision which deletes the entity.
 func (s *Stamper) tombstone(st *Stamp, i int, events []Prepared, slab []byte, lim *limits.Limits) ([]Prepared, []byte, error) {
 	own := *st
 	own.Declared = nil

@@ -24,6 +24,7 @@ func DecodeAppendRequest(b []byte, lim *limits.Limits, newID func() string) (*Co
 	return decode(b, lim, newID, nil)
 }
 
+// decode implements DecodeAppendRequest and DecodeTraced. traceparent may be nil.
 func decode(b []byte, lim *limits.Limits, newID func() string, traceparent []byte) (*Commit, error) {
 	m := newBuilder(lim, newID, traceparent)
 	defer m.release()
@@ -39,6 +40,7 @@ func FromProto(m *gestav1.AppendRequest, lim *limits.Limits, newID func() string
 	return DecodeAppendRequest(b, lim, newID)
 }
 
+// decode builds the commit from an encoded gesta.v1.AppendRequest, in several passes over b.
 func (m *builder) decode(b []byte) (*Commit, error) {
 	streams, events, err := m.count(b)
 	if err != nil {
@@ -75,6 +77,7 @@ func (m *builder) count(b []byte) (streams, events int, err error) {
 	return streams, events, nil
 }
 
+// countEvents returns the number of events in the encoded append of one stream.
 func countEvents(b []byte) (n int) {
 	for f := (wire.Field{}); len(b) > 0; {
 		rest, ok := f.Next(b)
@@ -177,6 +180,7 @@ func unknownState(state uint64) *problem {
 	return invalid("has unknown state %d; use any, none, exists or a revision", state)
 }
 
+// states maps the values of gesta.v1.StreamState to kinds of condition.
 var states = map[uint64]ExpectKind{
 	uint64(gestav1.StreamState_STREAM_STATE_UNSPECIFIED): Any,
 	uint64(gestav1.StreamState_STREAM_STATE_ANY):         Any,
@@ -203,6 +207,7 @@ func (m *builder) decodeEvents(b []byte, list []Prepared) error {
 	return nil
 }
 
+// decodeStreamEvents decodes the events of one stream's append into list and returns their number.
 func (m *builder) decodeStreamEvents(b []byte, list []Prepared) (n int, err error) {
 	for f := (wire.Field{}); len(b) > 0; {
 		if b, _ = f.Next(b); !f.Is(4, wire.Bytes) {
@@ -222,6 +227,7 @@ func (m *builder) decodeStreamEvents(b []byte, list []Prepared) (n int, err erro
 	return n, nil
 }
 
+// unknownField returns the errs.Unsupported problem for a field that this version does not know.
 func unknownField(f *wire.Field) *problem {
 	const text = "has unknown field %d (wire type %d); upgrade the server, or omit the field"
 	return &problem{code: errs.Unsupported, text: fmt.Sprintf(text, f.Number, f.Type)}

@@ -30,7 +30,7 @@ func (m *builder) deletionProblem(p *parts) (name string, bad *problem) {
 	return "", nil
 }
 
-// allowNewLife lets the commit recreate deleted streams, which is necessary to copy streams that were recreated.
+// allowRecreation lets the commit recreate deleted streams, which is necessary to copy streams that were recreated.
 func (c *Commit) allowNewLife() {
 	for i := range c.Streams {
 		if topic := c.Streams[i].Topic; !c.allowsNewLife(topic) {
@@ -39,6 +39,7 @@ func (c *Commit) allowNewLife() {
 	}
 }
 
+// allowsRecreation reports whether the commit may recreate deleted streams of a topic.
 func (c *Commit) allowsNewLife(topic []byte) bool {
 	return slices.ContainsFunc(c.NewLife, func(t []byte) bool { return bytes.Equal(t, topic) })
 }

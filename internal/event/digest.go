@@ -17,6 +17,7 @@ func (c *Commit) Digest() [32]byte {
 	return c.digest()
 }
 
+// digest hashes the commit's streams and events; see Digest.
 func (c *Commit) digest() (digest [32]byte) {
 	w := digester{sha256.New()}
 	w.Write([]byte("gesta commit 1\n"))
@@ -51,12 +52,14 @@ func RequestDigest(command string, p *Payload) (digest [32]byte) {
 // digester hashes length-prefixed parts, so that different lists of parts never produce the same input.
 type digester struct{ hash.Hash }
 
+// number hashes n as eight bytes.
 func (d digester) number(n int) {
 	var b [8]byte
 	binary.LittleEndian.PutUint64(b[:], uint64(n))
 	d.Write(b[:])
 }
 
+// part hashes the length of b and then b.
 func (d digester) part(b []byte) {
 	d.number(len(b))
 	d.Write(b)

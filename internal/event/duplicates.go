@@ -54,6 +54,7 @@ func (s *dupFinder) firstDuplicate(n int, hash func(maphash.Seed, int) uint64, e
 	return 0, 0, false
 }
 
+// firstDuplicatePairwise is like firstDuplicate, but compares all pairs.
 func pairs(n int, equal func(i, j int) bool) (first, second int, found bool) {
 	for i := 1; i < n; i++ {
 		for j := range i {

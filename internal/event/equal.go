@@ -15,6 +15,7 @@ func SameContent(a, b []byte) bool {
 	return bytes.Equal(a, b) || sameIgnoringTrace(a, b) || sameIgnoringWhitespace(a, b)
 }
 
+// sameIgnoringTrace reports whether two canonical events are equal apart from their traceparents.
 func sameIgnoringTrace(a, b []byte) bool {
 	a1, _, a2 := content(a)
 	b1, _, b2 := content(b)

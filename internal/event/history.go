@@ -52,6 +52,8 @@ func (m *builder) decodeStates(b []byte) error {
 	return m.attachStates(states)
 }
 
+// decodeStreamStates appends the snapshots in one stream's encoded append to states. Only the first stream may have
+// any.
 func (m *builder) decodeStreamStates(b []byte, states []State) ([]State, error) {
 	for f := (wire.Field{}); len(b) > 0; {
 		if b, _ = f.Next(b); !f.Is(6, wire.Bytes) {
@@ -73,6 +75,7 @@ func (m *builder) decodeStreamStates(b []byte, states []State) ([]State, error) 
 	return states, nil
 }
 
+// stateField returns the field path of the snapshot with index i.
 func stateField(i int) string { return fmt.Sprintf("states[%d]", i) }
 
 // scanState decodes a gesta.v1.CarriedState.
@@ -124,6 +127,7 @@ func (m *builder) attachStates(states []State) error {
 	return nil
 }
 
+// rejectStates returns the error for a number of snapshots that does not match the events.
 func (m *builder) rejectStates() error {
 	const text = "must contain one state per event, or only the state after the last event"
 	return m.reject("states", invalid(text))

@@ -78,7 +78,7 @@ type Lookup struct {
 
 // Known is the stored result of an earlier command.
 type Known struct {
-	Place   int // index of its ID in Look.IDs
+	Place   int // index of its ID in Lookup.IDs
 	Outcome Outcome
 	Digest  [32]byte // digest of the original request
 }

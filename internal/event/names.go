@@ -21,10 +21,12 @@ type problem struct {
 	max   int
 }
 
+// invalid returns an errs.Invalid problem. The text continues a sentence that starts with the field name.
 func invalid(format string, args ...any) *problem {
 	return &problem{code: errs.Invalid, text: fmt.Sprintf(format, args...)}
 }
 
+// over returns the errs.TooLarge problem for a value with got units that exceeds the named limit.
 func over(limit string, got, maximum int, unit string) *problem {
 	return &problem{code: errs.TooLarge, text: fmt.Sprintf("has %d %s, exceeding the %s limit of %d", got, unit, limit, maximum), limit: limit, max: maximum}
 }
@@ -119,6 +121,7 @@ func idProblem(id []byte, lim *limits.Limits) *problem {
 	return textProblem(id, "id_bytes", lim.IDBytes)
 }
 
+// typeProblem validates an event type or a command name.
 func typeProblem(typ []byte, lim *limits.Limits) *problem {
 	if len(typ) == 0 {
 		return invalid("is required, for example OrderPlaced")
@@ -133,6 +136,7 @@ const (
 	maxSourceBytes      = 1024
 )
 
+// contentTypeProblem validates a nonempty media type.
 func contentTypeProblem(v []byte) *problem {
 	if len(v) > maxContentTypeBytes {
 		return overFixed("content_type_bytes", len(v), maxContentTypeBytes)
@@ -144,6 +148,7 @@ func contentTypeProblem(v []byte) *problem {
 	return nil
 }
 
+// sourceProblem validates an event's source attribute, which may be empty.
 func sourceProblem(v []byte) *problem {
 	if len(v) > maxSourceBytes {
 		return overFixed("source_bytes", len(v), maxSourceBytes)
@@ -154,6 +159,7 @@ func sourceProblem(v []byte) *problem {
 	return nil
 }
 
+// hasSpace reports whether v contains an ASCII space or control character.
 func hasSpace(v []byte) bool {
 	for _, c := range v {
 		if c <= ' ' || c == 0x7f {

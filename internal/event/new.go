@@ -27,8 +27,8 @@ type CommitSpec struct {
 	Reply *Payload
 	// State is the snapshot of the first stream after the commit.
 	State *State
-	// ExpectedID is the ID of the event at the first stream's expected revision, if the decision depends on that exact
-	// event.
+	// RestsOn is the ID of the event at the first stream's expected revision, if the decision depends on that exact
+	// event. It becomes Commit.ExpectedID.
 	RestsOn string
 }
 
@@ -57,6 +57,7 @@ func New(spec *CommitSpec, lim *limits.Limits, newID func() string) (*Commit, er
 	})
 }
 
+// make builds the commit that spec describes.
 func (m *builder) make(spec *CommitSpec) (*Commit, error) {
 	events, size := spec.measure()
 	list, err := m.begin(len(spec.Streams), events, size)
@@ -105,7 +106,7 @@ func (spec *CommitSpec) measure() (events, size int) {
 	return events, size
 }
 
-// takeNames validates and copies everything except the events.
+// copyNames validates and copies everything except the events.
 func (m *builder) takeNames(spec *CommitSpec) error {
 	for i := range spec.Streams {
 		m.stream = i
@@ -130,6 +131,7 @@ func (m *builder) takeNames(spec *CommitSpec) error {
 	return m.setCommandID(raw(spec.CommandID))
 }
 
+// copyEvents validates and encodes a stream's events into the start of list, and returns the rest of list.
 func (m *builder) takeEvents(s *AppendSpec, list []Prepared) (rest []Prepared, err error) {
 	for i := range s.Events {
 		m.event = i
@@ -165,7 +167,7 @@ func (m *builder) partsOf(e *Event) parts {
 	return p
 }
 
-// takeDecision validates and sets the fields of a commit that results from a command.
+// copyDecision validates and sets the fields of a commit that results from a command.
 func (m *builder) takeDecision(spec *CommitSpec) error {
 	c := m.commit
 	if c.Request, c.Reply, c.State = spec.Request, spec.Reply, spec.State; spec.RestsOn != "" {

@@ -15,7 +15,7 @@ import (
 // revision; these are found here instead. Each has its own stream, whose newest event is current.
 const Overtakings = "@overtaken"
 
-// overtaking is the data of an event in the Overtakings topic.
+// interleavedAppend is the data of an event in the Overtakings topic: where the append was actually stored.
 type overtaking struct {
 	Revision uint64 `json:"revision"`
 	Offset   uint64 `json:"offset"`
@@ -37,14 +37,15 @@ func OvertakingKey(of *Append) string {
 	return OvertakingsOf(of.Topic) + base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:18])
 }
 
-// NewOvertaking returns the commit that records the outcome of an append. id must be unique.
+// NewOvertaking returns the commit that records the outcome of an append that an interleaved write displaced. id must
+// be unique.
 func NewOvertaking(id string, of *Append, o *Outcome) *Commit {
 	s, at := &o.Streams[0], o.Position
 	data, _ := json.Marshal(overtaking{s.FirstRevision, s.FirstOffset, at.Shard, at.History}) // cannot fail for numbers
 	return NewSystem(Overtakings, OvertakingKey(of), Expect{}, &Event{ID: id, Type: "overtaken", ContentType: "application/json", Data: data}, nil)
 }
 
-// ReadOvertaking decodes the outcome from a recorded event.
+// ReadOvertaking decodes the outcome from a recorded event created by NewOvertaking.
 func ReadOvertaking(recorded []byte) (o Outcome, err error) {
 	var r eventwire.Recorded
 	var kept overtaking

@@ -80,10 +80,12 @@ func ParsePoint(s string, backwards bool) (Point, error) {
 	return Point{Kind: Number, Number: n}, nil
 }
 
+// invalidPoint returns the error for the unparsable starting point s.
 func invalidPoint(s, why string) error {
 	return errs.New(errs.Invalid, "invalid starting point %.100q: %s", s, why).With("field", "from")
 }
 
+// parsePosition parses the token that follows "pos:".
 func parsePosition(token string) (Point, error) {
 	p, others, err := parseToken(token)
 	switch {
@@ -113,6 +115,7 @@ func (p *Point) Place() position.List {
 	return append(position.List{p.Position}, p.Others...)
 }
 
+// parseID parses the event ID that follows "id:".
 func parseID(id string) (Point, error) {
 	if id == "" || !utf8.ValidString(id) {
 		return Point{}, invalidPoint("id:"+id, "the ID is empty or not valid UTF-8")
@@ -120,6 +123,7 @@ func parseID(id string) (Point, error) {
 	return Point{Kind: AtID, ID: []byte(id)}, nil
 }
 
+// parseTime parses the time or date that follows "time:".
 func parseTime(s string) (Point, error) {
 	for _, layout := range []string{time.RFC3339Nano, time.DateOnly} {
 		if t, err := time.Parse(layout, s); err == nil {

@@ -223,12 +223,14 @@ func DecodeReply(b []byte) (Payload, error) {
 	return p, r.end()
 }
 
+// appendPayload appends a payload's content type, type and data, each preceded by its length.
 func appendPayload(dst []byte, p *Payload) []byte {
 	dst = append(binary.AppendUvarint(dst, uint64(len(p.ContentType))), p.ContentType...)
 	dst = append(binary.AppendUvarint(dst, uint64(len(p.Type))), p.Type...)
 	return append(binary.AppendUvarint(dst, uint64(len(p.Data))), p.Data...)
 }
 
+// payload reads the output of appendPayload. Data aliases the input.
 func (r *payloadReader) payload() Payload {
 	return Payload{ContentType: string(r.bytes()), Type: string(r.bytes()), Data: r.bytes()}
 }
@@ -272,6 +274,7 @@ type payloadReader struct {
 	err  error
 }
 
+// fail records an errs.Corrupt error, unless there is an earlier error, and discards the remaining bytes.
 func (r *payloadReader) fail(format string, args ...any) {
 	if r.err == nil {
 		r.err = errs.New(errs.Corrupt, "%s record "+format, append([]any{r.kind}, args...)...)
@@ -279,6 +282,7 @@ func (r *payloadReader) fail(format string, args ...any) {
 	r.b = nil
 }
 
+// format reads the format byte and fails unless this version supports it.
 func (r *payloadReader) format() {
 	if b := r.take(1); len(b) == 1 && b[0] > recordFormat {
 		r.b, r.err = nil, errs.New(errs.Unsupported, "%s record has format %d, but this version supports %d; run the version that wrote it or a newer one", r.kind, b[0], recordFormat)
@@ -287,6 +291,7 @@ func (r *payloadReader) format() {
 	}
 }
 
+// take reads the next n bytes without copying them.
 func (r *payloadReader) take(n int) []byte {
 	if r.err != nil || n > len(r.b) {
 		r.fail("is truncated")
@@ -311,6 +316,7 @@ func (r *payloadReader) u64() uint64 {
 	return 0
 }
 
+// uvarint reads a uvarint and fails if it exceeds maximum.
 func (r *payloadReader) uvarint(maximum uint64) uint64 {
 	v, n := binary.Uvarint(r.b)
 	if r.err != nil || n <= 0 || v > maximum {
@@ -321,6 +327,7 @@ func (r *payloadReader) uvarint(maximum uint64) uint64 {
 	return v
 }
 
+// bytes reads a length and that many bytes, without copying them.
 func (r *payloadReader) bytes() []byte {
 	return r.take(int(r.uvarint(uint64(len(r.b)))))
 }

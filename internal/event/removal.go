@@ -53,7 +53,8 @@ type List struct {
 	// Again means that an earlier removal already listed everything to erase. A file that was rewritten for that
 	// removal need not be rewritten soon.
 	Again bool
-	Gone  Offsets
+	// Gone holds the offsets of the deleted events.
+	Gone Offsets
 }
 
 // The encoded flags of a List.
@@ -210,6 +211,7 @@ func (o *Offsets) Union(other *Offsets) Offsets {
 	return all
 }
 
+// end returns the first offset beyond the set's range.
 func (o *Offsets) end() uint64 { return o.first + 8*uint64(len(o.bits)) }
 
 // runs calls f for each run of consecutive offsets, in order.
@@ -244,6 +246,7 @@ const (
 	offsetsAsRuns = 1 // runs uvarint | for each: gap since the previous run uvarint, length uvarint
 )
 
+// append appends the shorter encoding of the set to dst.
 func (o *Offsets) append(dst []byte) []byte {
 	var runs []byte
 	count, next := uint64(0), uint64(0)
@@ -263,6 +266,7 @@ func (o *Offsets) append(dst []byte) []byte {
 // maxOffsetRange limits the range of a decoded set. It is far more than the number of events in a segment.
 const maxOffsetRange = 1 << 28
 
+// offsets reads the output of Offsets.append.
 func (r *payloadReader) offsets() (o Offsets) {
 	encoding := r.take(1)
 	if r.err != nil {

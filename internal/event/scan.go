@@ -6,12 +6,13 @@ import "github.com/gesta-db/gesta/api/wire"
 type parts struct {
 	id, typ, contentType, data, source []byte
 	schemaVersion                      uint64
-	timed                              bool
+	timed                              bool // the event has a time
 	seconds, nanos                     int64
 	metadata                           []pair
 	tags                               [][]byte
 }
 
+// pair is a metadata entry whose bytes alias the request.
 type pair struct{ name, value []byte }
 
 // scan decodes an event's fields. As protobuf specifies, the last value of a repeated scalar field wins. On failure,
@@ -31,6 +32,7 @@ func (p *parts) scan(b []byte) (name string, bad *problem) {
 	return "", nil
 }
 
+// setField stores one decoded field of an event. On failure, name is the field that has the problem.
 func (p *parts) take(f *wire.Field) (name string, bad *problem) {
 	switch {
 	case f.Is(1, wire.Bytes):
@@ -57,6 +59,7 @@ func (p *parts) take(f *wire.Field) (name string, bad *problem) {
 	return "", nil
 }
 
+// scanTime decodes the event's time from a google.protobuf.Timestamp.
 func (p *parts) takeTime(b []byte) *problem {
 	p.timed = true
 	var f wire.Field
@@ -77,6 +80,7 @@ func (p *parts) takeTime(b []byte) *problem {
 	return nil
 }
 
+// scanPair decodes one metadata entry and adds it to the event.
 func (p *parts) takePair(b []byte) *problem {
 	var f wire.Field
 	var entry pair

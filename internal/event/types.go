@@ -29,17 +29,18 @@ type Commit struct {
 	State *State
 	// EarlierStates is either empty or holds a snapshot after each event except the last, in order. It requires State.
 	EarlierStates []State
-	// ExpectedID, if not nil, is the ID that the event at the first stream's expected revision must have. It is set when
-	// the decision depends on that exact event, because an event from another writer would also satisfy the revision.
+	// ExpectedID, if not nil, is the ID that the event at the first stream's expected revision must have. It is set
+	// when the decision depends on that exact event, because an event from another writer would also satisfy the
+	// revision.
 	ExpectedID []byte
 	// NewLife lists the topics in which the commit may recreate deleted streams, because the entity kind allows it or
 	// the commit copies such streams.
 	NewLife [][]byte
-	// AlreadyStored means that the events are already stored in another system. They are written unconditionally, even if
-	// their IDs are duplicates.
+	// AlreadyStored means that the events are already stored in another system. They are written unconditionally, even
+	// if their IDs are duplicates.
 	AlreadyStored bool
-	// FreesSpace means that the commit makes events deletable, so it is accepted even when the disk is too full for other
-	// commits.
+	// FreesSpace means that the commit makes events deletable, so it is accepted even when the disk is too full for
+	// other commits.
 	FreesSpace bool
 	// NoCreate rejects the commit if a topic does not exist yet.
 	NoCreate bool
@@ -80,7 +81,7 @@ type Append struct {
 	// None. If it is 0, the events continue the stream.
 	FirstRevision uint64
 	Events        []Prepared
-	Decisions     []DecisionData // decision data for each event, in event order, if the commit has Stands set
+	Decisions     []DecisionData // decision data for each event, in event order, if the commit has AlreadyStored set
 }
 
 // DecisionData is the command ID, reply and snapshot that belong to a decision's single event on a Kafka-backed topic.
@@ -254,8 +255,8 @@ type ReadSpec struct {
 	Backwards bool
 	// Follow waits for new events at the end. It cannot be combined with Backwards.
 	Follow bool
-	// ReportEnd returns a Live batch even if the read ends there, so that the caller learns the final position. It cannot
-	// be combined with Backwards.
+	// ReportEnd returns a Live batch even if the read ends there, so that the caller learns the final position. It
+	// cannot be combined with Backwards.
 	ReportEnd bool
 	// Quiet reports progress only with events, or after a large number of skipped events. Without it, a following read
 	// also reports progress once per second.
@@ -335,8 +336,8 @@ type Batch struct {
 	// Others holds the read's positions in the other shards of a partitioned topic. All events of a batch come from the
 	// shard of Position, so Others is constant within a batch.
 	Others position.List
-	// Live is set once, when the reader has caught up with the committed events. It then follows or, with only ReportEnd,
-	// ends.
+	// Live is set once, when the reader has caught up with the committed events. It then follows or, with only
+	// ReportEnd, ends.
 	Live bool
 	// ResolvedOffset is set in the first batch if the starting point fell between retained events. It is the offset of
 	// the first retained event.

@@ -19,7 +19,7 @@ var entryRequestPrefix, entryResponsePrefix = []byte("ent?"), []byte("ent!")
 
 // The status of an entry in a peer's log.
 const (
-	unreadable = iota // or no longer retained
+	unreadable = iota // the entry is corrupt or no longer retained
 	present
 	absent
 )
@@ -29,12 +29,12 @@ type agreement struct {
 	upTo uint64 // highest locally committed index that the peer is known to have
 	// needed is the local commit index at the first request. asked is the index in the outstanding request.
 	needed, asked uint64
-	// held is the message that waits for the response. forgotten is an opening that the peer remembers and this replica
+	// held is the message that waits for the response. forgotten is a run ID that the peer remembers and this replica
 	// does not; it also waits for the response (see stale.go).
 	held      *pb.Message
 	forgotten uint64
-	differs   bool
-	tries     int
+	differs   bool // the logs are known to have diverged
+	tries     int  // requests sent since the last response
 }
 
 // agreement returns the record of how far a peer's log is known to match this one, and creates it if there is none.
@@ -141,7 +141,7 @@ func (r *Replica) entryReported(from uint64, t entryReport) {
 	if t.index == 0 || t.index != a.asked {
 		return
 	}
-	// check that the peer's shorter log is a prefix of this one
+	// Check that the peer's shorter log is a prefix of this one.
 	if t.status == absent && t.committed > 0 && t.committed < t.index {
 		r.comparer.askEntry(from, t.committed)
 		return

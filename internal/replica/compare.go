@@ -24,7 +24,7 @@ type logComparer struct {
 	confirms *confirms
 
 	matched    matched
-	counted    map[uint64]uint64     // per replica, the first opening whose acks this leader counted in its term
+	counted    map[uint64]uint64     // per replica, the first run whose acks this leader counted in its term
 	agreements map[uint64]*agreement // per peer, for the current term
 }
 
@@ -88,7 +88,7 @@ func (c *logComparer) knownBefore(m *pb.Message, peerStamp stamp) uint64 {
 	case m.GetTerm() > c.state.term:
 		return c.state.commit
 	case peerStamp.counts != 0 && peerStamp.counts == c.openings.current():
-		// The leader has had a response from this opening.
+		// The leader has had a response from this run.
 		return max(c.state.commitAtTermChange, c.cfg.Disk.commit)
 	}
 	return c.state.commitAtTermChange // later entries may come from this leader and be newer than m

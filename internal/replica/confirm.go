@@ -13,12 +13,14 @@ type confirms struct {
 	committed map[uint64]uint64
 }
 
+// newConfirms returns an empty request table with a random nonce.
 func newConfirms() (c confirms) {
 	c.committed = map[uint64]uint64{}
 	_, _ = rand.Read(c.nonce[:]) // never returns an error; it crashes the program instead
 	return c
 }
 
+// context returns the ReadIndex context for request n: the nonce followed by n.
 func (c *confirms) context(n uint64) []byte {
 	return binary.LittleEndian.AppendUint64(c.nonce[:len(c.nonce):len(c.nonce)], n)
 }

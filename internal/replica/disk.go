@@ -26,7 +26,7 @@ type Disk struct {
 	dir string
 
 	commit   uint64 // the highest commit index found at open
-	loadable uint64
+	loadable uint64 // see Loadable
 }
 
 // OpenDisk opens a replica's directory. A new replica starts with the given voters. With no voters the replica must
@@ -84,12 +84,13 @@ func checkNotLost(fsys vfs.FS, dir string, isNew bool) error {
 	return errs.New(errs.Corrupt, "%s %s; %s", dir, problem, Remedy).With("file", dir).With("offset", "0")
 }
 
-// recoverState persists the doubt caused by a truncation and computes the commit and loadable indexes. If the log ends
-// at a truncation, an earlier open may have crashed before it persisted the doubt.
+// recoverState persists the voting restriction caused by a truncation and computes the commit and loadable indexes.
+// lostUpTo is the highest index that the truncated batch may have held, or 0. cut is set if the log ends at a
+// truncation, in which case an earlier open may have crashed before it persisted the restriction.
 func (d *Disk) recoverState(doubt uint64, cut bool) error {
 	st := d.State.Load()
-	// Record the doubt even if the configuration has one voter. That voter may be another replica, and this replica's
-	// promotion may be in an entry that it has not applied or has lost.
+	// Record the restriction even if the configuration has one voter. That voter may be another replica, and this
+	// replica's promotion may be in an entry that it has not applied or has lost.
 	if doubt > st.Doubt || doubt > 0 && cut {
 		if err := d.State.Update(func(h *HardState) { h.addDoubt(doubt, d.end()) }); err != nil {
 			return err
@@ -137,6 +138,7 @@ func (d *Disk) firstUnsealed() uint64 {
 	return d.Log.Last() + 1
 }
 
+// isConf reports whether entry i is a configuration change.
 func (d *Disk) isConf(i uint64) (bool, error) {
 	es, err := d.Log.Entries(i, i+1, 1)
 	if err != nil {
@@ -154,17 +156,18 @@ func (d *Disk) Close() error { return errors.Join(d.Log.Close(), d.State.close()
 // Write is the opaque result of one Raft step that must be stored: entries, and the hard state if it changed.
 type Write struct {
 	entries   []*pb.Entry
-	hard      bool
+	hard      bool // term and vote must be saved
 	term      uint64
 	vote      uint64
-	commit    uint64
-	responses []*pb.Message
-	openings  *openings // nil if unchanged
+	commit    uint64        // the commit index to record with the entries
+	responses []*pb.Message // messages to deliver once the write is durable
+	openings  *openings     // the run history to save; nil if unchanged
 }
 
 // Empty reports whether the write has nothing to store and exists only to preserve ordering.
 func (w *Write) Empty() bool { return len(w.entries) == 0 && !w.hard && w.openings == nil }
 
+// newWrite converts Raft's storage message into a Write. It includes the term and vote only if they have changed.
 func (r *Replica) newWrite(m *pb.Message) *Write {
 	w := &Write{entries: m.Entries, responses: m.Responses, commit: r.commit}
 	if !raft.IsEmptySnap(m.Snapshot) {
@@ -238,6 +241,7 @@ func (d *Disk) missing(es []*pb.Entry) []*pb.Entry {
 	return es
 }
 
+// flush appends the collected entries to the log as one batch, and empties the list.
 func (d *Disk) flush(run *[]seglog.Entry, commit uint64) error {
 	if len(*run) == 0 {
 		return nil
@@ -249,6 +253,7 @@ func (d *Disk) flush(run *[]seglog.Entry, commit uint64) error {
 	return err
 }
 
+// saveHard durably saves the term and vote of w.
 func (d *Disk) saveHard(w *Write) error {
 	if err := d.State.Update(func(h *HardState) { h.Term, h.Vote = w.term, w.vote }); err != nil {
 		return fmt.Errorf("replica: save term and vote: %w", err)
@@ -256,9 +261,11 @@ func (d *Disk) saveHard(w *Write) error {
 	return nil
 }
 
-// Mark writes a durable mark when the log is idle.
+// Mark writes a durable mark, which proves to the next open that all earlier batches were synced, and records the
+// commit index. The owner calls it when the log is idle.
 func (d *Disk) Mark(commit uint64) error { return d.Log.Mark(min(commit, d.Log.Last())) }
 
+// applyConf applies a committed configuration change to Raft and saves the result in the hard state.
 func (r *Replica) applyConf(e *pb.Entry) {
 	var cc pb.ConfChangeI
 	v1, v2 := &pb.ConfChange{}, &pb.ConfChangeV2{}

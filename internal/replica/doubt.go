@@ -7,11 +7,12 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// doubt restricts voting after the log may have lost acknowledged entries. See "The doubt rule" in the package comment.
+// restriction limits voting after the log may have lost acknowledged entries. See "The voting restriction" in the
+// package comment.
 type doubt struct {
-	id     uint64
-	upTo   logEnd // upper bound of the truncated entries; zero if none
-	voters []uint64
+	id     uint64            // this replica's ID
+	upTo   logEnd            // upper bound of the truncated entries; zero if none
+	voters []uint64          // the voters of the newest applied configuration, including outgoing ones
 	left   bool              // the log was deleted; see Leave
 	logs   map[uint64]logEnd // log ends that other voters have reported since this open
 	// committed is the highest commit index that any voter reported. A log that ends before it, whatever its term, was
@@ -35,6 +36,7 @@ const transferRetryTicks = 20
 // logEnd is the term and index of a log's last entry. Raft orders logs by it.
 type logEnd struct{ term, index uint64 }
 
+// less reports whether a log that ends at a is older than one that ends at b.
 func (a logEnd) less(b logEnd) bool {
 	return a.term < b.term || a.term == b.term && a.index < b.index
 }
@@ -45,10 +47,12 @@ func (a logEnd) within(end logEnd) bool {
 	return a.term == 0 || end.index >= a.index || end.term > a.term
 }
 
+// newRestriction returns the voting restriction that the hard state of replica id records.
 func newDoubt(id uint64, h HardState) doubt {
 	return doubt{id: id, upTo: h.lost(), left: h.DoubtTerm&silenced != 0, voters: h.Conf.allVoters(), logs: map[uint64]logEnd{}, openTerm: h.Term}
 }
 
+// isVote reports whether m requests a vote or a pre-vote.
 func isVote(m *pb.Message) bool {
 	return m.GetType() == pb.MsgVote || m.GetType() == pb.MsgPreVote
 }
@@ -108,7 +112,8 @@ func (d *doubt) requestTransfer(m *pb.Message) *pb.Message {
 	return &pb.Message{Type: pb.MsgAppResp.Enum(), To: new(m.GetFrom()), From: new(d.id), Term: new(m.GetTerm() + 1), Reject: new(true)}
 }
 
-// maySend reports whether m may be sent. A replica in doubt requests pre-votes but no real votes.
+// maySend reports whether m may be sent by a replica whose log ends at own. A restricted replica requests pre-votes,
+// but requests real votes only if all other voters have reported logs that are no newer than its own.
 func (d *doubt) maySend(m *pb.Message, own logEnd) bool {
 	if m.GetType() == pb.MsgPreVote {
 		d.own = logEnd{m.GetLogTerm(), m.GetIndex()}
@@ -116,6 +121,7 @@ func (d *doubt) maySend(m *pb.Message, own logEnd) bool {
 	return m.GetType() != pb.MsgVote || d.settled(own) || d.newest(logEnd{m.GetLogTerm(), m.GetIndex()}) && d.stale.mayVoteIn(m.GetTerm())
 }
 
+// lifted reports whether the restriction no longer applies to a replica whose log ends at own.
 func (d *doubt) settled(own logEnd) bool { return !d.stale.on && d.complete(own) }
 
 // complete reports whether the log has recovered every entry that it may have lost.
@@ -142,7 +148,7 @@ func (d *doubt) newest(end logEnd) bool {
 	})
 }
 
-// Doubt describes the entries that a replica may have acknowledged and lost.
+// Doubt describes a replica's voting restriction: the entries that it may have acknowledged and lost.
 type Doubt struct {
 	// UpTo is the highest index that may have been lost. It is 0 if there is none or the replica has caught up.
 	UpTo uint64
@@ -154,7 +160,7 @@ type Doubt struct {
 	Differ []uint64
 }
 
-// Doubt describes the entries that this replica may have acknowledged and lost.
+// Doubt returns the state of this replica's voting restriction, and the peers whose logs have diverged from its own.
 func (r *Replica) Doubt() (d Doubt) {
 	for id, a := range r.comparer.agreements {
 		if a.differs {

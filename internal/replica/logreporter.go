@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// logReporter exchanges the log reports that the doubt rule needs (see the package comment). While this replica may
-// have lost entries, it asks the other voters where their logs end. It also answers such requests from peers.
+// logReporter exchanges the log reports that the voting restriction needs (see the package comment). While this replica
+// may have lost entries, it asks the other voters where their logs end. It also answers such requests from peers.
 type logReporter struct {
 	id      uint64 // this replica's ID
 	nonce   []byte // random value that is generated when the replica is opened
@@ -61,7 +61,8 @@ func (p *logReporter) handleLogQuery(m *pb.Message) (taken bool) {
 	return ok
 }
 
-// logQuery is a pending request from a replica in doubt. upTo is the last local index, durable or not, when it arrived.
+// logQuery is a pending request from a restricted replica. upTo is the last local index, durable or not, when it
+// arrived.
 type logQuery struct {
 	from  uint64
 	nonce []byte

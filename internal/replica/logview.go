@@ -7,8 +7,8 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// logView gives access to a replica's whole log: the durable entries in storage, followed by the unstable ones, which
-// Raft has handed over but which are not written yet. It also computes the fingerprints of entries (see stamp.go).
+// logView presents a replica's whole log: the durable entries in storage, followed by the unstable ones, which Raft has
+// handed over but which are not written yet. It also computes the fingerprints of entries (see stamp.go).
 type logView struct {
 	store           *storage
 	unstable        []*pb.Entry // consecutive entries that are not durable yet

@@ -116,8 +116,9 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 	}
 	cc := &pb.ConfChangeV2{Context: contextOf(r.Conf())}
 	if slices.ContainsFunc(changes, r.changesVoters) {
-		// Use a joint configuration even for a single voter. The doubt rule requires the old and new voters to decide
-		// together while a replica may be counted without knowing its configuration, or may have lost later entries.
+		// Use a joint configuration even for a single voter. The voting restriction requires the old and new voters to
+		// decide together while a replica may be counted without knowing its configuration, or may have lost later
+		// entries.
 		cc.Transition = pb.ConfChangeTransitionJointImplicit.Enum()
 	}
 	for _, c := range changes {

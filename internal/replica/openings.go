@@ -14,45 +14,46 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
-// An opening is one incarnation of a replica, from Open to Close, and has a random ID. The directory records its own
-// openings, and each replica records the newest opening of every peer. A directory that lacks an opening that a peer
+// A run is one incarnation of a replica, from Open to Close, and has a random ID. The directory records the IDs of its
+// own runs and of the newest run of every peer in the file "openings". A directory that lacks a run that a peer
 // remembers is a stale copy; see stale.go.
 //
-//	openings = two slots, written alternately, each of slotOpenings bytes:
+//	file = two slots, written alternately, each of runSlotBytes bytes:
 //	crc32c of the rest u32 | seq u64 | voted u64 | since u32 |
-//	past: count u32, number u64 … | peers: count u32, (replica u64, number u64) …
+//	past: count u32, run ID u64 … | peers: count u32, (replica u64, run ID u64) …
 const (
 	openingsName = "openings"
 	slotOpenings = 8192
-	// maxPastOpenings and maxPeers keep the data within a slot. If a peer was away for more openings than that, its
-	// claim is trusted, and this replica catches up like a stale copy.
+	// maxPastRuns and maxPeers keep the data within a slot. If a peer was away for more runs than that, its claim is
+	// trusted, and this replica catches up like a stale copy.
 	maxPastOpenings = 700
 	maxPeers        = 128
 )
 
-// openings is the content of the openings file. It is shared by value, so clone it before modifying it.
+// runHistory is the content of the file "openings". It is shared by value, so clone it before modifying it.
 type openings struct {
-	seq uint64
-	// past lists the openings of this directory, oldest first. The last is the current one.
+	seq uint64 // incremented on every save; selects the slot
+	// past lists the IDs of this directory's runs, oldest first. The last is the current one.
 	past []uint64
-	// since is the number of openings since, and including, the one that detected a stale copy. It is 0 if the
-	// directory is not stale or has caught up.
+	// since is the number of runs since, and including, the one that detected a stale copy. It is 0 if the directory is
+	// not stale or has caught up.
 	since int
 	// voted is the last term in which the replica may have cast a forgotten vote. It votes only in later terms.
 	voted uint64
-	// peers maps each peer to its newest opening.
+	// peers maps each peer to the ID of its newest run.
 	peers map[uint64]uint64
 }
 
+// clone returns a copy that shares no memory with o.
 func (o openings) clone() openings {
 	o.past, o.peers = slices.Clone(o.past), maps.Clone(o.peers)
 	return o
 }
 
-// recent returns the openings since the stale copy was detected. Everything acknowledged in them is stored.
+// recent returns the runs since the stale copy was detected. Everything acknowledged in them is stored.
 func (o *openings) recent() []uint64 { return o.past[len(o.past)-o.since:] }
 
-// begin adds an opening.
+// begin adds the ID of a new run, which becomes the current one.
 func (o *openings) begin(number uint64) {
 	o.past = append(o.past, number)
 	if o.since > 0 {
@@ -64,13 +65,13 @@ func (o *openings) begin(number uint64) {
 	}
 }
 
-// forgot adds an opening that the directory did not record, and marks the directory as stale from the current opening
-// on.
+// addForgotten adds a run that the directory did not record, and marks the directory as stale from the current run on.
 func (o *openings) forgot(number uint64) {
 	o.since = max(o.since, 1)
 	o.past = slices.Insert(o.past, len(o.past)-o.since, number)
 }
 
+// recordPeer records the ID of a peer's newest run.
 func (o *openings) recordPeer(peer, number uint64) {
 	if _, ok := o.peers[peer]; !ok && len(o.peers) >= maxPeers {
 		clear(o.peers) // only with heavy membership churn; a stale copy may go undetected
@@ -78,6 +79,7 @@ func (o *openings) recordPeer(peer, number uint64) {
 	o.peers[peer] = number
 }
 
+// encode returns the history as one slot, including its checksum.
 func (o *openings) encode() []byte {
 	p := binary.LittleEndian.AppendUint64(make([]byte, 4, slotOpenings), o.seq)
 	p = binary.LittleEndian.AppendUint64(p, o.voted)
@@ -95,6 +97,7 @@ func (o *openings) encode() []byte {
 	return p
 }
 
+// decodeRuns decodes one slot, or returns false if it is corrupt.
 func decodeOpenings(p []byte) (o openings, ok bool) {
 	if len(p) != slotOpenings || binary.LittleEndian.Uint32(p) != crc32.Checksum(p[4:], castagnoli) {
 		return o, false
@@ -119,8 +122,8 @@ func decodeOpenings(p []byte) (o openings, ok bool) {
 	return o, true
 }
 
-// loadOpenings reads the openings file. The result is empty if the directory was last used by a version without the
-// file, or if both slots are corrupt. Peers that remember an opening then treat the directory as a stale copy.
+// loadRuns reads the run history. The result is empty if the directory was last used by a version without the file, or
+// if both slots are corrupt. Peers that remember a run then treat the directory as a stale copy.
 func loadOpenings(fsys vfs.FS, dir string) (o openings, err error) {
 	o.peers = map[uint64]uint64{}
 	f, err := fsys.Open(filepath.Join(dir, openingsName))
@@ -141,7 +144,7 @@ func loadOpenings(fsys vfs.FS, dir string) (o openings, err error) {
 	return o, nil
 }
 
-// saveOpenings durably writes the openings file. A crash during the write leaves the previous content.
+// saveRuns durably writes the run history. A crash during the write leaves the previous content.
 func saveOpenings(fsys vfs.FS, dir string, o openings) error {
 	name := filepath.Join(dir, openingsName)
 	f, err := fsys.Open(name)
@@ -167,8 +170,8 @@ func saveOpenings(fsys vfs.FS, dir string, o openings) error {
 	return err
 }
 
-// VerifyOpenings checks both slots of the openings file. A missing file is not an error, because earlier versions did
-// not write one.
+// VerifyOpenings checks both slots of the file "openings", which holds the run history. A missing file is not an error,
+// because earlier versions did not write one.
 func VerifyOpenings(fsys vfs.FS, dir string) error {
 	name := filepath.Join(dir, openingsName)
 	f, err := fsys.Open(name)
@@ -190,7 +193,7 @@ func VerifyOpenings(fsys vfs.FS, dir string) error {
 	return nil
 }
 
-// current returns the ID of the current opening, or 0 if it could not be saved.
+// current returns the ID of the current run, or 0 if it could not be saved.
 func (o *openings) current() uint64 {
 	if n := len(o.past); n > 0 {
 		return o.past[n-1]

@@ -59,6 +59,7 @@ func (p *Pump) hasQueued() bool {
 	return len(p.queue) > 0
 }
 
+// take removes and returns the queued writes.
 func (p *Pump) take() []*Write {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -175,6 +176,7 @@ type writeLatency struct {
 	typical time.Duration
 }
 
+// begin records the start of a write. It discards an estimate that has expired.
 func (p *writeLatency) begin(at time.Time) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -192,6 +194,7 @@ func (p *writeLatency) end(took time.Duration) {
 	p.typical += (took - p.typical) / 4
 }
 
+// now returns the estimate at the given time; see Pump.Pace.
 func (p *writeLatency) now(at time.Time) time.Duration {
 	p.mu.Lock()
 	defer p.mu.Unlock()

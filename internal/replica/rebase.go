@@ -9,8 +9,8 @@ import (
 
 // contextOf encodes the base configuration that a membership change carries in its context. A replica normally has that
 // configuration when it applies the entry. The exception is a replica that replays the log of a group that was
-// recovered with Alone. The log does not record the recovery, so without the context it would count the lost voters
-// forever.
+// recovered with ForceSingleMember. The log does not record the recovery, so without the context it would count the
+// lost voters forever.
 
 func contextOf(c Conf) []byte {
 	b, err := proto.Marshal(c.toPB())

@@ -6,9 +6,10 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// ForceSingleMember makes a replica the only member of its group, with its current log. The directory must not be open. This
-// bypasses Raft: entries that only other members had are lost even if they were acknowledged, and any members that are
-// still running become a separate group with a common prefix. It is the last resort after a permanent loss of quorum.
+// ForceSingleMember makes a replica the only member of its group, with its current log. The directory must not be open.
+// This bypasses Raft: entries that only other members had are lost even if they were acknowledged, and any members that
+// are still running become a separate group with a common prefix. It is the last resort after a permanent loss of
+// quorum.
 func ForceSingleMember(o seglog.Options, id uint64) error {
 	d, err := OpenDisk(o, nil)
 	if err != nil {
@@ -19,7 +20,8 @@ func ForceSingleMember(o seglog.Options, id uint64) error {
 		// log also starts from this configuration and learns later changes from the entries that follow; see rebase.
 		alone := Conf{Voters: []uint64{id}}
 		h.Conf, h.ConfIndex, h.Past = alone, d.Log.Last(), []PastConf{{Conf: alone}}
-		h.DoubtTerm = 0 // void the doubt, but keep its index so that the truncation in the log does not restore it
+		// lift the restriction, but keep its index so that the truncation in the log does not restore it
+		h.DoubtTerm = 0
 	})
 	if o, e := loadOpenings(d.fs, d.dir); e != nil || o.since > 0 { // accept the loss of the forgotten entries
 		o.since = 0

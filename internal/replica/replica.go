@@ -108,15 +108,15 @@ type Replica struct {
 	held []*pb.Message
 	sole bool // this replica is the only voter
 
-	// These fields detect stale copies; see stale.go. Unsaved openings are stored with the next write, which also
-	// releases the answers that depend on them.
+	// These fields detect stale copies; see stale.go. An unsaved run history is stored with the next write, which also
+	// releases the answers that depend on it.
 	openings     openings
 	unsaved      bool
-	saving       int // number of writes in flight that contain openings
+	saving       int // number of writes in flight that contain the run history
 	answers      []*pb.Message
-	unrecognized map[uint64]*pb.Message // per peer, a message that waits until its opening is verified
+	unrecognized map[uint64]*pb.Message // per peer, a message that waits until its run is verified
 	greetings    greetings
-	forgotten    int // number of own openings that peers knew and the directory did not
+	forgotten    int // number of own runs that peers knew and the directory did not
 
 	offers  []Snapshot     // received snapshot offers
 	offered map[uint64]int // per replica, ticks since it was offered a snapshot
@@ -223,7 +223,7 @@ func (r *Replica) Tick() {
 	r.warnTicks = max(0, r.warnTicks-1)
 }
 
-// Step processes a message from a peer. It drops messages that the doubt rule forbids and messages with corrupt
+// Step processes a message from a peer. It drops messages that the voting restriction forbids and messages with corrupt
 // entries.
 func (r *Replica) Step(m *pb.Message) {
 	defer r.guard(nil)
@@ -408,6 +408,8 @@ func (r *Replica) isRedundantCommit(m *pb.Message) bool {
 		(r.follows || r.commit < r.log.last) && r.appliedTerm == r.term && !r.changing()
 }
 
+// observe updates the replica's copy of Raft's state from rd, and notifies the state machine of a new term, role or
+// leader.
 func (r *Replica) observe(rd raft.Ready) {
 	if len(rd.Entries) > 0 {
 		r.log.addUnstable(rd.Entries)
@@ -442,6 +444,7 @@ func roleOf(s raft.StateType) Role {
 	return Candidate
 }
 
+// apply applies the committed entries in Raft's apply message, and reports their completion to Raft.
 func (r *Replica) apply(m *pb.Message) {
 	for _, e := range m.Entries {
 		entry := entryOf(e)

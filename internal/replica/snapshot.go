@@ -134,8 +134,8 @@ func (d *Disk) Holds(index, term uint64) bool {
 	return err == nil && t == term
 }
 
-// Doubt returns the highest index that a truncated batch may have held, or 0 once the log has reached it; see the
-// package comment.
+// Doubt returns the index of the voting restriction, which is the highest index that a truncated batch may have held.
+// It returns 0 once the log has reached that index; see the package comment.
 func (d *Disk) Doubt() uint64 {
 	if st := d.State.Load(); st.Doubt > d.Log.Last() && st.DoubtTerm != 0 {
 		return st.Doubt

@@ -13,19 +13,20 @@ import (
 )
 
 // A stale copy of a replica's directory looks intact but lacks the acknowledgements and votes since it was made. It is
-// detected by a missing opening (openings.go), or when a leader counts more entries than the log has. The replica then
-// has an unbounded doubt (doubt.go): it votes only after all other voters have reported their logs, and only for a log
-// that is at least as new as all of them. It accepts only a leader that counts no forgotten acknowledgement, and
-// participates normally again once it has an entry of that leader's term, which follows all committed entries.
+// detected by a missing run ID (runs.go), or when a leader counts more entries than the log has. The replica then has
+// an unbounded voting restriction (restriction.go): it votes only after all other voters have reported their logs, and
+// only for a log that is at least as new as all of them. It accepts only a leader that counts no forgotten
+// acknowledgement, and participates normally again once it has an entry of that leader's term, which follows all
+// committed entries.
 
-// A replica that is asked about one of its openings confirms that it knows it and names its current opening. Both are
-// side-channel messages, as in agreement.go. The request carries the opening, the requester's commit index and that
+// A replica that is asked about one of its runs confirms that it knows it and names its current run. Both are
+// side-channel messages, as in agreement.go. The request carries the run ID, the requester's commit index and that
 // entry's fingerprint.
 var openingRequestPrefix, openingResponsePrefix = []byte("opn?"), []byte("opn!")
 
-// After it is opened, a replica announces its opening to the other voters until they confirm that they have stored it,
-// because a follower sends nothing else to other followers. A replica that is greeted by a peer that has not yet
-// confirmed greets that peer again.
+// After it is opened, a replica greets the other voters: it announces its run ID until they confirm that they have
+// stored it, because a follower sends nothing else to other followers. A replica that is greeted by a peer that has not
+// yet confirmed greets that peer again.
 var greetingPrefix, greetingResponsePrefix = []byte("hey?"), []byte("hey!")
 
 // greetIntervalTicks is the interval between greetings and maxGreetings their maximum number. Versions without
@@ -35,20 +36,20 @@ const (
 	maxGreetings       = 20
 )
 
-// greetings tracks the greetings of the current opening.
+// greetings tracks the announcements of the current run ID.
 type greetings struct {
-	sent, ticks int
-	answered    map[uint64]bool
+	sent, ticks int             // greetings sent, and ticks until the next one
+	answered    map[uint64]bool // the peers that have confirmed the run ID
 }
 
-// maxForgotten limits the unknown openings that a replica adopts while it is open. Exceeding it means that another
-// process is running from a copy of the directory and alternating with this one.
+// maxForgotten limits the unknown runs that a replica adopts while it is open. Exceeding it means that another process
+// is running from a copy of the directory and alternating with this one.
 const maxForgotten = 16
 
 // staleCopy is the state of a replica that is running from a stale copy of its directory.
 type staleCopy struct {
-	on bool
-	// recent lists the openings since the copy was detected.
+	on bool // the directory is a stale copy that has not caught up
+	// recent lists the runs since the copy was detected.
 	recent []uint64
 	// leader is the leader that was accepted in term. A leader is rejected if its term is at most floor, or if its term
 	// is at most term and its messages have no stamp.
@@ -62,7 +63,8 @@ type staleCopy struct {
 // logs.
 func (o *staleCopy) mayVoteIn(term uint64) bool { return !o.on || term > o.others }
 
-// Openings returns the ID of the current opening and the newest durably recorded opening of each peer.
+// Openings returns the ID of the current run and the newest durably recorded run ID of each peer. peers is nil while a
+// change is not yet durable.
 func (r *Replica) Openings() (own uint64, peers map[uint64]uint64) {
 	if r.unsaved || r.saving > 0 {
 		return r.openings.current(), nil
@@ -70,8 +72,8 @@ func (r *Replica) Openings() (own uint64, peers map[uint64]uint64) {
 	return r.openings.current(), r.openings.peers
 }
 
-// recordOpening records a new opening. If the disk is full, the replica behaves like a version without openings: it
-// records none until it is reopened, so that the earlier ones remain on disk.
+// recordRun records a new run. If the disk is full, the replica behaves like a version without run IDs: it records none
+// until it is reopened, so that the earlier ones remain on disk.
 func (r *Replica) recordOpening() error {
 	d := r.cfg.Disk
 	o, err := loadOpenings(d.fs, d.dir)
@@ -94,7 +96,7 @@ func (r *Replica) recordOpening() error {
 	return nil
 }
 
-// withOpenings attaches the current openings to w, creating a write if w is nil.
+// withRuns attaches the run history to w, creating a write if w is nil.
 func (r *Replica) withOpenings(w *Write) *Write {
 	if w == nil {
 		w = &Write{commit: r.commit}
@@ -108,8 +110,8 @@ func (r *Replica) withOpenings(w *Write) *Write {
 	return w
 }
 
-// recognizes reports whether m comes from the sender's last known opening. A message from a new opening is held until
-// the sender confirms that it knows the previous one.
+// recognizes reports whether m comes from the sender's last known run. A message from a new run is held until the
+// sender confirms that it knows the previous one.
 func (r *Replica) recognizes(m *pb.Message) bool {
 	s, stamped := stampOf(m)
 	if !stamped || s.opening == 0 {
@@ -122,8 +124,8 @@ func (r *Replica) recognizes(m *pb.Message) bool {
 	return true
 }
 
-// knows reports whether opening is the newest known opening of a peer. It accepts the first opening that it sees. For
-// any other unknown opening, it asks the peer about the one on record.
+// knows reports whether runID is the newest known run of a peer. It accepts the first run that it sees. For any other
+// unknown run, it asks the peer about the one on record.
 func (r *Replica) knows(from, opening uint64) bool {
 	known, met := r.openings.peers[from]
 	switch {
@@ -139,7 +141,7 @@ func (r *Replica) knows(from, opening uint64) bool {
 	return false
 }
 
-// greet announces the current opening to the voters that have not confirmed it.
+// greet announces the current run ID to the voters that have not confirmed it.
 func (r *Replica) greet() {
 	if r.greetings.ticks--; r.greetings.ticks > 0 || r.greetings.sent == maxGreetings || r.openings.current() == 0 {
 		return
@@ -160,7 +162,7 @@ func (r *Replica) handleGreeting(m *pb.Message) (taken bool) {
 		if r.knows(from, binary.LittleEndian.Uint64(b)) && r.saving == 0 && !r.unsaved && r.openings.current() != 0 {
 			r.control.send(from, append(bytes.Clone(greetingResponsePrefix), b[:8]...))
 		}
-		// the peer is up and may have missed the last greeting
+		// The peer is up and may have missed the last greeting.
 		r.greetings.sent = min(r.greetings.sent, maxGreetings-1)
 		return true
 	}
@@ -171,7 +173,7 @@ func (r *Replica) handleGreeting(m *pb.Message) (taken bool) {
 	return ok
 }
 
-// recordPeer records a peer's opening. A snapshot offered to the peer's previous opening is treated as installed, since
+// recordPeer records a peer's run ID. A snapshot offered to the peer's previous run is treated as installed, since
 // installing one reopens the replica. Raft then finds the peer's position by probing the entry after the snapshot.
 func (r *Replica) recordPeer(id, number uint64) {
 	if _, waits := r.offered[id]; waits {
@@ -183,7 +185,7 @@ func (r *Replica) recordPeer(id, number uint64) {
 	delete(r.comparer.agreements, id)
 }
 
-// handleOpeningQuery handles requests and responses about openings, and reports whether m was one.
+// handleRunQuery handles requests and responses about runs, and reports whether m was one.
 func (r *Replica) handleOpeningQuery(m *pb.Message) (taken bool) {
 	if b, ok := bytes.CutPrefix(m.GetContext(), openingRequestPrefix); ok && len(b) >= 20 {
 		r.checkOwnOpening(m.GetFrom(), binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), binary.LittleEndian.Uint32(b[16:]))
@@ -208,11 +210,13 @@ func (r *Replica) handleOpeningQuery(m *pb.Message) (taken bool) {
 	return true
 }
 
-// checkOwnOpening looks up an opening of this replica that a peer remembers. If the directory does not record it, the
-// directory is a stale copy, unless the peer's log has diverged from the group's.
+// checkOwnRun looks up a run of this replica that a peer remembers. If the directory does not record it, the directory
+// is a stale copy, unless the peer's log has diverged from the group's. committed is the peer's commit index, and
+// fingerprint identifies that entry.
 func (r *Replica) checkOwnOpening(from, number, committed uint64, fingerprint uint32) {
 	switch {
-	case r.openings.current() == 0 || r.saving > 0 || r.unsaved: // the openings must be durable first; the peer will retry
+	// the run history must be durable first; the peer will retry
+	case r.openings.current() == 0 || r.saving > 0 || r.unsaved:
 	case slices.Contains(r.openings.past, number):
 		r.control.send(from, r.answerAbout(number))
 	case committed <= r.log.last && fingerprintsDiffer(fingerprint, r.log.fingerprint(committed)):
@@ -224,11 +228,13 @@ func (r *Replica) checkOwnOpening(from, number, committed uint64, fingerprint ui
 	}
 }
 
+// runResponse returns the context of the response that confirms a run ID and names the current one.
 func (r *Replica) answerAbout(number uint64) []byte {
 	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(bytes.Clone(openingResponsePrefix), number), r.openings.current())
 }
 
-// forgot adopts an opening that the directory does not record. The peer gets its response once that is durable.
+// adoptForgottenRun records a run that a peer remembers and the directory does not, and marks the directory as a stale
+// copy. The peer gets its response once that is durable.
 func (r *Replica) forgot(from, number uint64) {
 	if r.forgotten++; r.forgotten > maxForgotten {
 		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy, or another process is running with a copy of it: "+
@@ -248,10 +254,12 @@ func (r *Replica) lacksCountedEntries(m *pb.Message) bool {
 	return m.GetType() == pb.MsgHeartbeat && m.GetCommit() > r.log.last && m.GetTerm() >= r.term
 }
 
+// staleCopyMessage is logged when a replica detects that its directory is a stale copy.
 const staleCopyMessage = "replica directory is a stale copy that lacks previously stored entries; until it catches up with a leader, " +
 	"the replica votes only when all other voters are reachable"
 
-// becomeStale starts an unbounded doubt.
+// becomeStale starts an unbounded voting restriction. It stops the replica if it is the sole voter or cannot save that
+// state.
 func (r *Replica) becomeStale() {
 	if r.sole { // it would continue alone
 		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy from when this was the group's only replica; "+
@@ -274,8 +282,8 @@ func (r *Replica) becomeStale() {
 	r.unsaved = true
 }
 
-// maybeCatchUp ends the unbounded doubt at the first entry of the term of a leader that counts no forgotten
-// acknowledgement.
+// maybeCatchUp ends the unbounded voting restriction at the first entry of the term of a leader that counts no
+// forgotten acknowledgement.
 func (r *Replica) maybeCatchUp(e *pb.Entry) {
 	o := &r.doubt.stale
 	if !o.on || e.GetTerm() != r.term || r.role != Leader && (o.leader == 0 || o.term != e.GetTerm()) {

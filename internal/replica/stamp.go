@@ -11,23 +11,26 @@ import (
 // Raft treats two entries as equal if their index and term are equal. That is correct only as long as no replica
 // forgets its votes and entries. With a stale copy of a member's directory, one term can have two leaders and one index
 // two entries. Messages therefore also carry a fingerprint, which is a checksum of an entry's content, and the sender's
-// opening (see openings.go).
+// run ID (see runs.go).
 
 // stamp is the data that this package adds to a Raft message. Versions without stamps ignore it and send none.
 type stamp struct {
-	opening uint64
+	opening uint64 // the sender's current run
 	// last is the sender's last index. fingerprint identifies the entry at the message's index, and is 0 if unknown.
 	last        uint64
 	fingerprint uint32
-	// counts is set by a leader to the first opening of the recipient whose acknowledgements it has counted in its
-	// term, or 0 if there is none yet.
+	// counts is set by a leader to the first run of the recipient whose acknowledgements it has counted in its term, or
+	// 0 if there is none yet.
 	counts uint64
 }
 
+// stampPrefix marks the context of a message as a stamp.
 var stampPrefix = []byte("gst1")
 
+// stampBytes is the size of an encoded stamp, including its prefix.
 const stampBytes = 4 + 8 + 8 + 4 + 8
 
+// bytes returns the encoded stamp.
 func (s stamp) bytes() []byte {
 	b := append(make([]byte, 0, stampBytes), stampPrefix...)
 	b = binary.LittleEndian.AppendUint64(b, s.opening)

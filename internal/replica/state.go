@@ -39,7 +39,8 @@ func (c *Conf) Several() bool { return len(c.Voters) > 1 && len(c.VotersOutgoing
 // HardState is the durable state that is stored outside the log.
 type HardState struct {
 	Term, Vote uint64
-	// Doubt and DoubtTerm are the highest index and term that a truncated batch may have held; see the package comment.
+	// Doubt and DoubtTerm are the voting restriction: the highest index and term that a truncated batch may have held;
+	// see the package comment.
 	Doubt, DoubtTerm uint64
 	// ConfIndex is the entry that created Conf, or 0 for the initial configuration.
 	ConfIndex uint64
@@ -75,14 +76,14 @@ const silenced = 1 << 63
 // lost returns the upper bound of the entries that the log may have lost.
 func (h *HardState) lost() logEnd { return logEnd{h.DoubtTerm &^ silenced, h.Doubt} }
 
-// addDoubt records that the log, which now ends at end, may have lost entries up to upTo. None of them has a later term
-// than the hard state, which is saved before the entries of its term.
+// restrict starts or extends the voting restriction. It records that the log, which now ends at end, may have lost
+// entries up to upTo. None of them has a later term than the hard state, which is saved before the entries of its term.
 func (h *HardState) addDoubt(upTo uint64, end logEnd) {
 	silent := h.DoubtTerm & silenced // a silenced replica stays silenced until it has caught up
 	if h.lost().within(end) {
 		silent = 0
 	}
-	h.DoubtTerm = max(h.Term, 1) | silent // 0 would void the doubt; see Alone
+	h.DoubtTerm = max(h.Term, 1) | silent // 0 would lift the restriction; see ForceSingleMember
 	h.Doubt = max(upTo, h.Doubt)
 }
 
@@ -128,6 +129,8 @@ type StateFile struct {
 	failed  error // set after a failed write or fsync
 }
 
+// openState opens the hard state file. If fresh is set, the replica is new, and a missing or corrupt file is created
+// with the given voters.
 func openState(fsys vfs.FS, name string, fresh bool, voters []uint64) (*StateFile, error) {
 	f, err := fsys.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -171,6 +174,7 @@ func ReadConf(fsys vfs.FS, dir string) (Conf, error) {
 	return s.current.Conf, err
 }
 
+// createState durably creates a hard state file whose configuration has the given voters.
 func createState(fsys vfs.FS, name string, voters []uint64) (*StateFile, error) {
 	f, err := fsys.Create(name)
 	if err != nil {
@@ -253,8 +257,10 @@ func (s *StateFile) read() (damaged []int64, err error) {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
+// slotHeader is the size of the fields that precede the payload in a slot; see StateFile.
 const slotHeader = 24
 
+// encodeState returns the payload of a slot.
 func encodeState(h HardState) []byte {
 	p := binary.LittleEndian.AppendUint64(nil, h.Term)
 	p = binary.LittleEndian.AppendUint64(p, h.Vote)
@@ -301,6 +307,7 @@ func TakeConf(p []byte) (c Conf, rest []byte, ok bool) {
 	return c, p[1:], true
 }
 
+// encodeSlot returns one copy of the hard state with sequence number seq, padded to slotBytes.
 func encodeSlot(seq uint64, h HardState) []byte {
 	p := encodeState(h)
 	b := make([]byte, slotBytes)
@@ -318,6 +325,8 @@ func slotSum(b []byte, n int) uint32 {
 	return crc32.Update(crc32.Checksum(b[:20], castagnoli), castagnoli, b[slotHeader:slotHeader+n])
 }
 
+// decodeSlot decodes one copy of the hard state and returns it with its sequence number. The error is errs.Corrupt, or
+// errs.Unsupported for a newer format.
 func decodeSlot(b []byte) (uint64, HardState, error) {
 	var h HardState
 	bad := errs.New(errs.Corrupt, "corrupt Raft hard state (term and vote)")
@@ -339,6 +348,7 @@ func decodeSlot(b []byte) (uint64, HardState, error) {
 	return binary.LittleEndian.Uint64(b[8:]), h, nil
 }
 
+// decodeState decodes a payload in the given format, or returns false if it is malformed.
 func decodeState(p []byte, format uint32) (h HardState, ok bool) {
 	if len(p) < 40 {
 		return h, false
@@ -379,6 +389,7 @@ func isZero(b []byte) bool {
 	return true
 }
 
+// b2u returns 1 for true and 0 for false.
 func b2u(b bool) byte {
 	if b {
 		return 1
@@ -390,6 +401,7 @@ func (c Conf) toPB() *pb.ConfState {
 	return &pb.ConfState{Voters: c.Voters, Learners: c.Learners, VotersOutgoing: c.VotersOutgoing, LearnersNext: c.LearnersNext, AutoLeave: new(c.AutoLeave)}
 }
 
+// confOf converts Raft's configuration to a Conf.
 func confOf(cs *pb.ConfState) Conf {
 	return Conf{Voters: cs.GetVoters(), Learners: cs.GetLearners(), VotersOutgoing: cs.GetVotersOutgoing(), LearnersNext: cs.GetLearnersNext(), AutoLeave: cs.GetAutoLeave()}
 }
@@ -430,6 +442,7 @@ func VerifyState(fsys vfs.FS, dir string) error {
 	return err
 }
 
+// missingState returns the error for a directory that has a log but no hard state.
 func missingState(name string) error {
 	return errs.New(errs.Corrupt, "%s is missing although the log exists, so this replica's vote is unknown; %s", name, Remedy).With("file", name)
 }

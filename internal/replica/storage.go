@@ -11,7 +11,7 @@ import (
 type storage struct {
 	cfg   Config
 	log   *seglog.Log
-	last  uint64
+	last  uint64 // the last durable index
 	cache cache
 	// broken is the first index after a corrupt sealed segment, where the log begins for peers. failed is an
 	// unrecoverable error.
@@ -24,12 +24,14 @@ func newStorage(cfg Config) *storage {
 	return &storage{cfg: cfg, log: cfg.Disk.Log, last: last, cache: cache{limit: cfg.CacheBytes, first: last + 1}}
 }
 
+// InitialState implements raft.Storage.
 func (s *storage) InitialState() (*pb.HardState, *pb.ConfState, error) {
 	st := s.cfg.Disk.State.Load()
 	hs := &pb.HardState{Term: new(st.Term), Vote: new(st.Vote), Commit: new(s.cfg.Disk.commit)}
 	return hs, st.Conf.toPB(), nil
 }
 
+// Entries implements raft.Storage. It returns the entries in [lo, hi), up to maxBytes but at least one.
 func (s *storage) Entries(lo, hi, maxBytes uint64) ([]*pb.Entry, error) {
 	if lo < s.first() {
 		return nil, raft.ErrCompacted
@@ -51,6 +53,7 @@ func (s *storage) Entries(lo, hi, maxBytes uint64) ([]*pb.Entry, error) {
 	return es, nil
 }
 
+// Term implements raft.Storage.
 func (s *storage) Term(i uint64) (uint64, error) {
 	if e, ok := s.cache.get(i); ok {
 		return e.GetTerm(), nil
@@ -86,6 +89,7 @@ type cache struct {
 	entries      []*pb.Entry
 }
 
+// get returns the entry at index i, or false if it is not cached.
 func (c *cache) get(i uint64) (*pb.Entry, bool) {
 	if i < c.first || i-c.first >= uint64(len(c.entries)) {
 		return nil, false
@@ -93,6 +97,8 @@ func (c *cache) get(i uint64) (*pb.Entry, bool) {
 	return c.entries[i-c.first], true
 }
 
+// slice returns the entries in [lo, hi), up to maxBytes but at least one. It returns nil unless the whole range is
+// cached.
 func (c *cache) slice(lo, hi, maxBytes uint64) []*pb.Entry {
 	if lo < c.first || hi > c.first+uint64(len(c.entries)) || lo >= hi {
 		return nil
@@ -109,6 +115,7 @@ func (c *cache) slice(lo, hi, maxBytes uint64) []*pb.Entry {
 	return es[:len(es):len(es)]
 }
 
+// append adds consecutive entries, replacing those at the same and later indexes. After a gap, it starts over.
 func (c *cache) append(entries []*pb.Entry) {
 	at := entries[0].GetIndex()
 	switch next := c.first + uint64(len(c.entries)); {
@@ -127,6 +134,7 @@ func (c *cache) append(entries []*pb.Entry) {
 	c.entries = append(c.entries, entries...)
 }
 
+// release evicts the oldest entries, up to index applied, while the cache is over its limit.
 func (c *cache) release(applied uint64) {
 	n := 0
 	for n < len(c.entries) && c.bytes > c.limit && c.first+uint64(n) <= applied {
@@ -140,10 +148,12 @@ func (c *cache) release(applied uint64) {
 	c.entries = c.entries[n:]
 }
 
+// entryOf converts a Raft entry to a log entry.
 func entryOf(e *pb.Entry) Entry {
 	return Entry{Index: e.GetIndex(), Term: e.GetTerm(), Type: seglog.Type(e.GetType()), Data: e.GetData()}
 }
 
+// toPB converts a log entry to a Raft entry.
 func toPB(e seglog.Entry) *pb.Entry {
 	t := pb.EntryType(e.Type)
 	return &pb.Entry{Index: new(e.Index), Term: new(e.Term), Type: t.Enum(), Data: e.Data}

@@ -17,11 +17,11 @@ const (
 // Turns limits the groups of a node that write concurrently to the number of processors. More would only compete for
 // CPU, and a waiting group accumulates a larger batch. A nil *Turns imposes no limit.
 type Turns struct {
-	slots   chan struct{}
-	epoch   time.Time
-	phase   atomic.Int64
-	storing atomic.Int32 // groups that are writing or waiting to
-	shared  atomic.Int64 // time since epoch of the last concurrent write; 0 if none
+	slots   chan struct{} // semaphore with one slot per concurrent writer
+	epoch   time.Time     // start of the hour in which the node started; ticks are aligned to it
+	phase   atomic.Int64  // see Shift
+	storing atomic.Int32  // groups that are writing or waiting to
+	shared  atomic.Int64  // time since epoch of the last concurrent write; 0 if none
 }
 
 // NewTurns returns the write scheduler for a node.

@@ -30,7 +30,7 @@ const checkpointKey = "retention"
 // checkpoint is the retention state that is stored in the log.
 type checkpoint struct {
 	Time time.Time `json:"time"`
-	// Doubt is when the clock last jumped, or zero if it is trusted. Doubts lists the jumps that are not trusted yet;
+	// JumpedAt is when the clock last jumped, or zero if it is trusted. Jumps lists the jumps that are not trusted yet;
 	// older versions do not write it.
 	Doubt  time.Time   `json:"doubt,omitzero"`
 	Doubts []clockJump `json:"doubts,omitempty"`
@@ -51,7 +51,7 @@ type clockJump struct {
 // clockTracker detects wall clock jumps, including those between one leader and the next.
 type clockTracker struct {
 	checkpoint
-	known      bool
+	known      bool      // the previous leader's checkpoint has been loaded
 	observedAt time.Time // monotonic time of the last observation
 	written    time.Time // Time of the last checkpoint in the log
 }
@@ -74,6 +74,7 @@ func (k *clockTracker) observe(now, monotonic time.Time) {
 	k.Time, k.observedAt = now, monotonic
 }
 
+// recordJump records that the clock jumped by off at the given time.
 func (k *clockTracker) recordJump(now time.Time, off time.Duration) {
 	if len(k.Doubts) == maxJumps {
 		first, second := k.Doubts[0], k.Doubts[1]
@@ -115,7 +116,7 @@ func (k *clockTracker) trustedAt() time.Time {
 	return k.Time.Add(left)
 }
 
-// due reports whether a new checkpoint should be written.
+// due reports whether a new checkpoint should be written, given the checkpoint before the latest observation.
 func (k *clockTracker) due(was checkpoint) bool {
 	return k.Doubt != was.Doubt || k.Trimmed != was.Trimmed || k.Time.Sub(k.written) >= checkpointInterval
 }

@@ -17,12 +17,12 @@ type compactor struct {
 	*Worker
 	scanned      map[string]scanState // by topic
 	system       systemStreams
-	selected     shard.Selection
+	selected     shard.Selection          // superseded events that are not removed yet
 	selectedBy   map[string]shard.Portion // by user topic, the newest segment whose scan may have selected events
 	since        time.Time                // when the first event was selected
 	urgent       bool                     // set if an operator requested immediate deletion
-	open         map[string]*openUsage
-	lossWarnings map[string]lossWarning // by topic
+	open         map[string]*openUsage    // by topic
+	lossWarnings map[string]lossWarning   // by topic
 	// restored is set once the previous leader's scan progress has been loaded.
 	restored bool
 }
@@ -39,6 +39,7 @@ func (r *Rule) sameCompaction(other *Rule) bool {
 	return r.Newest == other.Newest && r.State == other.State && r.Spares == other.Spares && r.After == other.After
 }
 
+// newCompactJob returns the job that deletes superseded events.
 func newCompactJob(w *Worker) func(context.Context) error {
 	c := &compactor{Worker: w, scanned: map[string]scanState{}, selectedBy: map[string]shard.Portion{}, system: newSystemStreams(), open: map[string]*openUsage{}, lossWarnings: map[string]lossWarning{}}
 	return c.round
@@ -57,6 +58,7 @@ const (
 	smallCompactDelay = 24 * time.Hour
 )
 
+// round scans the segments that are due, and removes the selected events if that is worthwhile.
 func (c *compactor) round(ctx context.Context) error {
 	portions, err := c.Shard.Portions()
 	if err != nil || len(portions) == 0 {
@@ -134,6 +136,7 @@ func (c *compactor) reset() {
 	c.scanned = map[string]scanState{}
 }
 
+// clearSelection discards the selected events but keeps the scan progress.
 func (c *compactor) clearSelection() {
 	c.selected, c.selectedBy, c.since, c.urgent = shard.Selection{}, map[string]shard.Portion{}, time.Time{}, false
 }

@@ -101,7 +101,7 @@ func (c *compactor) selectionIsBlocked(r *laggingReaders) bool {
 	return false
 }
 
-// anyBlocks reports whether any reader with an unexpired hold needs an event of the topic in or before a segment.
+// anyBlocks reports whether any reader with an unexpired hold needs an event of the topic in or before segment e.
 func (r *laggingReaders) anyBlocks(topic string, e *shard.Portion) bool {
 	return slices.ContainsFunc(r.all, func(reader Waiting) bool {
 		_, _, waits := r.blocks(&reader, topic, e)

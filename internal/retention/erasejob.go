@@ -48,11 +48,13 @@ type eraseJob struct {
 	changed    chan struct{} // closed when hiddenUpTo advances
 }
 
+// newEraseJob returns the job that carries out deletions and erasures, and registers it with w.
 func newEraseJob(w *Worker) func(context.Context) error {
 	w.eraseJob = &eraseJob{w: w, pending: map[string]*event.Erasure{}, revisions: map[string]uint64{}, changed: make(chan struct{})}
 	return w.eraseJob.run
 }
 
+// run reads new requests, hides or erases the events of those that are due, and saves the checkpoint.
 func (e *eraseJob) run(ctx context.Context) error {
 	for {
 		if err := e.readRequests(ctx); err != nil {
@@ -82,8 +84,8 @@ func (e *eraseJob) run(ctx context.Context) error {
 	return e.rollIfOverdue(ctx)
 }
 
-// nextBatch returns the erasures to hide and to erase now. A due erasure that waits to be batched with others is hidden
-// in the meantime.
+// nextBatch returns the erasures whose events must be hidden now, and those whose files must be rewritten now. A due
+// erasure that waits to be batched with others is hidden in the meantime.
 func (e *eraseJob) nextBatch() (hide, erase []*event.Erasure, err error) {
 	if hide, erase = e.due(); len(erase) == 0 || e.lastRewrite.IsZero() {
 		return hide, erase, nil
@@ -218,6 +220,7 @@ func (e *eraseJob) applyEvent(recorded []byte) error {
 	return nil
 }
 
+// drop removes the named erasure from the pending ones.
 func (e *eraseJob) drop(name string) {
 	delete(e.pending, name)
 	delete(e.revisions, name)
@@ -287,6 +290,8 @@ func (e *eraseJob) recordProgress(ctx context.Context, all []*event.Erasure) err
 	return nil
 }
 
+// appendProgress writes the progress of the erasures in one commit. It fails with errs.Conflict if one of them has
+// changed since it was read.
 func (e *eraseJob) appendProgress(ctx context.Context, some []*event.Erasure) error {
 	var c *event.Commit
 	for _, one := range some {
@@ -302,6 +307,7 @@ func (e *eraseJob) appendProgress(ctx context.Context, some []*event.Erasure) er
 	return err
 }
 
+// newID returns a random event ID.
 func newID() string { return rand.Text() }
 
 // loadCheckpoint reads the offset up to which all erasures are complete.
@@ -322,6 +328,7 @@ func (e *eraseJob) loadCheckpoint(ctx context.Context) error {
 	return nil
 }
 
+// full reports whether the shard has too many pending erasures to accept another. It is safe for concurrent use.
 func (e *eraseJob) full() bool { return e.count.Load() >= maxPending }
 
 // saveCheckpoint records the offset up to which all erasures are complete, so that the next leader can skip them.

@@ -148,6 +148,7 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	return a, nil
 }
 
+// parseEraseRequest validates an API request and splits it into one request per stream or event ID.
 func parseEraseRequest(q *gestav1.EraseRequest) (all []eraseRequest, err error) {
 	keys, ids := q.GetKeys(), q.GetEventIds()
 	switch {
@@ -228,6 +229,7 @@ func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eras
 	}
 }
 
+// topic looks up a topic, and rejects a Kafka-backed one, whose events cannot be deleted here.
 func (s *Erasures) topic(ctx context.Context, name string) (Place, error) {
 	if err := event.CheckTopic(name); err != nil {
 		return Place{}, err
@@ -332,6 +334,7 @@ func (s *Erasures) AnswerPeer(ctx context.Context, method string, body []byte) (
 	return answer, true, err
 }
 
+// reply decodes a peer's JSON request, passes it to serve, and returns the encoded results.
 func reply[Q any](ctx context.Context, body []byte, serve func(context.Context, Q) ([]eraseResult, error)) ([]byte, error) {
 	var q Q
 	if err := json.Unmarshal(body, &q); err != nil {
@@ -368,6 +371,7 @@ func fanOut[Q any](ctx context.Context, s *Erasures, method string, q Q, serve f
 	return all, nil
 }
 
+// erasureMessage converts an erasure to its API message. state and holders come from its receipt, if one was computed.
 func erasureMessage(f *eraseResult, state string, holders []Holder) *gestav1.Erasure {
 	m := &gestav1.Erasure{
 		Topic: f.Topic, Key: f.Key, EventId: f.Event, State: state, Events: f.Events, Since: timeMessage(f.Since),
@@ -401,6 +405,7 @@ const (
 	StateErased    = "erased"
 )
 
+// timeMessage converts t to a timestamp, or to nil if t is zero.
 func timeMessage(t time.Time) *timestamppb.Timestamp {
 	if t.IsZero() {
 		return nil

@@ -33,6 +33,7 @@ func (r *Retention) Forecast(ctx context.Context, topic string, keep *resource.K
 	return all, nil
 }
 
+// forecast plans a trim of the shard as if the topic had the given policy, without deleting anything.
 func (w *Worker) forecast(ctx context.Context, topic string, rule Rule) (Forecast, error) {
 	if !rule.limited() {
 		return Forecast{Shard: w.Number}, nil // the policy trims nothing

@@ -24,6 +24,7 @@ type job struct {
 	failed string // the error of the previous round
 }
 
+// newJobs creates the jobs of a worker, in execution order.
 func begin(w *Worker) (all []*job) {
 	for _, j := range jobs {
 		all = append(all, &job{name: j.name, run: j.begin(w)})

@@ -38,7 +38,7 @@ type logState struct {
 	// segments lists the log's segments, oldest first. The last one is open and is never trimmed.
 	segments []segmentInfo
 	portions []shard.Portion // for the same segments
-	window   event.Settings
+	window   event.Settings  // defines the deduplication window
 }
 
 // Reasons why no more of a topic's segments can be deleted.
@@ -143,7 +143,7 @@ type trimPlan struct {
 	// segments is the number of segments to delete. expired is the number that would be deleted if no reader and no
 	// topic without a policy blocked them.
 	segments, expired int
-	holders           []Keeper
+	holders           []Keeper          // the topics and readers that block the deletion of expired segments
 	reasons           map[string]string // by topic, the reason why no more is deleted
 	forever           bool              // set if some topic keeps all events
 }

@@ -151,6 +151,7 @@ type clusterState struct {
 	readers  []Reader
 }
 
+// collectClusterState collects the inputs to the receipts of the given erasures.
 func (s *Erasures) collectClusterState(ctx context.Context, all []eraseResult) *clusterState {
 	shards := map[uint32]bool{}
 	for i := range all {

@@ -68,7 +68,7 @@ const refreshWait = 5 * time.Second
 // Worker is the state shared by the jobs of one shard during one term.
 type Worker struct {
 	Options
-	Number uint32
+	Number uint32 // the shard number
 	// Log reads and writes as the term's leader. Shard removes events.
 	Log    Log
 	Shard  *shard.Shard

@@ -26,7 +26,8 @@ type Rule struct {
 	// it too. A nil Before keeps everything.
 	From   time.Time
 	Before *Rule
-	// ForcedAt is when an operator last requested immediate deletion, which overrides any doubt about the clock.
+	// ForcedAt is when an operator last requested immediate deletion, which also confirms the clock after an earlier
+	// jump.
 	ForcedAt time.Time
 }
 
@@ -53,6 +54,7 @@ func RuleOf(r *resource.Resource, shards int) *Rule {
 	return rule
 }
 
+// ruleOf converts a topic's keep setting to a Rule. Size and count limits are divided evenly among the shards.
 func ruleOf(k *resource.Keep, shards int) *Rule {
 	n := int64(max(shards, 1))
 	part := func(of int64) int64 { return (of + n - 1) / n }
@@ -64,8 +66,8 @@ func ruleOf(k *resource.Keep, shards int) *Rule {
 // compacts reports whether the policy deletes events that newer events or snapshots supersede.
 func (r *Rule) compacts() bool { return r.Newest || r.State != State{} }
 
-// effectiveCompaction returns the compaction policy in effect at a given time. During the grace period, it deletes only
-// events that the previous policy also deleted.
+// effectiveCompaction returns the compaction policy in effect at a given time, or false if there is none. During the
+// grace period, it deletes only events that the previous policy also deleted.
 func (r *Rule) effectiveCompaction(now time.Time) (is Rule, some bool) {
 	is = *r
 	if before := r.Before; now.Before(r.From) {

@@ -60,6 +60,7 @@ func (r *Retention) setCompactionStatus(shard uint32, n compactionStatus) {
 	r.compaction[shard] = n
 }
 
+// forget discards the status of a shard that this node no longer leads.
 func (r *Retention) forget(shard uint32) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

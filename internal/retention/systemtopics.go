@@ -10,7 +10,7 @@ import (
 // System topics are always compacted, regardless of any policy. A cursor stream keeps its last full snapshot and the
 // changes since then. Every other system stream keeps only its newest event.
 
-// systemRule is the policy of the system topics. systemReplacing is a sentinel that defers the choice to systemStreams.
+// systemRule is the policy of the system topics. systemMode is a sentinel that defers the choice to systemStreams.
 var (
 	systemRule      = Rule{Newest: true}
 	systemReplacing shard.CompactionMode

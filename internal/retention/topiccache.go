@@ -9,10 +9,10 @@ const maxCachedTopics = 1 << 20
 // topicCache caches the topics of each segment. A shard can have many thousands of segments, and every round examines
 // all of them.
 type topicCache struct {
-	by    map[uint64]segmentTopics
-	names map[string]string // interned topic names
-	sum   int
-	first uint64
+	by    map[uint64]segmentTopics // by segment
+	names map[string]string        // interned topic names
+	sum   int                      // number of cached entries; see maxCachedTopics
+	first uint64                   // the first segment of the log
 }
 
 // segmentTopics lists the topics in one generation of a segment.
@@ -21,6 +21,7 @@ type segmentTopics struct {
 	topics     []topicCount
 }
 
+// topicCount is the number of a topic's events in a segment.
 type topicCount struct {
 	name   string
 	events uint64
@@ -44,6 +45,7 @@ func (w *Worker) topicsIn(e *shard.Portion, f func(topic string, events uint64))
 	return nil
 }
 
+// name returns the interned name of a topic.
 func (o *topicCache) name(topic []byte) string {
 	name, known := o.names[string(topic)]
 	if !known {
@@ -56,6 +58,7 @@ func (o *topicCache) name(topic []byte) string {
 	return name
 }
 
+// remember caches the topics of a segment if there is room.
 func (o *topicCache) remember(segment uint64, all segmentTopics) {
 	o.forget(segment)
 	if size := len(all.topics) + 1; o.sum+size <= maxCachedTopics {
@@ -66,6 +69,7 @@ func (o *topicCache) remember(segment uint64, all segmentTopics) {
 	}
 }
 
+// forget evicts a segment.
 func (o *topicCache) forget(segment uint64) {
 	if was, known := o.by[segment]; known {
 		delete(o.by, segment)

@@ -20,13 +20,14 @@ type trimmer struct {
 	last     uint64 // the last offset in the previous round
 }
 
-// cachedWeight is the cached event count and size of a topic in one segment.
+// cachedUsage is the cached event count and size of a topic in one segment.
 type cachedWeight struct {
 	shard.TopicSize
-	generation, hides uint64
-	whole             bool
+	generation, hides uint64 // the segment's Generation and Hides when it was measured
+	whole             bool   // the segment is sealed and has been measured to its end
 }
 
+// newTrimJob returns the job that deletes whole segments from the start of the log.
 func newTrimJob(w *Worker) func(context.Context) error {
 	f := &trimmer{Worker: w, weights: map[string]map[uint64]*cachedWeight{}}
 	return f.round
@@ -46,6 +47,8 @@ const (
 	minRollEvents = 1000
 )
 
+// round trims the segments that may be deleted or, if that is not worthwhile, considers sealing the open segment. It
+// also updates the shard's status.
 func (f *trimmer) round(ctx context.Context) error {
 	limited, replaces := false, false
 	for _, r := range f.Rules {
@@ -63,7 +66,7 @@ func (f *trimmer) round(ctx context.Context) error {
 		return err
 	}
 	c := p.plan(nil)
-	// The status also reports who blocks deletion, and how many bytes.
+	// The status also reports which readers block deletion, and how many bytes.
 	if f.worthTrimming(p, c.segments) || limited && c.segments > 0 {
 		held, err := f.findBlockers(ctx, p, c.segments)
 		if err != nil {
@@ -237,16 +240,18 @@ func (f *trimmer) bytesOf(ctx context.Context, topic string, s *segmentInfo) (in
 	return int64(float64(s.Bytes) * float64(has.Bytes) / float64(max(all, 1))), nil
 }
 
-// weightOf returns the event count and size of a topic in a segment, reusing earlier results.
+// usageOf returns the event count and size of a topic in a segment, reusing earlier results.
 func (f *trimmer) weightOf(ctx context.Context, topic string, s *segmentInfo) (*cachedWeight, error) {
 	return f.countUpTo(ctx, topic, s, math.MaxUint64)
 }
 
-// weightOfFirst is like weightOf, but stops at the topic's first events.
+// usageOfFirst is like usageOf, but stops at the topic's first events. It suffices to learn whether the topic has any.
 func (f *trimmer) weightOfFirst(ctx context.Context, topic string, s *segmentInfo) (*cachedWeight, error) {
 	return f.countUpTo(ctx, topic, s, 1)
 }
 
+// countUpTo measures a topic in a segment until it has counted at least limit events or reached the end. It continues
+// from the cached result.
 func (f *trimmer) countUpTo(ctx context.Context, topic string, s *segmentInfo, limit uint64) (*cachedWeight, error) {
 	by := f.weights[topic]
 	if by == nil {
@@ -313,6 +318,7 @@ func (f *trimmer) trim(ctx context.Context, p *logState, n int) error {
 }
 
 // roll seals the open segment if that is needed for its events to expire on time. A quiet topic would never fill it.
+// forever is set if some topic on the shard keeps all events.
 func (f *trimmer) roll(ctx context.Context, p *logState, forever bool) error {
 	open := &p.segments[len(p.segments)-1]
 	if open.Sealed || open.others > 0 || forever {

@@ -42,7 +42,8 @@ type Held struct {
 }
 
 // nextHeld is called when the hold on a parked event has expired. It returns the first event of the same stream in a
-// segment whose hold has not expired.
+// segment whose hold has not expired, or false if there is none. expired reports whether the hold on an event with the
+// given recorded time has expired.
 func (w *Worker) nextHeld(h Held, portions []shard.Portion, over func(recorded int64) bool) (next Held, some bool, err error) {
 	i := slices.IndexFunc(portions, func(e shard.Portion) bool { return e.LastOffset > h.Offset && e.Ends > 0 && !over(e.Ends) })
 	if i < 0 || h.Alone {
@@ -100,8 +101,8 @@ func (f *trimmer) findBlockers(ctx context.Context, p *logState, n int) (all []b
 	return all, nil
 }
 
-// findFirstNeeded finds the oldest event that a reader needs and whose hold has not expired. A segment is held as long
-// as its newest event is.
+// findFirstNeeded finds the oldest event in the first n segments that a reader needs and whose hold has not expired,
+// and stores it in r. A segment is held as long as its newest event is.
 func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
 	over := func(recorded int64) bool { return p.safeNow.Sub(r.Waiting.holdStart(recorded)) >= r.Hold }
 	take := func(offset uint64, recorded, last int64) {

@@ -28,7 +28,7 @@ type workerSupervisor struct {
 
 	mu      sync.Mutex
 	workers []*worker
-	terms   map[uint32]*term
+	terms   map[uint32]*term // by shard
 	closed  bool
 }
 
@@ -41,7 +41,7 @@ type worker struct {
 // term is one term in which this node leads a shard.
 type term struct {
 	shard   uint32
-	number  uint64
+	number  uint64 // the Raft term
 	replica Replica
 
 	ctx     context.Context
@@ -58,6 +58,7 @@ type run struct {
 	done   chan struct{}
 }
 
+// ended reports whether the worker has returned.
 func (r *run) ended() bool {
 	select {
 	case <-r.done:
@@ -143,6 +144,7 @@ func (r *Router) Drain(ctx context.Context) {
 	}
 }
 
+// close cancels all workers, prevents new ones from starting, and returns the runs to wait for.
 func (l *workerSupervisor) close() (runs []*run) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -230,6 +232,7 @@ func (t *term) fence() {
 	}
 }
 
+// busy reports whether any worker of the term has not returned yet.
 func (t *term) busy() bool {
 	return slices.ContainsFunc(t.runs, func(r *run) bool { return !r.ended() })
 }

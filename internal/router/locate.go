@@ -30,12 +30,15 @@ func (r *Router) Locate(commit *event.Commit) (shard uint32, known bool, err err
 	return shard, true, nil
 }
 
+// errNoKey returns the error for an append without a key to a partitioned topic. stream is its index in the commit.
 func errNoKey(t *Topic, stream int) error {
 	return errs.New(errs.Invalid,
 		"topic %s has %d partitions, so events require a key; set a key, or use a single-partition topic", t.Name, len(t.Partitions)).
 		With("field", streamField(stream, "key")).With("topic", t.Name)
 }
 
+// errShards returns the error for a commit whose first stream is in shard first, while the stream with index other is
+// in shard second.
 func errShards(commit *event.Commit, other int, first, second uint32) error {
 	a, b := &commit.Streams[0], &commit.Streams[other]
 	return errs.New(errs.Invalid,
@@ -44,8 +47,10 @@ func errShards(commit *event.Commit, other int, first, second uint32) error {
 		With("field", streamField(other, "stream")).With("shards", text(first)+","+text(second))
 }
 
+// streamField returns the path of a field in the append with index i.
 func streamField(i int, name string) string { return "appends[" + strconv.Itoa(i) + "]." + name }
 
+// formatShard formats a shard number.
 func text(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
 
 // ShardOf returns a stream's shard according to this node's metadata. It returns FirstShard if the topic does not
@@ -83,8 +88,8 @@ func (r *Router) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, e
 	return s.Load(ctx, spec)
 }
 
-// Lookup looks up stream heads and command outcomes in one shard. The results include every write acknowledged before the
-// call.
+// Lookup looks up stream heads and command outcomes in one shard. The results include every write acknowledged before
+// the call.
 func (r *Router) Lookup(ctx context.Context, shard uint32, looks []*event.Lookup) error {
 	s, err := r.Shard(shard)
 	if err != nil {
@@ -106,9 +111,10 @@ func (r *Router) Command(topic, key, id []byte) (o event.Outcome, digest [32]byt
 type Batch struct {
 	r        *Router
 	capacity int
-	by       []shardBatch
+	by       []shardBatch // one element per shard that has had a call
 }
 
+// shardBatch holds the calls of a Batch for one shard.
 type shardBatch struct {
 	shard *Shard
 	calls []*event.Call

@@ -27,12 +27,12 @@ type multiReader struct {
 	tasks   sync.WaitGroup
 	results chan *shardReader // shards with a new result; never full
 
-	begun  bool
+	begun  bool           // every shard has reported its starting position
 	ready  []*shardReader // shards with a batch, in arrival order
 	taken  *shardReader   // the shard whose batch the caller holds
 	left   uint64         // events remaining until the limit
-	over   bool
-	others position.List
+	over   bool           // the read has ended
+	others position.List  // buffer for otherPositions
 }
 
 // shardReader is the read of one shard.
@@ -46,8 +46,8 @@ type shardReader struct {
 	err   error
 
 	at       position.Position // the position returned to the caller so far
-	live     bool
-	done     bool
+	live     bool              // the shard has caught up
+	done     bool              // the shard has no more batches
 	pending  bool              // batch has content that was not returned yet
 	recorded int64             // recorded time of the batch's first event
 	reached  position.Position // the position at the end of the batch
@@ -143,6 +143,7 @@ func (p *shardReader) findStart(ctx context.Context) {
 	}
 }
 
+// viewEvent returns a view of an encoded gesta.v1.RecordedEvent.
 func viewEvent(recorded []byte) (v eventwire.View, err error) {
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil {
 		return v, errs.New(errs.Corrupt, "cannot decode stored event: %w", err)

@@ -100,6 +100,7 @@ func checkSameShards(spec *event.ReadSpec, t *Topic) error {
 		formatShards(place), t.Name, joinNumbers(t.Partitions)).With("field", "from").With("topic", t.Name)
 }
 
+// formatShards describes the shards of a position, as in "shard 1" or "shards 1 and 2".
 func formatShards(place position.List) string {
 	list := make([]uint32, len(place))
 	for i, p := range place {

@@ -116,6 +116,7 @@ func (r *Router) Shard(number uint32) (*Shard, error) {
 	return s.(*Shard), nil
 }
 
+// errNoShard returns the error for a shard that is not among the existing ones in have.
 func errNoShard(number uint32, have []uint32) error {
 	if len(have) == 1 {
 		return errs.New(errs.NotFound, "shard %d not found; the only shard is %d", number, have[0]).With("field", "shard")

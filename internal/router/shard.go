@@ -59,6 +59,7 @@ func (s *Shard) log() (event.Log, error) {
 	return nil, s.errNotHere()
 }
 
+// errNoLocalReplica returns the error for a shard without a usable local replica when other nodes cannot be reached.
 func (s *Shard) errNotHere() error {
 	return errs.New(errs.NoLeader, "shard %d has no replica on this node; retry, or use another node", s.number)
 }

@@ -28,23 +28,23 @@ const (
 // the shard answers a duplicate with the original outcome.
 type queue struct {
 	mu        sync.Mutex
-	sequence  uint64
-	sent      int   // calls in flight
-	bytes     int64 // size of all incomplete calls, in flight or parked
-	parked    []*forwardedCall
-	scheduled bool // a timer will resend the parked calls
-	retries   int  // resends in progress; one may start before another has returned
-	retried   sync.Cond
-	target    uint64 // the remote node that has our calls, or 0
-	watching  bool   // a timer will recall them if the leader changes
+	sequence  uint64           // number of the latest call, which orders the parked calls
+	sent      int              // calls in flight
+	bytes     int64            // size of all incomplete calls, in flight or parked
+	parked    []*forwardedCall // calls that wait to be sent again
+	scheduled bool             // a timer will resend the parked calls
+	retries   int              // resends in progress; one may start before another has returned
+	retried   sync.Cond        // signaled when a resend has finished
+	target    uint64           // the remote node that has our calls, or 0
+	watching  bool             // a timer will recall them if the leader changes
 }
 
 // forwardedCall wraps a call on its way to the leader.
 type forwardedCall struct {
 	shard        *Shard
 	call         *event.Call
-	done         func(*event.Call)
-	user         any
+	done         func(*event.Call) // the call's original Done
+	user         any               // the call's original User
 	sequence     uint64
 	maybeWritten bool // an earlier attempt may have been written
 }
@@ -85,7 +85,7 @@ func (s *Shard) Submit(calls []*event.Call) {
 }
 
 // admit limits the bytes queued on this node, since the leader's own limit does not apply while there is no leader. It
-// rejects the first call that does not fit and all later ones, so that none overtakes it. The caller must hold the
+// rejects the first call that does not fit and all later ones, which preserves their order. The caller must hold the
 // queue's lock.
 func (s *Shard) admit(calls []*event.Call) (taken, refused []*event.Call) {
 	for i, c := range calls {
@@ -97,6 +97,7 @@ func (s *Shard) admit(calls []*event.Call) (taken, refused []*event.Call) {
 	return calls, nil
 }
 
+// refuse fails the calls that admit rejected with errs.Busy.
 func (s *Shard) refuse(calls []*event.Call) {
 	const why = "%d MiB of appends are queued on this node for the leader of shard %d; nothing was written; retry later"
 	for _, c := range calls {
@@ -125,6 +126,7 @@ func (s *Shard) send(calls []*event.Call) {
 	s.r.o.Transport.Submit(leader, s.number, calls)
 }
 
+// failNoLeader fails calls with errs.NoLeader. why is a format with one verb, for the shard number.
 func (s *Shard) failNoLeader(calls []*event.Call, why string) {
 	for _, c := range calls {
 		c.Err = errs.New(errs.NoLeader, why, s.number)
@@ -195,6 +197,7 @@ func onCallDone(c *event.Call) {
 	}
 }
 
+// isExpired reports whether the call's deadline has passed.
 func (s *Shard) isExpired(c *event.Call) bool {
 	return !c.Deadline.IsZero() && !s.r.o.Clock.Now().Before(c.Deadline)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // sourceOf returns the source that a resource defines. A Kafka-backed topic has an implicit source with the topic's
-// name. For other topics, the result is nil.
+// name, and its Kafka settings are returned too. For other topics, the result is nil.
 func sourceOf(r *resource.Resource) (*resource.Source, *resource.KafkaTopic, error) {
 	if r.Kind == resource.KindSource {
 		s, err := r.Source()
@@ -62,6 +62,7 @@ func (w *worker) join(ctx context.Context, c *event.Commit) error {
 	return nil
 }
 
+// loadNotes attaches the decision data that earlier terms stored in the log to the streams of c that have none.
 func (w *worker) loadNotes(ctx context.Context, c *event.Commit) error {
 	for i := 1; i < len(c.Streams); i++ {
 		s := &c.Streams[i]

@@ -41,6 +41,8 @@ type builder struct {
 	ids      uint64
 }
 
+// newBuilder returns a builder for the checkpoint stream with the given key. writerID makes its generated event IDs
+// unique.
 func newBuilder(key, source, fallbackTopic string, lim *limits.Limits, writerID string) *builder {
 	b := &builder{key: key, source: source, fallbackTopic: fallbackTopic, lim: *lim, prefix: writerID + "-"}
 	b.lim.CommitStreams = b.lim.CommitEvents // a transaction may change any number of rows
@@ -55,6 +57,7 @@ func (b *builder) forBackedTopic() {
 	b.lim.MetadataBytes += 64 << 10
 }
 
+// newID returns a new event ID.
 func (b *builder) newID() string {
 	b.ids++
 	return b.prefix + strconv.FormatUint(b.ids, 36)
@@ -105,6 +108,7 @@ func (b *builder) addErasures(w *Write, events, c *event.Commit) *event.Commit {
 	return c
 }
 
+// stream identifies a stream.
 type stream struct{ topic, key string }
 
 // eventCommit returns a commit that contains only the given events, grouped by stream and in their original order.
@@ -122,6 +126,8 @@ func (b *builder) eventCommit(all []Event, renamed bool) (*event.Commit, error) 
 	return event.New(&event.CommitSpec{NewLife: true, Streams: r.streams}, &b.lim, b.newID)
 }
 
+// event converts a connector's event and fills in the defaults. If renamed is set, it replaces the ID with a generated
+// one.
 func (b *builder) event(e *Event, renamed bool) event.Event {
 	made := event.Event{
 		ID: e.ID, Source: cmp.Or(e.Source, b.source), Type: e.Type, SchemaVersion: e.SchemaVersion, ContentType: e.ContentType, Data: e.Data, Time: e.Time,
@@ -158,6 +164,7 @@ func (b *builder) replaceInvalid(w *Write) []Event {
 // maxRefusedText limits the length of each field that a placeholder copies from the refused event.
 const maxRefusedText = 200
 
+// placeholder returns the Refused event that replaces e and records why it could not be written.
 func (b *builder) placeholder(e *Event, why error) Event {
 	r := refusal{
 		Topic: truncate(e.Topic, maxRefusedText), Key: truncate(e.Key, maxRefusedText), Type: truncate(e.Type, maxRefusedText), ID: truncate(e.ID, maxRefusedText), Bytes: len(e.Data),

@@ -60,6 +60,7 @@ func (w *worker) read(ctx context.Context, feed Feed) {
 	}
 }
 
+// size estimates the memory that the batch uses.
 func (b *Batch) size() int {
 	return batchBytes + len(b.Patch) + sizeOf(b.Events)
 }
@@ -67,6 +68,7 @@ func (b *Batch) size() int {
 // eventBytes estimates the memory that an event and its share of a commit use, excluding the payload and key.
 const eventBytes = 768
 
+// sizeOf estimates the memory that the events use.
 func sizeOf(events []Event) int {
 	n := len(events) * eventBytes
 	for i := range events {
@@ -108,6 +110,7 @@ func (w *worker) closeLateFeed() {
 	w.disconnect()
 }
 
+// publishFeed makes the open feed, or nil, visible to status reports and drain.
 func (w *worker) publishFeed(f Feed) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

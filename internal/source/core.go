@@ -19,20 +19,20 @@ type Core struct {
 	settings Settings
 	writerID string
 
-	known, loading bool // whether the stored checkpoint has been loaded, or is being loaded
-	revision       uint64
-	changes        int // number of patches since the last full checkpoint
+	known, loading bool   // whether the stored checkpoint has been loaded, or is being loaded
+	revision       uint64 // revision of the checkpoint stream once all queued writes are committed
+	changes        int    // number of patches since the last full checkpoint
 
 	// at is the checkpoint including every received batch. If it has changes that are not yet part of a write, written
 	// is the checkpoint without them; otherwise written is nil.
 	at, written document
 	moved       bool // the unwritten changes include batches without events
 
-	writes     []*Write // writes not yet known to be committed, in order
-	sent       int      // number of writes that have been returned by Next
-	bytes      int
-	mustReload bool // a write failed, so the checkpoint must be reloaded
-	retry      time.Time
+	writes     []*Write      // writes not yet known to be committed, in order
+	sent       int           // number of writes that have been returned by Next
+	bytes      int           // total size of writes
+	mustReload bool          // a write failed, so the checkpoint must be reloaded
+	retry      time.Time     // earliest time to load the checkpoint again
 	logBackoff time.Duration // current backoff for log errors
 	logErr     error         // why the log rejects writes, or nil
 
@@ -40,13 +40,13 @@ type Core struct {
 	mustClose bool     // the feed must be closed
 	committed []*Write // committed writes not yet reported to the observer
 	number    uint64   // number of the feed's latest committed batch
-	confirmed uint64
+	confirmed uint64   // number of the latest batch that was confirmed to the feed
 
-	reopenAt    time.Time // earliest time to reopen the feed
-	wait        time.Duration
-	upstreamErr error // current upstream error, or nil
-	lastErr     error // most recent upstream error, kept after recovery
-	lastAt      time.Time
+	reopenAt    time.Time     // earliest time to reopen the feed
+	wait        time.Duration // current backoff for upstream errors
+	upstreamErr error         // current upstream error, or nil
+	lastErr     error         // most recent upstream error, kept after recovery
+	lastAt      time.Time     // when lastErr occurred
 	resume      resumeRequest
 }
 
@@ -58,6 +58,7 @@ type Settings struct {
 	Observed bool
 }
 
+// feedState is the lifecycle state of a Core's feed.
 type feedState uint8
 
 const (
@@ -84,10 +85,10 @@ type Write struct {
 	Marks   []Mark
 	Outcome event.Outcome
 
-	number        uint64
+	number        uint64 // the batch number, or 0 if the write has no batch
 	size          int
 	settled, done bool // whether the append has returned, and whether it is committed
-	resumes       bool
+	resumes       bool // the write stores a resume patch
 }
 
 // Actions lists the operations that the caller of Next must perform.
@@ -174,6 +175,7 @@ func (c *Core) reopen(now time.Time, do *Actions) (wake time.Time) {
 	return wake
 }
 
+// inFlight reports whether any submitted write has not returned yet.
 func (c *Core) inFlight() bool {
 	for _, w := range c.writes[:c.sent] {
 		if !w.settled {
@@ -224,7 +226,7 @@ func (c *Core) adopt(stored document) {
 	}
 }
 
-// discardUnwritten drops the checkpoint changes that were never written, which gives the state of a newly started
+// discardUnwritten drops the checkpoint changes that were never written, which restores the state of a newly started
 // worker.
 func (c *Core) discardUnwritten() {
 	if c.written != nil {
@@ -246,7 +248,7 @@ func (c *Core) Wrote(now time.Time, w *Write, err error) {
 
 // backOff records a log error and delays the next attempt.
 func (c *Core) backOff(now time.Time, err error) {
-	// writes after a failed one always conflict, so keep the first cause
+	// Writes after a failed one always conflict, so keep the first cause.
 	if c.logErr == nil || errs.CodeOf(err) != errs.Conflict {
 		c.logErr = err
 	}
@@ -277,6 +279,7 @@ func (w *Write) amend(err error) bool {
 	return true
 }
 
+// withoutConditional returns the events except those for the given stream that expect a revision.
 func without(all []Event, topic, key string) (left []Event) {
 	for i := range all {
 		if e := &all[i]; e.Revision == 0 || e.Topic != topic || e.Key != key {
@@ -309,6 +312,7 @@ func (c *Core) TakeCommitted() (all []*Write) {
 	return all
 }
 
+// dropWrites discards the write queue.
 func (c *Core) dropWrites() { c.writes, c.sent, c.bytes = nil, 0, 0 }
 
 // Opened reports the result of opening a feed.

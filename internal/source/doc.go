@@ -6,6 +6,22 @@
 // I/O or a clock, which the simulator can drive. [Sources] starts and stops the workers through package supervisor,
 // and [Server] implements the management API. Start reading at connector.go, then core.go and worker.go.
 //
+// # Terms
+//
+//   - The upstream system is the database, Kafka topic or set of Gesta topics that a source reads. A derived topic is
+//     computed from other topics of this cluster.
+//   - A [Feed] is an open connection to the upstream system. A [Batch] is the part of its changes that becomes one
+//     commit.
+//   - A checkpoint ([Cursor]) is a JSON object that records how far the source has read. A patch is a JSON merge patch
+//     that updates it.
+//   - A snapshot is a read of the existing upstream rows. A [Gap] means that the upstream system cannot resume from the
+//     checkpoint, and a resync repairs it with a new snapshot.
+//   - To drain a source is to wait until all changes made upstream so far are committed.
+//   - A placeholder is the [Refused] event that replaces an invalid one.
+//   - A Kafka-backed topic has an implicit source that reads its appends back from Kafka. An [Observer] completes those
+//     appends. A note holds the command ID, reply and snapshot of an entity's event until the event is read back.
+//   - The results named parts count the workers of a source that a call has reached. A source has one worker per shard.
+//
 // # Guarantees
 //
 //   - A source's checkpoint is written in the same commit as the ingested events. A crash neither duplicates nor

@@ -42,6 +42,7 @@ func (d document) apply(patch []byte) error {
 	return nil
 }
 
+// clone returns a deep copy.
 func (d document) clone() document {
 	c := maps.Clone(d)
 	for name, value := range c {

@@ -32,7 +32,7 @@ func load(ctx context.Context, log streamReader, key string) (s storedCheckpoint
 	s.at = document{}
 	for more := true; more; {
 		l, err := log.Load(ctx, spec)
-		// a full checkpoint was written in the meantime; start over
+		// A full checkpoint was written in the meantime; start over.
 		if errs.CodeOf(err) == errs.Trimmed && spec.After > 0 {
 			s, spec.After = storedCheckpoint{at: document{}}, 0
 			continue

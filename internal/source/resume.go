@@ -17,6 +17,7 @@ type coreState struct {
 	Resyncs []time.Time `json:"resyncs,omitempty"`
 }
 
+// coreState decodes the checkpoint member that belongs to the core.
 func (d document) coreState() (o coreState) {
 	if inner, is := d[coreMember].(document); is {
 		_ = json.Unmarshal(inner.encode(), &o)
@@ -24,6 +25,7 @@ func (d document) coreState() (o coreState) {
 	return o
 }
 
+// writer returns the ID of the worker that wrote the checkpoint last.
 func (d document) writer() string { return d.coreState().Writer }
 
 // connectorState returns the members that belong to the Connector. It is empty if there is no checkpoint yet.
@@ -57,6 +59,7 @@ type resumeRequest struct {
 
 func (r *resumeRequest) pending() bool { return r.how != "" }
 
+// patch returns the merge patch for the request, including the times of recent automatic resyncs.
 func (r *resumeRequest) patch() []byte {
 	d := document{}
 	_ = d.apply([]byte(r.how))
@@ -67,6 +70,7 @@ func (r *resumeRequest) patch() []byte {
 	return d.encode()
 }
 
+// written records that the pending request is committed.
 func (r *resumeRequest) written() { r.how, r.resyncs, r.done = "", nil, r.requested }
 
 // Resume queues a resume patch such as Resync or Accept. Pass the ticket to Resumed to learn when it is committed.

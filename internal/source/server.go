@@ -192,6 +192,8 @@ func (s *Server) ListSources(ctx context.Context, q *gestav1.ListSourcesRequest)
 	return list, nil
 }
 
+// addMissing adds to list a status for each shard of the named source, or of all sources if name is empty, that no node
+// reported.
 func (s *Server) addMissing(name string, list *gestav1.ListSourcesResponse) {
 	there := map[string][]uint32{}
 	for _, one := range list.GetSources() {

@@ -72,9 +72,9 @@ type sourceKey struct {
 // source is the parsed definition of a source.
 type source struct {
 	name, id string
-	change   uint64
+	change   uint64 // the resource version of the definition
 	paused   bool
-	from     string
+	from     string // see Environment.From
 	scopes   []resource.Scope
 	spread   bool // the topic may span several shards, with a worker on each
 	spec     *resource.Source
@@ -225,6 +225,7 @@ func (m *Sources) runWorker(ctx context.Context, r *running, logger *slog.Logger
 	return nil
 }
 
+// cluster returns the cluster ID, or "" if it is unknown.
 func (m *Sources) cluster() string {
 	if m.o.Cluster == nil {
 		return ""
@@ -251,6 +252,7 @@ func (m *Sources) open(s *source, shard uint32, log Log) (Connector, error) {
 // CursorSuffix ends the key of every source checkpoint stream. The keys of subscription checkpoints end with a number.
 const CursorSuffix = "/source"
 
+// cursorKey returns the key of the checkpoint stream for a source ID.
 func cursorKey(id string) string { return id + CursorSuffix }
 
 func settingsOf(s *resource.Source) Settings {

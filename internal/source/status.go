@@ -32,6 +32,7 @@ type coreStatus struct {
 	resyncs             int // automatic resyncs in roughly the last day
 }
 
+// status returns a copy of the state that status reports need.
 func (c *Core) status() coreStatus {
 	s := coreStatus{open: c.feed == feedOpen, upstreamErr: c.upstreamErr, logErr: c.logErr, lastErr: c.lastErr, lastAt: c.lastAt}
 	if c.upstreamErr != nil {
@@ -69,6 +70,8 @@ func (s *coreStatus) state(name string) (state, reason string) {
 	return Running, ""
 }
 
+// remedy returns the sentences to append to a gap's message that explain how to continue, or "" if the message already
+// names a command.
 func (s *coreStatus) remedy(gap *Gap, name string) string {
 	if strings.Contains(gap.Message, "gesta sources") {
 		return ""
@@ -129,6 +132,7 @@ func (m *Sources) Status(name string) []*gestav1.SourceStatus {
 	return all
 }
 
+// status returns the source's status, whether or not it has a worker.
 func (r *running) status() *gestav1.SourceStatus {
 	w, why := r.Worker()
 	s := &gestav1.SourceStatus{State: Starting}

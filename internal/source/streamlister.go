@@ -41,6 +41,7 @@ type streamLister struct {
 	source string
 }
 
+// End implements StreamLister.
 func (w streamLister) End(ctx context.Context) (uint64, error) {
 	_, at, err := w.Head(ctx, []byte(event.Cursors), nil)
 	return at.Offset + 1, err
@@ -49,9 +50,10 @@ func (w streamLister) End(ctx context.Context) (uint64, error) {
 // listPageSize is the number of streams listed per call.
 const listPageSize = 1000
 
+// Streams implements StreamLister.
 func (w streamLister) Streams(ctx context.Context, topic, prefix string, before uint64) iter.Seq2[Stream, error] {
 	return func(yield func(Stream, error) bool) {
-		// a read barrier, so that all acknowledged writes are visible
+		// Head serves as a read barrier, so that all acknowledged writes are visible.
 		_, _, err := w.Head(ctx, []byte(topic), []byte(prefix))
 		var after []byte
 		for begun, more := false, err == nil; more; begun = true {

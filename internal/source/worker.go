@@ -18,9 +18,9 @@ type worker struct {
 	build     *builder
 	// ensureTopic creates a topic on the source's shard, or returns an error if the source cannot write to it.
 	ensureTopic func(ctx context.Context, topic string) error
-	ensured     map[string]bool
-	observer    Observer // nil unless the topic is Kafka-backed
-	hasNotes    *bool    // whether earlier terms stored decision notes; nil until looked up
+	ensured     map[string]bool // topics for which ensureTopic has succeeded
+	observer    Observer        // nil unless the topic is Kafka-backed
+	hasNotes    *bool           // whether earlier terms stored decision notes; nil until looked up
 	logger      *slog.Logger
 
 	supervised context.Context // set by run; identifies the source to errs.Contain and errs.Escalate
@@ -29,7 +29,7 @@ type worker struct {
 	group   sync.WaitGroup
 	feed    *connection // nil if no feed is open
 
-	awaited []condition
+	awaited []condition // conditions that callers of await are waiting for
 	ended   chan struct{}
 
 	mu         sync.Mutex
@@ -48,11 +48,11 @@ type stats struct {
 // mailbox carries batches, append results and callbacks from other goroutines to the worker's loop.
 type mailbox struct {
 	mu      sync.Mutex
-	got     []Batch
-	wrote   []*event.Call
+	got     []Batch       // batches from the feed
+	wrote   []*event.Call // completed appends
 	calls   []func()
 	wake    chan struct{}
-	reading sync.Cond
+	reading sync.Cond // signaled when the feed may read again
 	// budget is the number of bytes that the feed may read before the loop's next step.
 	budget int
 }
@@ -73,6 +73,7 @@ func newWorker(connector Connector, log Log, core *Core, build *builder, logger 
 	return w
 }
 
+// put runs update under the mailbox's lock and wakes the worker's loop.
 func (m *mailbox) put(update func()) {
 	m.mu.Lock()
 	update()
@@ -83,6 +84,7 @@ func (m *mailbox) put(update func()) {
 	}
 }
 
+// post queues f to run on the worker's loop.
 func (w *worker) post(f func()) {
 	w.mailbox.put(func() { w.mailbox.calls = append(w.mailbox.calls, f) })
 }
@@ -201,6 +203,7 @@ func (w *worker) allowReads(take bool) {
 	}
 }
 
+// load reads the checkpoint from the log and reports it to the core.
 func (w *worker) load(ctx context.Context) {
 	s, err := load(ctx, w.log, w.build.key)
 	w.post(func() { w.core.Loaded(time.Now(), s, err) })
@@ -226,8 +229,11 @@ func (w *worker) write(ctx context.Context, all []*Write) {
 	}
 }
 
+// errPrecedingFailed fails the writes that follow one that could not be built. It imitates the conflict that the log
+// would report.
 var errPrecedingFailed = errs.New(errs.Conflict, "a preceding commit failed").With("topic", event.Cursors)
 
+// done is the Done callback of the worker's appends. It passes the result to the loop.
 func (w *worker) done(c *event.Call) {
 	w.mailbox.put(func() { w.mailbox.wrote = append(w.mailbox.wrote, c) })
 }
@@ -260,6 +266,7 @@ func (w *worker) prepare(ctx context.Context, one *Write) error {
 	return nil
 }
 
+// recordStats counts a committed write.
 func (w *worker) recordStats(done *Write) {
 	refused := uint64(0)
 	for _, s := range done.Built.(*event.Commit).Streams[1:] {
