@@ -201,5 +201,5 @@ func (s *Server) effect(
 	if e.Was != nil {
 		answer.Differences = differences(d.Kind, e.Was.Version().Spec, d.Spec)
 	}
-	return answer, s.start(ctx, e, item, d, answer)
+	return answer, s.setStart(ctx, e, item, d, answer)
 }

@@ -46,13 +46,13 @@ func (s *Server) migrationNotes(
 	ctx context.Context, name string, was, now *resource.EventSchema, all []*resource.Declaration,
 ) (notes []string, err error) {
 	c, _ := registry.Compile(name, now) // already validated
-	numbers, made := now.Numbers(), false
+	numbers, noted := now.Numbers(), false
 	for i, number := range numbers[1:] {
 		v, _ := now.Version(number)
 		before, known := was.Version(number)
-		again := known && !made && v.Migrate != nil && !reflect.DeepEqual(before.Migrate, v.Migrate)
-		apart := v.Migrate == nil && (!known || before.Migrate != nil)
-		if !again && !apart {
+		changed := known && !noted && v.Migrate != nil && !reflect.DeepEqual(before.Migrate, v.Migrate)
+		missing := v.Migrate == nil && (!known || before.Migrate != nil)
+		if !changed && !missing {
 			continue
 		}
 		old, err := registry.Below(ctx, s.log, c, number)
@@ -60,10 +60,10 @@ func (s *Server) migrationNotes(
 		case err != nil:
 			return nil, err
 		case !old:
-		case apart:
+		case missing:
 			notes = append(notes, s.mixedVersionNotes(now, numbers[i], number, all)...)
 		default:
-			notes, made = append(notes, s.staleDataNotes(now, number, all)...), true
+			notes, noted = append(notes, s.staleDataNotes(now, number, all)...), true
 		}
 	}
 	return notes, nil

@@ -86,9 +86,9 @@ func (s *Server) tryNodes(ctx context.Context, body any, r resource.Resource, by
 	}
 	r.Versions = r.Versions[len(r.Versions)-1:]
 	found := make([]outcome, len(nodes))
-	var asked sync.WaitGroup
+	var wg sync.WaitGroup
 	for i, node := range nodes {
-		asked.Go(func() {
+		wg.Go(func() {
 			if node == s.Self {
 				found[i] = s.tryLocal(ctx, &r, by)
 				return
@@ -96,7 +96,7 @@ func (s *Server) tryNodes(ctx context.Context, body any, r resource.Resource, by
 			found[i] = s.tryRemote(ctx, node, &r)
 		})
 	}
-	asked.Wait()
+	wg.Wait()
 	return groupOutcomes(nodes, found), nil
 }
 

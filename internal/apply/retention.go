@@ -66,7 +66,7 @@ func (r *Removal) notes(k *resource.Keep, when *resource.RetentionState, dry boo
 	default:
 		notes = append(notes, fmt.Sprintf("%s %s permanently deleted immediately", what, verb))
 	}
-	for _, name := range sorted(r.Forever) {
+	for _, name := range sortedKeys(r.Forever) {
 		notes = append(notes, fmt.Sprintf("topic %s has no retention policy, so nothing after its first event can be deleted on %s; put topics that have a retention policy (keep) on a separate shard",
 			name, shardsText(r.Forever[name])))
 	}
@@ -118,7 +118,7 @@ func compactionText(k *resource.Keep, when *resource.RetentionState, verb string
 }
 
 // sortedKeys returns the keys of m in order.
-func sorted(m map[string][]uint32) (names []string) {
+func sortedKeys(m map[string][]uint32) (names []string) {
 	for name := range m {
 		names = append(names, name)
 	}

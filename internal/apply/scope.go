@@ -42,7 +42,7 @@ func readerOf(body any) reader {
 
 // setStart sets the starting positions of a resource that reads the log: for all topics if it is new, and for the added
 // topics if it has changed.
-func (s *Server) start(
+func (s *Server) setStart(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration,
 	answer *gestav1.ResourceEffect,
 ) error {
@@ -50,22 +50,22 @@ func (s *Server) start(
 		item.Paused = s.StartPaused
 	}
 	if now := readerOf(d.Body); e.Action == resource.Created && now != nil {
-		return s.from(ctx, d, now.Reads, &item.From, answer)
+		return s.resolveFrom(ctx, d, now.Reads, &item.From, answer)
 	}
 	if e.Action != resource.Changed {
 		return nil
 	}
 	switch now := d.Body.(type) {
 	case *resource.Subscription:
-		return s.restart(ctx, e, item, d, now, answer)
+		return s.updateSubscriptionStart(ctx, e, item, d, now, answer)
 	case *resource.Source:
-		return s.restartSource(ctx, e, item, d, now, answer)
+		return s.updateSourceStart(ctx, e, item, d, now, answer)
 	}
 	return nil
 }
 
 // updateSourceStart implements setStart for a changed source.
-func (s *Server) restartSource(
+func (s *Server) updateSourceStart(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration, now *resource.Source,
 	answer *gestav1.ResourceEffect,
 ) error {
@@ -81,7 +81,7 @@ func (s *Server) restartSource(
 	case was.Topic != now.Topic:
 		answer.Notes = append(answer.Notes, "the output topic changed, so the source restarts")
 		item.Recreate = true
-		return s.from(ctx, d, now.Events.Reads, &item.From, answer)
+		return s.resolveFrom(ctx, d, now.Events.Reads, &item.From, answer)
 	}
 	if err := s.widen(ctx, e.Was, readerOf(was), item, d, answer); err != nil || item.Recreate {
 		return err
@@ -91,7 +91,7 @@ func (s *Server) restartSource(
 }
 
 // updateSubscriptionStart implements setStart for a changed subscription.
-func (s *Server) restart(
+func (s *Server) updateSubscriptionStart(
 	ctx context.Context, e *resource.Effect, item *resource.Item, d *resource.Declaration, now *resource.Subscription,
 	answer *gestav1.ResourceEffect,
 ) error {
@@ -102,12 +102,12 @@ func (s *Server) restart(
 	if was.To.Kind() != now.To.Kind() {
 		answer.Notes = append(answer.Notes, "the sink type changed, so the subscription restarts")
 		item.Recreate = true
-		return s.from(ctx, d, now.Reads, &item.From, answer)
+		return s.resolveFrom(ctx, d, now.Reads, &item.From, answer)
 	}
 	if was.Lanes != now.Lanes && was.From != now.From {
 		answer.Notes = append(answer.Notes, "the number of lanes changed, so the subscription restarts")
 		item.Recreate = true
-		return s.from(ctx, d, now.Reads, &item.From, answer)
+		return s.resolveFrom(ctx, d, now.Reads, &item.From, answer)
 	}
 	if was.Lanes != now.Lanes {
 		return resource.Problems{d.Problem("lanes", "cannot change to %d from %d, because each lane has its own checkpoint; "+
@@ -153,7 +153,7 @@ func (s *Server) widen(
 	case !slices.ContainsFunc(kept, func(s resource.Scope) bool { return len(s.Topics) > 0 }):
 		answer.Notes = append(answer.Notes, "all input topics changed, so it restarts")
 		item.Recreate = true
-		return s.from(ctx, d, now.Reads, &item.From, answer)
+		return s.resolveFrom(ctx, d, now.Reads, &item.From, answer)
 	case len(kept) == resource.MaxScopes:
 		return resource.Problems{d.Problem("topics", "have already been extended %d times, which is a fixed limit; "+
 			"create the %s under another name, or use a topic pattern such as invoices-*", resource.MaxScopes-1, d.Kind)}.Err()
@@ -161,7 +161,7 @@ func (s *Server) widen(
 	next := resource.Scope{Topics: added}
 	item.Scopes = append(kept, next)
 	isNew := func(topic string) bool { return resource.ScopeOf(item.Scopes, topic) == len(kept) }
-	if err := s.from(ctx, d, isNew, &item.Scopes[len(kept)].From, answer); err != nil {
+	if err := s.resolveFrom(ctx, d, isNew, &item.Scopes[len(kept)].From, answer); err != nil {
 		return err
 	}
 	answer.Notes = append(answer.Notes, fmt.Sprintf("%s: added, starting from %s",
@@ -171,7 +171,7 @@ func (s *Server) widen(
 
 // resolveFrom resolves the starting positions of the topics that reads selects and stores them in *at as a position
 // token. It adds the estimated number of events to deliver to answer.
-func (s *Server) from(
+func (s *Server) resolveFrom(
 	ctx context.Context, d *resource.Declaration, reads func(topic string) bool, at *string,
 	answer *gestav1.ResourceEffect,
 ) (err error) {

@@ -97,14 +97,14 @@ func (s *Server) ListResources(ctx context.Context, q *gestav1.ListResourcesRequ
 	list := &gestav1.ListResourcesResponse{Change: change}
 	for i := range all {
 		if resource.CheckName(all[i].Kind, all[i].Name) == nil { // omit internal resources, which cannot be applied
-			list.Resources = append(list.Resources, message(&all[i]))
+			list.Resources = append(list.Resources, resourceMessage(&all[i]))
 		}
 	}
 	return list, nil
 }
 
 // resourceMessage converts the current version of a resource to its API message, with passwords redacted.
-func message(r *resource.Resource) *gestav1.Resource {
+func resourceMessage(r *resource.Resource) *gestav1.Resource {
 	v := r.Version()
 	return &gestav1.Resource{
 		Kind: r.Kind, Name: r.Name, Change: v.Change, Time: timestamppb.New(v.Time), Actor: v.Actor, Paused: r.Paused,
@@ -142,7 +142,7 @@ func (s *Server) GetResource(ctx context.Context, q *gestav1.GetResourceRequest)
 	if err != nil {
 		return nil, err
 	}
-	return &gestav1.GetResourceResponse{Resource: message(&r)}, nil
+	return &gestav1.GetResourceResponse{Resource: resourceMessage(&r)}, nil
 }
 
 // ListResourceVersions returns the versions of a resource, newest first.

@@ -35,18 +35,18 @@ type trial struct {
 	where           *filter.Expression // nil if all events match
 	filterErrors    exprResult         // events on which the filter fails
 	values          []*exprResult
-	read, want      int
+	read, matched   int // events read, and those that passed the filter
 	scope           filter.Scope
 }
 
 // exprResult holds an expression and its results in a trial.
 type exprResult struct {
 	*filter.Value
-	kind   string // the event type that it applies to; empty means all
-	asked  int
-	absent int // number of events that lack a field that it reads
-	failed int
-	why    string
+	kind      string // the event type that it applies to; empty means all
+	evaluated int    // number of events on which it was evaluated
+	absent    int    // number of events that lack a field that it reads
+	failed    int
+	why       string // describes the first failure
 }
 
 // runTrial tests a subscription's expressions on its most recent events, and returns notes on the results.
@@ -70,7 +70,7 @@ func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *re
 	})
 	misspelled := s.misspelledTypes(ctx, spec, by)
 	for _, shard := range s.log.Shards() {
-		if err := t.shard(ctx, s.log, shard); err != nil && ctx.Err() == nil {
+		if err := t.testShard(ctx, s.log, shard); err != nil && ctx.Err() == nil {
 			return nil, err
 		}
 	}
@@ -154,7 +154,7 @@ func statementOf(field string) string {
 }
 
 // testShard tests the expressions on a shard's newest matching events, until the trial has read trialEvents.
-func (t *trial) shard(ctx context.Context, log Log, shard uint32) error {
+func (t *trial) testShard(ctx context.Context, log Log, shard uint32) error {
 	types := toBytes(t.spec.Types)
 	r, err := log.Read(ctx, event.ReadSpec{
 		Scope: event.ScopeAll, Shard: shard, From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents,
@@ -173,7 +173,7 @@ func (t *trial) shard(ctx context.Context, log Log, shard uint32) error {
 			return err
 		}
 		for _, recorded := range batch.Events {
-			if err := t.event(recorded, types); err != nil {
+			if err := t.testEvent(recorded, types); err != nil {
 				return err
 			}
 		}
@@ -189,7 +189,7 @@ func toBytes(all []string) (out [][]byte) {
 }
 
 // testEvent tests the expressions on one recorded event.
-func (t *trial) event(recorded []byte, types [][]byte) error {
+func (t *trial) testEvent(recorded []byte, types [][]byte) error {
 	var v eventwire.View
 	if err := eventwire.ViewRecorded(recorded, &v); err != nil || t.read == trialEvents || !t.spec.Reads(string(v.Topic)) ||
 		len(types) > 0 && !t.by.Is(&v, types) {
@@ -215,12 +215,12 @@ func (t *trial) event(recorded []byte, types [][]byte) error {
 			return nil
 		}
 	}
-	t.want++
+	t.matched++
 	for _, x := range t.values {
 		if x.kind != "" && x.kind != string(v.Type) {
 			continue
 		}
-		x.asked++
+		x.evaluated++
 		switch result, err := x.Eval(&t.scope); {
 		case err != nil:
 			x.fail(&v, err)
@@ -243,8 +243,8 @@ func (t *trial) notes(dry bool) (notes []string) {
 	if t.read == 0 {
 		return nil
 	}
-	if dry || t.want == 0 {
-		notes = append(notes, fmt.Sprintf("of the latest %d events in its topics, %d match", t.read, t.want))
+	if dry || t.matched == 0 {
+		notes = append(notes, fmt.Sprintf("of the latest %d events in its topics, %d match", t.read, t.matched))
 	}
 	if u := &t.migrationErrors; u.failed > 0 {
 		notes = append(notes, fmt.Sprintf("%d of them cannot be migrated and would not be delivered, for example %s", u.failed, u.why))
@@ -256,7 +256,7 @@ func (t *trial) notes(dry bool) (notes []string) {
 		if x.failed > 0 {
 			notes = append(notes, fmt.Sprintf("%s cannot be evaluated for %d of them, for example %s", x.Field(), x.failed, x.why))
 		}
-		if x.absent > 0 && x.absent == x.asked {
+		if x.absent > 0 && x.absent == x.evaluated {
 			notes = append(notes, fmt.Sprintf("%s is %s, which is missing from all of them", x.Field(), x))
 		}
 	}

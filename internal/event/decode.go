@@ -40,7 +40,7 @@ func FromProto(m *gestav1.AppendRequest, lim *limits.Limits, newID func() string
 	return DecodeAppendRequest(b, lim, newID)
 }
 
-// decode builds the commit from an encoded gesta.v1.AppendRequest, in several passes over b.
+// decode builds the commit from an encoded gesta.v1.AppendRequest.
 func (m *builder) decode(b []byte) (*Commit, error) {
 	streams, events, err := m.count(b)
 	if err != nil {
@@ -93,7 +93,7 @@ func countEvents(b []byte) (n int) {
 
 // decodeNames decodes everything except the events.
 func (m *builder) decodeNames(b []byte) (err error) {
-	n, newLife := 0, false
+	n, recreate := 0, false
 	for f := (wire.Field{}); len(b) > 0 && err == nil; {
 		b, _ = f.Next(b) // count has already checked the framing
 		switch {
@@ -107,14 +107,14 @@ func (m *builder) decodeNames(b []byte) (err error) {
 		case f.Is(3, wire.Varint):
 			m.commit.NoCreate = f.Value != 0
 		case f.Is(4, wire.Varint):
-			newLife = f.Value != 0
+			recreate = f.Value != 0
 		default:
 			m.stream = -1
 			err = m.reject("", unknownField(&f))
 		}
 	}
-	if newLife {
-		m.commit.allowNewLife()
+	if recreate {
+		m.commit.allowRecreation()
 	}
 	return err
 }

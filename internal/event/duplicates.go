@@ -43,7 +43,7 @@ func (s *dupFinder) add(hash uint64, i int, equal func(j int) bool) (duplicate i
 // firstDuplicate returns the indexes of the first two equal elements of a list.
 func (s *dupFinder) firstDuplicate(n int, hash func(maphash.Seed, int) uint64, equal func(i, j int) bool) (first, second int, found bool) {
 	if n <= maxPairwise {
-		return pairs(n, equal)
+		return firstDuplicatePairwise(n, equal)
 	}
 	s.begin(n)
 	for i := range n {
@@ -55,7 +55,7 @@ func (s *dupFinder) firstDuplicate(n int, hash func(maphash.Seed, int) uint64, e
 }
 
 // firstDuplicatePairwise is like firstDuplicate, but compares all pairs.
-func pairs(n int, equal func(i, j int) bool) (first, second int, found bool) {
+func firstDuplicatePairwise(n int, equal func(i, j int) bool) (first, second int, found bool) {
 	for i := 1; i < n; i++ {
 		for j := range i {
 			if equal(i, j) {

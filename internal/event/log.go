@@ -22,5 +22,5 @@ type Log interface {
 	// Load loads an entity. It may read the disk.
 	Load(ctx context.Context, spec LoadSpec) (Loaded, error)
 	// Lookup fills in the results of each query.
-	Lookup(ctx context.Context, looks []*Lookup) error
+	Lookup(ctx context.Context, lookups []*Lookup) error
 }

@@ -64,19 +64,19 @@ func (m *builder) make(spec *CommitSpec) (*Commit, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := m.takeNames(spec); err != nil {
+	if err := m.copyNames(spec); err != nil {
 		return nil, err
 	}
 	for i := range spec.Streams {
 		m.stream = i
-		if list, err = m.takeEvents(&spec.Streams[i], list); err != nil {
+		if list, err = m.copyEvents(&spec.Streams[i], list); err != nil {
 			return nil, err
 		}
 	}
 	if err := m.checkCommit(); err != nil {
 		return nil, err
 	}
-	return m.commit, m.takeDecision(spec)
+	return m.commit, m.copyDecision(spec)
 }
 
 // generatedIDBytes is the space reserved for a generated event ID.
@@ -107,7 +107,7 @@ func (spec *CommitSpec) measure() (events, size int) {
 }
 
 // copyNames validates and copies everything except the events.
-func (m *builder) takeNames(spec *CommitSpec) error {
+func (m *builder) copyNames(spec *CommitSpec) error {
 	for i := range spec.Streams {
 		m.stream = i
 		s, to := &spec.Streams[i], &m.commit.Streams[i]
@@ -123,7 +123,7 @@ func (m *builder) takeNames(spec *CommitSpec) error {
 	}
 	m.stream = -1
 	if m.commit.NoCreate = spec.NoCreate; spec.NewLife {
-		m.commit.allowNewLife()
+		m.commit.allowRecreation()
 	}
 	if spec.CommandID == "" {
 		return nil
@@ -132,7 +132,7 @@ func (m *builder) takeNames(spec *CommitSpec) error {
 }
 
 // copyEvents validates and encodes a stream's events into the start of list, and returns the rest of list.
-func (m *builder) takeEvents(s *AppendSpec, list []Prepared) (rest []Prepared, err error) {
+func (m *builder) copyEvents(s *AppendSpec, list []Prepared) (rest []Prepared, err error) {
 	for i := range s.Events {
 		m.event = i
 		p := m.partsOf(&s.Events[i])
@@ -168,7 +168,7 @@ func (m *builder) partsOf(e *Event) parts {
 }
 
 // copyDecision validates and sets the fields of a commit that results from a command.
-func (m *builder) takeDecision(spec *CommitSpec) error {
+func (m *builder) copyDecision(spec *CommitSpec) error {
 	c := m.commit
 	if c.Request, c.Reply, c.State = spec.Request, spec.Reply, spec.State; spec.RestsOn != "" {
 		if c.Streams[0].Expect.Kind != Exact {

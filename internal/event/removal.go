@@ -61,7 +61,7 @@ type List struct {
 const (
 	listErase = 1 << iota
 	listHold
-	listAgain
+	listRepeated
 )
 
 // AppendRemoval appends the payload to dst.
@@ -89,7 +89,7 @@ func AppendRemoval(dst []byte, o *Removal) []byte {
 			flags |= listHold
 		}
 		if o.Lists[i].Again {
-			flags |= listAgain
+			flags |= listRepeated
 		}
 		dst = o.Lists[i].Gone.append(append(binary.AppendUvarint(dst, o.Lists[i].Segment), flags))
 	}
@@ -117,9 +117,9 @@ func DecodeRemoval(b []byte) (Removal, error) {
 		o.Listed = append(o.Listed, Listed{Segment: number(), Removal: number()})
 	}
 	for n := r.uvarint(uint64(len(r.b))); n > 0 && r.err == nil; n-- {
-		segment, flags := number(), r.uvarint(listErase|listHold|listAgain)
+		segment, flags := number(), r.uvarint(listErase|listHold|listRepeated)
 		o.Lists = append(o.Lists, List{
-			Segment: segment, Erase: flags&listErase != 0, Hold: flags&listHold != 0, Again: flags&listAgain != 0, Gone: r.offsets(),
+			Segment: segment, Erase: flags&listErase != 0, Hold: flags&listHold != 0, Again: flags&listRepeated != 0, Gone: r.offsets(),
 		})
 	}
 	return o, r.end()

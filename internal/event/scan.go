@@ -24,7 +24,7 @@ func (p *parts) scan(b []byte) (name string, bad *problem) {
 		if !ok {
 			return "", malformedField()
 		}
-		if name, bad = p.take(&f); bad != nil {
+		if name, bad = p.setField(&f); bad != nil {
 			return name, bad
 		}
 		b = rest
@@ -33,7 +33,7 @@ func (p *parts) scan(b []byte) (name string, bad *problem) {
 }
 
 // setField stores one decoded field of an event. On failure, name is the field that has the problem.
-func (p *parts) take(f *wire.Field) (name string, bad *problem) {
+func (p *parts) setField(f *wire.Field) (name string, bad *problem) {
 	switch {
 	case f.Is(1, wire.Bytes):
 		p.id = f.Bytes
@@ -46,11 +46,11 @@ func (p *parts) take(f *wire.Field) (name string, bad *problem) {
 	case f.Is(5, wire.Bytes):
 		p.data = f.Bytes
 	case f.Is(6, wire.Bytes):
-		return "time", p.takeTime(f.Bytes)
+		return "time", p.scanTime(f.Bytes)
 	case f.Is(7, wire.Bytes):
 		p.source = f.Bytes
 	case f.Is(8, wire.Bytes):
-		return "metadata", p.takePair(f.Bytes)
+		return "metadata", p.scanPair(f.Bytes)
 	case f.Is(9, wire.Bytes):
 		p.tags = append(p.tags, f.Bytes)
 	default:
@@ -60,7 +60,7 @@ func (p *parts) take(f *wire.Field) (name string, bad *problem) {
 }
 
 // scanTime decodes the event's time from a google.protobuf.Timestamp.
-func (p *parts) takeTime(b []byte) *problem {
+func (p *parts) scanTime(b []byte) *problem {
 	p.timed = true
 	var f wire.Field
 	for len(b) > 0 {
@@ -81,7 +81,7 @@ func (p *parts) takeTime(b []byte) *problem {
 }
 
 // scanPair decodes one metadata entry and adds it to the event.
-func (p *parts) takePair(b []byte) *problem {
+func (p *parts) scanPair(b []byte) *problem {
 	var f wire.Field
 	var entry pair
 	for len(b) > 0 {

@@ -52,7 +52,7 @@ func (p *Prepared) Traceparent() string {
 		return ""
 	}
 	var at parts
-	if at.takePair(entry) != nil {
+	if at.scanPair(entry) != nil {
 		return ""
 	}
 	return eventwire.CheckTraceparent(string(at.metadata[0].value))

@@ -52,7 +52,7 @@ func (c *logComparer) agreement(id uint64) *agreement {
 func (c *logComparer) agrees(m *pb.Message) bool {
 	a := c.agreement(m.GetFrom())
 	_, stamped := stampOf(m)
-	if a.upTo >= c.state.commit || c.openings.peers[m.GetFrom()] == 0 || a.tries >= maxUnstampedTries && !stamped {
+	if a.upTo >= c.state.commit || c.runs.peers[m.GetFrom()] == 0 || a.tries >= maxUnstampedTries && !stamped {
 		return true
 	}
 	a.held = m
@@ -87,7 +87,7 @@ func (c *logComparer) askEntry(id, index uint64) {
 
 // mayElect reports whether a candidate passes the checks that this package adds to Raft's own voting rules.
 func (c *logComparer) mayElect(m *pb.Message) bool {
-	if m.GetTerm() <= c.openings.voted {
+	if m.GetTerm() <= c.runs.voted {
 		return false
 	}
 	s, stamped := stampOf(m)
@@ -155,7 +155,7 @@ func (r *Replica) entryReported(from uint64, t entryReport) {
 		return
 	}
 	if forgotten != 0 {
-		r.forgot(from, forgotten)
+		r.adoptForgottenRun(from, forgotten)
 	}
 	if !whole {
 		r.comparer.warnDiverged(from, t.index+1)

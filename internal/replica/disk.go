@@ -87,12 +87,12 @@ func checkNotLost(fsys vfs.FS, dir string, isNew bool) error {
 // recoverState persists the voting restriction caused by a truncation and computes the commit and loadable indexes.
 // lostUpTo is the highest index that the truncated batch may have held, or 0. cut is set if the log ends at a
 // truncation, in which case an earlier open may have crashed before it persisted the restriction.
-func (d *Disk) recoverState(doubt uint64, cut bool) error {
+func (d *Disk) recoverState(lostUpTo uint64, cut bool) error {
 	st := d.State.Load()
 	// Record the restriction even if the configuration has one voter. That voter may be another replica, and this
 	// replica's promotion may be in an entry that it has not applied or has lost.
-	if doubt > st.Doubt || doubt > 0 && cut {
-		if err := d.State.Update(func(h *HardState) { h.addDoubt(doubt, d.end()) }); err != nil {
+	if lostUpTo > st.Doubt || lostUpTo > 0 && cut {
+		if err := d.State.Update(func(h *HardState) { h.restrict(lostUpTo, d.end()) }); err != nil {
 			return err
 		}
 	}
@@ -161,11 +161,11 @@ type Write struct {
 	vote      uint64
 	commit    uint64        // the commit index to record with the entries
 	responses []*pb.Message // messages to deliver once the write is durable
-	openings  *openings     // the run history to save; nil if unchanged
+	runs      *runHistory   // the run history to save; nil if unchanged
 }
 
 // Empty reports whether the write has nothing to store and exists only to preserve ordering.
-func (w *Write) Empty() bool { return len(w.entries) == 0 && !w.hard && w.openings == nil }
+func (w *Write) Empty() bool { return len(w.entries) == 0 && !w.hard && w.runs == nil }
 
 // newWrite converts Raft's storage message into a Write. It includes the term and vote only if they have changed.
 func (r *Replica) newWrite(m *pb.Message) *Write {
@@ -184,20 +184,20 @@ func (r *Replica) newWrite(m *pb.Message) *Write {
 // writes as long as the log is Usable; parts that were already stored are skipped. After any other error the caller
 // must close the disk, whose contents are unknown until the next open.
 func (d *Disk) Store(ws []*Write) error {
-	var run []seglog.Entry
+	var batch []seglog.Entry
 	var commit uint64
 	for _, w := range ws {
 		if w.hard {
 			// Save the hard state before the entries of its term, and after all earlier entries.
-			if err := d.flush(&run, commit); err != nil {
+			if err := d.flush(&batch, commit); err != nil {
 				return err
 			}
 			if err := d.saveHard(w); err != nil {
 				return err
 			}
 		}
-		if w.openings != nil {
-			if err := saveOpenings(d.fs, d.dir, *w.openings); err != nil {
+		if w.runs != nil {
+			if err := saveRuns(d.fs, d.dir, *w.runs); err != nil {
 				return fmt.Errorf("replica: save startup history: %w", err)
 			}
 		}
@@ -207,21 +207,21 @@ func (d *Disk) Store(ws []*Write) error {
 			continue
 		}
 		first := entries[0].GetIndex()
-		if n := len(run); n > 0 && first != run[n-1].Index+1 {
-			if err := d.flush(&run, commit); err != nil {
+		if n := len(batch); n > 0 && first != batch[n-1].Index+1 {
+			if err := d.flush(&batch, commit); err != nil {
 				return err
 			}
 		}
-		if len(run) == 0 && first <= d.Log.Last() {
+		if len(batch) == 0 && first <= d.Log.Last() {
 			if err := d.Log.Truncate(first); err != nil {
 				return err
 			}
 		}
 		for _, e := range entries {
-			run = append(run, entryOf(e))
+			batch = append(batch, entryOf(e))
 		}
 	}
-	return d.flush(&run, commit)
+	return d.flush(&batch, commit)
 }
 
 // isRetryable reports whether an error from Store or Mark only means that the disk is full. The log is then unchanged
@@ -242,14 +242,14 @@ func (d *Disk) missing(es []*pb.Entry) []*pb.Entry {
 }
 
 // flush appends the collected entries to the log as one batch, and empties the list.
-func (d *Disk) flush(run *[]seglog.Entry, commit uint64) error {
-	if len(*run) == 0 {
+func (d *Disk) flush(batch *[]seglog.Entry, commit uint64) error {
+	if len(*batch) == 0 {
 		return nil
 	}
 	// A batch must not record a commit index beyond its last entry.
-	last := (*run)[len(*run)-1].Index
-	err := d.Log.Append(*run, min(commit, last))
-	*run = (*run)[:0]
+	last := (*batch)[len(*batch)-1].Index
+	err := d.Log.Append(*batch, min(commit, last))
+	*batch = (*batch)[:0]
 	return err
 }
 
@@ -288,5 +288,5 @@ func (r *Replica) applyConf(e *pb.Entry) {
 		// the hard state, so the replica must stop.
 		r.store.failed = fmt.Errorf("save Raft configuration: %w", err)
 	}
-	r.doubt.voters, r.sole = conf.allVoters(), conf.sole(r.cfg.ID)
+	r.restriction.voters, r.sole = conf.allVoters(), conf.sole(r.cfg.ID)
 }

@@ -97,9 +97,9 @@ func TestPumpStopsAtAFailure(t *testing.T) {
 	_ = d.Close()
 }
 
-// TestStoreAgain stores the same writes twice, as after a full disk, and then replaces them with writes from another
-// term.
-func TestStoreAgain(t *testing.T) {
+// TestStoreIsIdempotent stores the same writes twice, as after a full disk, and then replaces them with writes from
+// another term.
+func TestStoreIsIdempotent(t *testing.T) {
 	d := openDisk(t, crashfs.New(1))
 	open := func(index, term uint64) *Write {
 		w := write(index, term, 10)
@@ -231,7 +231,7 @@ func TestNoSalvageInASoleHalf(t *testing.T) {
 	}
 }
 
-// TestSalvageNeedsPeers corrupts the middle of a log. With several voters it is truncated and in doubt; with one it
+// TestSalvageNeedsPeers corrupts the middle of a log. With several voters it is truncated and restricted; with one it
 // does not open.
 func TestSalvageNeedsPeers(t *testing.T) {
 	for _, voters := range [][]uint64{{1}, {1, 2, 3}} {
@@ -260,7 +260,7 @@ func TestSalvageNeedsPeers(t *testing.T) {
 			continue
 		}
 		if err != nil || d.Log.Last() != 1 || d.Cut == nil || d.Doubt() < 5 {
-			t.Fatalf("%v, last %d, cut %+v, doubt %d", err, d.Log.Last(), d.Cut, d.Doubt())
+			t.Fatalf("%v, last %d, cut %+v, restriction %d", err, d.Log.Last(), d.Cut, d.Doubt())
 		}
 		if err := d.Close(); err != nil {
 			t.Fatal(err)
@@ -268,9 +268,9 @@ func TestSalvageNeedsPeers(t *testing.T) {
 	}
 }
 
-// TestDoubtIsRecordedAtNextOpen stops a replica after it has truncated its last batch but before it has saved the
-// doubt. The next open must save it, even if an earlier doubt has a higher index.
-func TestDoubtIsRecordedAtNextOpen(t *testing.T) {
+// TestRestrictionIsRecordedAtNextOpen stops a replica after it has truncated its last batch but before it has saved the
+// restriction. The next open must save it, even if an earlier restriction has a higher index.
+func TestRestrictionIsRecordedAtNextOpen(t *testing.T) {
 	m := newMember(t, 1, 1, 2, 3)
 	for term := uint64(1); term <= 3; term++ {
 		if err := m.disk.Store([]*Write{{hard: true, term: term}, write(term, term, 100)}); err != nil {
@@ -295,6 +295,6 @@ func TestDoubtIsRecordedAtNextOpen(t *testing.T) {
 	}
 	m.open()
 	if d := m.r.Doubt(); m.disk.Log.Last() != 2 || d.UpTo != 1000 {
-		t.Fatalf("log has entries up to %d of 3, with doubt %+v", m.disk.Log.Last(), d)
+		t.Fatalf("log has entries up to %d of 3, with restriction %+v", m.disk.Log.Last(), d)
 	}
 }

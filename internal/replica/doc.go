@@ -14,8 +14,8 @@
 //     to.
 //   - A voting restriction limits the votes of a replica that may have lost acknowledged entries. The exported names
 //     call it Doubt.
-//   - A run is one incarnation of a replica, from Open to Close, with a random run ID. The exported names and the file
-//     that stores the IDs call runs openings.
+//   - A run is one incarnation of a replica, from Open to Close, with a random run ID. In exported names and in the
+//     name of the file that stores the IDs, a run is called an opening.
 //   - A stale copy is a replica directory that was restored from an earlier copy.
 //   - A fingerprint is a checksum of an entry's content. A stamp is the data that this package adds to a Raft message:
 //     the sender's run ID, its last index and a fingerprint.
@@ -109,14 +109,14 @@
 // none, or one since the copy was detected. The restriction ends with the first entry of that leader's term, which
 // follows all committed entries.
 //
-// Entries are lost permanently only if the copy goes undetected, which happens when it is newer than the last run
-// that the peers know. A majority that includes it continues without the forgotten entries, and new entries reuse the
-// terms and indexes of entries stored elsewhere. The package therefore does not rely on Raft to decide whether two
-// entries are equal (stamp.go, compare.go, agreement.go). A leader sends a fingerprint of the entry that precedes the
-// ones in its message, and the follower compares it and any overlapping entries. Two logs that share an entry by
-// content are identical up to it, because every replica that accepted the entry had the same predecessors. A leader
-// that lacks a locally committed entry is ignored, and such a candidate gets no vote. If both sides have committed
-// different entries, the follower stops (Differs).
+// Entries are lost permanently only if the copy goes undetected, which happens when it is newer than the last run that
+// the peers know. A majority that includes it continues without the forgotten entries, and new entries reuse the terms
+// and indexes of entries stored elsewhere. The package therefore does not rely on Raft to decide whether two entries
+// are equal (stamp.go, divergence.go, agreement.go). A leader sends a fingerprint of the entry that precedes the ones
+// in its message, and the follower compares it and any overlapping entries. Two logs that share an entry by content are
+// identical up to it, because every replica that accepted the entry had the same predecessors. A leader that lacks a
+// locally committed entry is ignored, and such a candidate gets no vote. If both sides have committed different
+// entries, the follower stops (Differs).
 //
 // # Removed replicas
 //

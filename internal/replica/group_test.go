@@ -309,9 +309,9 @@ func TestSoleVoterDelaysReadIndex(t *testing.T) {
 	}
 }
 
-// TestDoubtWithOneKnownVoter truncates the log of a replica that knows only one voter, but whose lost entries may have
-// promoted it.
-func TestDoubtWithOneKnownVoter(t *testing.T) {
+// TestRestrictionWithOneKnownVoter truncates the log of a replica that knows only one voter, but whose lost entries may
+// have promoted it.
+func TestRestrictionWithOneKnownVoter(t *testing.T) {
 	one, two := newMember(t, 1, 1), newMember(t, 2, 1)
 	one.elect(one, two)
 	one.change(ConfChange{AddLearner, 2})
@@ -331,7 +331,7 @@ func TestDoubtWithOneKnownVoter(t *testing.T) {
 	}
 	two.open()
 	if d := two.r.Doubt(); two.disk.Log.Last() >= last || d.UpTo < last || len(d.Unheard) != 1 {
-		t.Fatalf("log ends at %d of %d, with doubt %+v", two.disk.Log.Last(), last, d)
+		t.Fatalf("log ends at %d of %d, with restriction %+v", two.disk.Log.Last(), last, d)
 	}
 }
 

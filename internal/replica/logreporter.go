@@ -10,13 +10,13 @@ import (
 // logReporter exchanges the log reports that the voting restriction needs (see the package comment). While this replica
 // may have lost entries, it asks the other voters where their logs end. It also answers such requests from peers.
 type logReporter struct {
-	id      uint64 // this replica's ID
-	nonce   []byte // random value that is generated when the replica is opened
-	state   *raftState
-	store   *storage
-	log     *logView
-	control *controlQueue
-	doubt   *doubt // receives the peers' reports
+	id          uint64 // this replica's ID
+	nonce       []byte // random value that is generated when the replica is opened
+	state       *raftState
+	store       *storage
+	log         *logView
+	control     *controlQueue
+	restriction *restriction // receives the peers' reports
 
 	queries []logQuery // requests that await a response; see answerLogQueries
 }
@@ -30,12 +30,12 @@ const logQueryTicks = 5
 
 // queryLogs sends a log request to each voter that has not reported since this replica was opened.
 func (p *logReporter) queryLogs() {
-	if p.doubt.settled(p.log.end()) || p.doubt.logTicks > 0 {
-		p.doubt.logTicks--
+	if p.restriction.lifted(p.log.end()) || p.restriction.logTicks > 0 {
+		p.restriction.logTicks--
 		return
 	}
-	p.doubt.logTicks = logQueryTicks
-	for _, v := range p.doubt.unheard() {
+	p.restriction.logTicks = logQueryTicks
+	for _, v := range p.restriction.unreported() {
 		p.control.outbox = append(p.control.outbox, p.logMessage(v, logRequestPrefix, p.nonce, logEnd{}))
 	}
 }
@@ -47,7 +47,7 @@ func (p *logReporter) handleLogQuery(m *pb.Message) (taken bool) {
 		return false
 	}
 	if nonce, ok := bytes.CutPrefix(m.GetContext(), logRequestPrefix); ok {
-		if p.doubt.silent(p.log.end()) {
+		if p.restriction.silent(p.log.end()) {
 			return true
 		}
 		p.addLogQuery(m.GetFrom(), nonce)
@@ -56,7 +56,7 @@ func (p *logReporter) handleLogQuery(m *pb.Message) (taken bool) {
 	}
 	nonce, ok := bytes.CutPrefix(m.GetContext(), logResponsePrefix)
 	if ok && bytes.Equal(nonce, p.nonce) {
-		p.doubt.recordReport(m)
+		p.restriction.recordReport(m)
 	}
 	return ok
 }

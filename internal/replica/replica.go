@@ -97,12 +97,12 @@ type Replica struct {
 	raftState
 
 	// The components hold pointers to the fields of the Replica that they need; see newReplica.
-	log      logView
-	control  controlQueue
-	reporter logReporter
-	comparer logComparer
-	doubt    doubt
-	confirms confirms
+	log         logView
+	control     controlQueue
+	reporter    logReporter
+	comparer    logComparer
+	restriction restriction
+	confirms    confirms
 
 	// held are outgoing messages whose entries are not yet durable here; see mustHold.
 	held []*pb.Message
@@ -110,7 +110,7 @@ type Replica struct {
 
 	// These fields detect stale copies; see stale.go. An unsaved run history is stored with the next write, which also
 	// releases the answers that depend on it.
-	openings     openings
+	runs         runHistory
 	unsaved      bool
 	saving       int // number of writes in flight that contain the run history
 	answers      []*pb.Message
@@ -150,11 +150,11 @@ func newReplica(cfg Config, m Machine) *Replica {
 	r.control = controlQueue{id: cfg.ID, state: &r.raftState}
 	r.reporter = logReporter{
 		id: cfg.ID, nonce: r.confirms.nonce[:], state: &r.raftState, store: r.store, log: &r.log,
-		control: &r.control, doubt: &r.doubt,
+		control: &r.control, restriction: &r.restriction,
 	}
 	r.comparer = logComparer{
 		cfg: &r.cfg, state: &r.raftState, store: r.store, log: &r.log, control: &r.control,
-		openings: &r.openings, confirms: &r.confirms,
+		runs: &r.runs, confirms: &r.confirms,
 		counted: map[uint64]uint64{}, agreements: map[uint64]*agreement{},
 	}
 	return r
@@ -167,8 +167,8 @@ func Open(cfg Config, m Machine) (_ *Replica, err error) {
 	defer r.guard(&err)
 	hs := cfg.Disk.State.Load()
 	r.term, r.savedTerm, r.savedVote = hs.Term, hs.Term, hs.Vote
-	r.doubt, r.sole = newDoubt(cfg.ID, hs), hs.Conf.sole(cfg.ID)
-	if err := r.recordOpening(); err != nil {
+	r.restriction, r.sole = newRestriction(cfg.ID, hs), hs.Conf.sole(cfg.ID)
+	if err := r.recordRun(); err != nil {
 		return nil, err
 	}
 	node, err := raft.NewRawNode(&raft.Config{
@@ -219,7 +219,7 @@ func (r *Replica) Tick() {
 	r.leaveJoint()
 	r.reporter.queryLogs()
 	r.greet()
-	r.doubt.transferTicks = max(0, r.doubt.transferTicks-1)
+	r.restriction.transferTicks = max(0, r.restriction.transferTicks-1)
 	r.warnTicks = max(0, r.warnTicks-1)
 }
 
@@ -237,13 +237,13 @@ func (r *Replica) Step(m *pb.Message) {
 	if !r.comparer.compare(m) || !r.recognizes(m) {
 		return
 	}
-	accepted := r.doubt.mayAccept(m, r.log.end())
+	accepted := r.restriction.mayAccept(m, r.log.end())
 	if accepted && r.lacksCountedEntries(m) {
 		r.becomeStale()
-		r.doubt.stale.floor, accepted = m.GetTerm(), false
+		r.restriction.stale.floor, accepted = m.GetTerm(), false
 	}
 	if !accepted {
-		if other := r.doubt.requestTransfer(m); other != nil {
+		if other := r.restriction.requestTransfer(m); other != nil {
 			r.control.outbox = append(r.control.outbox, other)
 		}
 		return
@@ -279,7 +279,7 @@ func (r *Replica) Step(m *pb.Message) {
 
 // handleControl handles side-channel messages, and reports whether m was one.
 func (r *Replica) handleControl(m *pb.Message) (taken bool) {
-	return m.GetType() == pb.MsgPreVote && (r.reporter.handleLogQuery(m) || r.handleEntryQuery(m) || r.handleOpeningQuery(m) || r.handleGreeting(m))
+	return m.GetType() == pb.MsgPreVote && (r.reporter.handleLogQuery(m) || r.handleEntryQuery(m) || r.handleRunQuery(m) || r.handleGreeting(m))
 }
 
 // verify checks the checksums of a leader's entries, so that this replica acknowledges exactly the proposed data.
@@ -371,7 +371,7 @@ func (r *Replica) Ready() (out Output, more bool) {
 				asked = append(asked, m)
 			case r.mustHold(m):
 				r.held = append(r.held, m)
-			case r.doubt.maySend(m, r.log.end()):
+			case r.restriction.maySend(m, r.log.end()):
 				out.Messages = append(out.Messages, m)
 			}
 		}
@@ -380,7 +380,7 @@ func (r *Replica) Ready() (out Output, more bool) {
 		out.Write.responses = append(out.Write.responses, asked...)
 	}
 	if r.unsaved {
-		out.Write = r.withOpenings(out.Write)
+		out.Write = r.withRuns(out.Write)
 	}
 	if apply != nil {
 		r.apply(apply)
@@ -471,13 +471,13 @@ func (r *Replica) Wrote(w *Write) (out []*pb.Message) {
 	}
 	r.store.append(w.entries)
 	r.log.dropStable(w.entries)
-	if w.openings != nil {
+	if w.runs != nil {
 		r.saving--
 	}
 	for _, m := range w.responses {
 		if m.GetTo() == r.cfg.ID {
 			_ = r.node.Step(m)
-		} else if r.doubt.maySend(m, r.log.end()) {
+		} else if r.restriction.maySend(m, r.log.end()) {
 			out = append(out, m)
 		}
 	}

@@ -22,7 +22,7 @@ import (
 // A replica that is asked about one of its runs confirms that it knows it and names its current run. Both are
 // side-channel messages, as in agreement.go. The request carries the run ID, the requester's commit index and that
 // entry's fingerprint.
-var openingRequestPrefix, openingResponsePrefix = []byte("opn?"), []byte("opn!")
+var runRequestPrefix, runResponsePrefix = []byte("opn?"), []byte("opn!")
 
 // After it is opened, a replica greets the other voters: it announces its run ID until they confirm that they have
 // stored it, because a follower sends nothing else to other followers. A replica that is greeted by a peer that has not
@@ -67,22 +67,22 @@ func (o *staleCopy) mayVoteIn(term uint64) bool { return !o.on || term > o.other
 // change is not yet durable.
 func (r *Replica) Openings() (own uint64, peers map[uint64]uint64) {
 	if r.unsaved || r.saving > 0 {
-		return r.openings.current(), nil
+		return r.runs.current(), nil
 	}
-	return r.openings.current(), r.openings.peers
+	return r.runs.current(), r.runs.peers
 }
 
 // recordRun records a new run. If the disk is full, the replica behaves like a version without run IDs: it records none
 // until it is reopened, so that the earlier ones remain on disk.
-func (r *Replica) recordOpening() error {
+func (r *Replica) recordRun() error {
 	d := r.cfg.Disk
-	o, err := loadOpenings(d.fs, d.dir)
+	o, err := loadRuns(d.fs, d.dir)
 	if err != nil {
 		return fmt.Errorf("replica: read startup history: %w", err)
 	}
 	o.begin(max(binary.LittleEndian.Uint64(r.confirms.nonce[:]), 2))
 	o.seq++
-	err = saveOpenings(d.fs, d.dir, o)
+	err = saveRuns(d.fs, d.dir, o)
 	if vfs.IsNoSpace(err) && o.since == 0 {
 		r.cfg.Logger.Warn("no disk space to record the replica's startup; a stale copy of its directory may go undetected", "error", err)
 		o.past, err = nil, nil
@@ -90,20 +90,20 @@ func (r *Replica) recordOpening() error {
 	if err != nil {
 		return fmt.Errorf("replica: save startup history: %w", err)
 	}
-	if r.openings = o; o.since > 0 {
-		r.doubt.stale = staleCopy{on: true, recent: o.recent(), term: r.term}
+	if r.runs = o; o.since > 0 {
+		r.restriction.stale = staleCopy{on: true, recent: o.recent(), term: r.term}
 	}
 	return nil
 }
 
 // withRuns attaches the run history to w, creating a write if w is nil.
-func (r *Replica) withOpenings(w *Write) *Write {
+func (r *Replica) withRuns(w *Write) *Write {
 	if w == nil {
 		w = &Write{commit: r.commit}
 	}
-	r.openings.seq++
-	o := r.openings
-	w.openings = &o
+	r.runs.seq++
+	o := r.runs
+	w.runs = &o
 	w.responses = append(w.responses, r.answers...)
 	r.answers, r.unsaved = nil, false
 	r.saving++
@@ -114,10 +114,10 @@ func (r *Replica) withOpenings(w *Write) *Write {
 // sender confirms that it knows the previous one.
 func (r *Replica) recognizes(m *pb.Message) bool {
 	s, stamped := stampOf(m)
-	if !stamped || s.opening == 0 {
+	if !stamped || s.runID == 0 {
 		return true
 	}
-	if !r.knows(m.GetFrom(), s.opening) {
+	if !r.knows(m.GetFrom(), s.runID) {
 		r.unrecognized[m.GetFrom()] = m
 		return false
 	}
@@ -126,16 +126,16 @@ func (r *Replica) recognizes(m *pb.Message) bool {
 
 // knows reports whether runID is the newest known run of a peer. It accepts the first run that it sees. For any other
 // unknown run, it asks the peer about the one on record.
-func (r *Replica) knows(from, opening uint64) bool {
-	known, met := r.openings.peers[from]
+func (r *Replica) knows(from, runID uint64) bool {
+	known, met := r.runs.peers[from]
 	switch {
-	case known == opening:
+	case known == runID:
 		return true
 	case !met:
-		r.recordPeer(from, opening)
+		r.recordPeer(from, runID)
 		return true
 	}
-	b := binary.LittleEndian.AppendUint64(bytes.Clone(openingRequestPrefix), known)
+	b := binary.LittleEndian.AppendUint64(bytes.Clone(runRequestPrefix), known)
 	b = binary.LittleEndian.AppendUint64(b, r.commit)
 	r.control.send(from, binary.LittleEndian.AppendUint32(b, r.log.fingerprint(r.commit)))
 	return false
@@ -143,14 +143,14 @@ func (r *Replica) knows(from, opening uint64) bool {
 
 // greet announces the current run ID to the voters that have not confirmed it.
 func (r *Replica) greet() {
-	if r.greetings.ticks--; r.greetings.ticks > 0 || r.greetings.sent == maxGreetings || r.openings.current() == 0 {
+	if r.greetings.ticks--; r.greetings.ticks > 0 || r.greetings.sent == maxGreetings || r.runs.current() == 0 {
 		return
 	}
 	r.greetings.ticks = greetIntervalTicks
 	r.greetings.sent++
-	for _, id := range r.doubt.voters {
+	for _, id := range r.restriction.voters {
 		if id != r.cfg.ID && !r.greetings.answered[id] {
-			r.control.send(id, binary.LittleEndian.AppendUint64(bytes.Clone(greetingPrefix), r.openings.current()))
+			r.control.send(id, binary.LittleEndian.AppendUint64(bytes.Clone(greetingPrefix), r.runs.current()))
 		}
 	}
 }
@@ -159,7 +159,7 @@ func (r *Replica) greet() {
 func (r *Replica) handleGreeting(m *pb.Message) (taken bool) {
 	from := m.GetFrom()
 	if b, ok := bytes.CutPrefix(m.GetContext(), greetingPrefix); ok && len(b) >= 8 {
-		if r.knows(from, binary.LittleEndian.Uint64(b)) && r.saving == 0 && !r.unsaved && r.openings.current() != 0 {
+		if r.knows(from, binary.LittleEndian.Uint64(b)) && r.saving == 0 && !r.unsaved && r.runs.current() != 0 {
 			r.control.send(from, append(bytes.Clone(greetingResponsePrefix), b[:8]...))
 		}
 		// The peer is up and may have missed the last greeting.
@@ -167,7 +167,7 @@ func (r *Replica) handleGreeting(m *pb.Message) (taken bool) {
 		return true
 	}
 	b, ok := bytes.CutPrefix(m.GetContext(), greetingResponsePrefix)
-	if ok && len(b) >= 8 && binary.LittleEndian.Uint64(b) == r.openings.current() {
+	if ok && len(b) >= 8 && binary.LittleEndian.Uint64(b) == r.runs.current() {
 		r.greetings.answered[from] = true
 	}
 	return ok
@@ -175,36 +175,36 @@ func (r *Replica) handleGreeting(m *pb.Message) (taken bool) {
 
 // recordPeer records a peer's run ID. A snapshot offered to the peer's previous run is treated as installed, since
 // installing one reopens the replica. Raft then finds the peer's position by probing the entry after the snapshot.
-func (r *Replica) recordPeer(id, number uint64) {
+func (r *Replica) recordPeer(id, runID uint64) {
 	if _, waits := r.offered[id]; waits {
 		r.ReportSnapshot(id, true)
 	}
-	r.openings = r.openings.clone()
-	r.openings.recordPeer(id, number)
-	r.unsaved = r.openings.current() != 0
+	r.runs = r.runs.clone()
+	r.runs.recordPeer(id, runID)
+	r.unsaved = r.runs.current() != 0
 	delete(r.comparer.agreements, id)
 }
 
 // handleRunQuery handles requests and responses about runs, and reports whether m was one.
-func (r *Replica) handleOpeningQuery(m *pb.Message) (taken bool) {
-	if b, ok := bytes.CutPrefix(m.GetContext(), openingRequestPrefix); ok && len(b) >= 20 {
-		r.checkOwnOpening(m.GetFrom(), binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), binary.LittleEndian.Uint32(b[16:]))
+func (r *Replica) handleRunQuery(m *pb.Message) (taken bool) {
+	if b, ok := bytes.CutPrefix(m.GetContext(), runRequestPrefix); ok && len(b) >= 20 {
+		r.checkOwnRun(m.GetFrom(), binary.LittleEndian.Uint64(b), binary.LittleEndian.Uint64(b[8:]), binary.LittleEndian.Uint32(b[16:]))
 		return true
 	}
-	b, ok := bytes.CutPrefix(m.GetContext(), openingResponsePrefix)
+	b, ok := bytes.CutPrefix(m.GetContext(), runResponsePrefix)
 	if !ok || len(b) < 16 {
 		return ok
 	}
 	from, now := m.GetFrom(), binary.LittleEndian.Uint64(b[8:])
-	if r.openings.peers[from] != binary.LittleEndian.Uint64(b) {
+	if r.runs.peers[from] != binary.LittleEndian.Uint64(b) {
 		return true
 	}
-	if r.openings.peers[from] != now {
+	if r.runs.peers[from] != now {
 		r.recordPeer(from, now)
 	}
 	held := r.unrecognized[from]
 	delete(r.unrecognized, from)
-	if s, _ := stampOf(held); s.opening == now {
+	if s, _ := stampOf(held); s.runID == now {
 		r.Step(held)
 	}
 	return true
@@ -213,38 +213,38 @@ func (r *Replica) handleOpeningQuery(m *pb.Message) (taken bool) {
 // checkOwnRun looks up a run of this replica that a peer remembers. If the directory does not record it, the directory
 // is a stale copy, unless the peer's log has diverged from the group's. committed is the peer's commit index, and
 // fingerprint identifies that entry.
-func (r *Replica) checkOwnOpening(from, number, committed uint64, fingerprint uint32) {
+func (r *Replica) checkOwnRun(from, runID, committed uint64, fingerprint uint32) {
 	switch {
 	// the run history must be durable first; the peer will retry
-	case r.openings.current() == 0 || r.saving > 0 || r.unsaved:
-	case slices.Contains(r.openings.past, number):
-		r.control.send(from, r.answerAbout(number))
+	case r.runs.current() == 0 || r.saving > 0 || r.unsaved:
+	case slices.Contains(r.runs.past, runID):
+		r.control.send(from, r.runResponse(runID))
 	case committed <= r.log.last && fingerprintsDiffer(fingerprint, r.log.fingerprint(committed)):
 	case committed <= r.log.last || r.commit == 0:
-		r.forgot(from, number)
+		r.adoptForgottenRun(from, runID)
 	default: // the peer is ahead; check that the logs match
-		r.comparer.agreement(from).forgotten = number
+		r.comparer.agreement(from).forgotten = runID
 		r.comparer.askCommitted(from)
 	}
 }
 
 // runResponse returns the context of the response that confirms a run ID and names the current one.
-func (r *Replica) answerAbout(number uint64) []byte {
-	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(bytes.Clone(openingResponsePrefix), number), r.openings.current())
+func (r *Replica) runResponse(runID uint64) []byte {
+	return binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(bytes.Clone(runResponsePrefix), runID), r.runs.current())
 }
 
 // adoptForgottenRun records a run that a peer remembers and the directory does not, and marks the directory as a stale
 // copy. The peer gets its response once that is durable.
-func (r *Replica) forgot(from, number uint64) {
+func (r *Replica) adoptForgottenRun(from, runID uint64) {
 	if r.forgotten++; r.forgotten > maxForgotten {
 		r.store.failed = errs.New(errs.Internal, "replica directory is a stale copy, or another process is running with a copy of it: "+
 			"%s has seen a startup of this replica that the directory does not record. Make sure that only one process uses it; if the error "+
 			"persists, remove the node (gesta cluster remove) and restart it with an empty data directory", r.cfg.name(from))
 		return
 	}
-	r.openings = r.openings.clone()
-	r.openings.forgot(number)
-	r.answers = append(r.answers, r.control.message(from, r.answerAbout(number)))
+	r.runs = r.runs.clone()
+	r.runs.addForgotten(runID)
+	r.answers = append(r.answers, r.control.message(from, r.runResponse(runID)))
 	r.becomeStale()
 }
 
@@ -266,33 +266,33 @@ func (r *Replica) becomeStale() {
 			"remove the node (gesta cluster remove) and restart it with an empty data directory")
 		return
 	}
-	if r.openings.current() == 0 {
+	if r.runs.current() == 0 {
 		r.store.failed = errs.New(errs.NoSpace, "replica directory is a stale copy, and there is no disk space to record that; free space and restart the node")
 		return
 	}
-	if r.openings.since == 0 {
-		r.openings = r.openings.clone()
-		r.openings.since = 1
+	if r.runs.since == 0 {
+		r.runs = r.runs.clone()
+		r.runs.since = 1
 	}
-	if !r.doubt.stale.on {
+	if !r.restriction.stale.on {
 		r.cfg.Logger.Error(staleCopyMessage)
 	}
-	o := &r.doubt.stale
-	o.on, o.recent, o.leader, o.term = true, r.openings.recent(), 0, r.term
+	o := &r.restriction.stale
+	o.on, o.recent, o.leader, o.term = true, r.runs.recent(), 0, r.term
 	r.unsaved = true
 }
 
 // maybeCatchUp ends the unbounded voting restriction at the first entry of the term of a leader that counts no
 // forgotten acknowledgement.
 func (r *Replica) maybeCatchUp(e *pb.Entry) {
-	o := &r.doubt.stale
+	o := &r.restriction.stale
 	if !o.on || e.GetTerm() != r.term || r.role != Leader && (o.leader == 0 || o.term != e.GetTerm()) {
 		return
 	}
 	r.cfg.Logger.Info("replica caught up and rejoined the quorum")
-	r.doubt.stale = staleCopy{}
-	r.openings = r.openings.clone()
-	r.openings.since, r.openings.voted, r.unsaved = 0, r.term, true
+	r.restriction.stale = staleCopy{}
+	r.runs = r.runs.clone()
+	r.runs.since, r.runs.voted, r.unsaved = 0, r.term, true
 }
 
 // mayCountLost reports whether m comes from a leader that may count forgotten acknowledgements.

@@ -9,7 +9,7 @@ import (
 // A stale copy may have forgotten a vote in any term that another voter has reached. It must not vote in those terms,
 // even after all voters have reported their logs.
 func TestStaleCopyVotesInALaterTerm(t *testing.T) {
-	d := newDoubt(1, HardState{Term: 2, Conf: Conf{Voters: []uint64{1, 2, 3}}})
+	d := newRestriction(1, HardState{Term: 2, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	d.stale.on = true
 	log := func(kind pb.MessageType, from, term uint64) *pb.Message {
 		return &pb.Message{Type: kind.Enum(), From: new(from), To: new(uint64(1)), Term: new(term), LogTerm: new(uint64(2)), Index: new(uint64(9))}

@@ -15,7 +15,7 @@ import (
 
 // stamp is the data that this package adds to a Raft message. Versions without stamps ignore it and send none.
 type stamp struct {
-	opening uint64 // the sender's current run
+	runID uint64 // the sender's current run
 	// last is the sender's last index. fingerprint identifies the entry at the message's index, and is 0 if unknown.
 	last        uint64
 	fingerprint uint32
@@ -33,7 +33,7 @@ const stampBytes = 4 + 8 + 8 + 4 + 8
 // bytes returns the encoded stamp.
 func (s stamp) bytes() []byte {
 	b := append(make([]byte, 0, stampBytes), stampPrefix...)
-	b = binary.LittleEndian.AppendUint64(b, s.opening)
+	b = binary.LittleEndian.AppendUint64(b, s.runID)
 	b = binary.LittleEndian.AppendUint64(b, s.last)
 	b = binary.LittleEndian.AppendUint32(b, s.fingerprint)
 	return binary.LittleEndian.AppendUint64(b, s.counts)
@@ -46,16 +46,16 @@ func stampOf(m *pb.Message) (s stamp, ok bool) {
 		return s, false
 	}
 	u64 := binary.LittleEndian.Uint64
-	return stamp{opening: u64(b), last: u64(b[8:]), fingerprint: binary.LittleEndian.Uint32(b[16:]), counts: u64(b[20:])}, true
+	return stamp{runID: u64(b), last: u64(b[8:]), fingerprint: binary.LittleEndian.Uint32(b[16:]), counts: u64(b[20:])}, true
 }
 
 // stamp adds this replica's stamp to a Raft message. Heartbeats and the vote requests of a leadership transfer use the
 // context field themselves and get no stamp.
 func (c *logComparer) stamp(m *pb.Message) {
-	if len(m.GetContext()) > 0 || c.openings.current() == 0 {
+	if len(m.GetContext()) > 0 || c.runs.current() == 0 {
 		return
 	}
-	s := stamp{opening: c.openings.current(), last: c.log.last}
+	s := stamp{runID: c.runs.current(), last: c.log.last}
 	switch m.GetType() {
 	case pb.MsgApp:
 		s.fingerprint, s.counts = c.log.fingerprint(m.GetIndex()), c.counted[m.GetTo()]

@@ -30,7 +30,7 @@ const checkpointKey = "retention"
 // checkpoint is the retention state that is stored in the log.
 type checkpoint struct {
 	Time time.Time `json:"time"`
-	// JumpedAt is when the clock last jumped, or zero if it is trusted. Jumps lists the jumps that are not trusted yet;
+	// Doubt is when the clock last jumped, or zero if it is trusted. Doubts lists the jumps that are not trusted yet;
 	// older versions do not write it.
 	Doubt  time.Time   `json:"doubt,omitzero"`
 	Doubts []clockJump `json:"doubts,omitempty"`

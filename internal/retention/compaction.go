@@ -161,7 +161,7 @@ func (c *compactor) scan(ctx context.Context, e *shard.Portion, rules map[string
 		return err
 	}
 	err = c.Shard.SelectSuperseded(ctx, e.Segment, func(topic, key []byte) *shard.CompactionMode {
-		if mode := due[string(topic)]; mode != &systemReplacing {
+		if mode := due[string(topic)]; mode != &systemMode {
 			return mode
 		}
 		return c.system.modeFor(topic, key)
@@ -203,7 +203,7 @@ func (c *compactor) due(topic string, r *Rule, e *shard.Portion, waiting lagging
 func (r *Rule) mode() *shard.CompactionMode {
 	switch {
 	case r == &systemRule:
-		return &systemReplacing
+		return &systemMode
 	case r.Newest:
 		return &shard.CompactionMode{Newest: true}
 	}

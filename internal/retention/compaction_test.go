@@ -81,7 +81,7 @@ func (x *fixture) open() {
 		Readers: func(context.Context, uint32, Log, uint64) ([]Waiting, error) { return x.readers, nil },
 	}
 	x.w = &Worker{Options: o, Number: 1, Log: s, Shard: s, Logger: o.Logger, parent: New(o), Rules: map[string]Rule{}}
-	x.jobs = begin(x.w)
+	x.jobs = newJobs(x.w)
 }
 
 // round advances the clock and runs every job once.

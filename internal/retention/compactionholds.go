@@ -59,12 +59,12 @@ func (c *compactor) loadReaders(ctx context.Context, r *laggingReaders, upTo uin
 	}
 	for i := range r.all {
 		reader := &r.all[i]
-		over := func(recorded int64) bool { return !r.holdApplies(reader, recorded) }
+		expired := func(recorded int64) bool { return !r.holdApplies(reader, recorded) }
 		for _, h := range reader.Held {
-			if !over(h.Recorded) {
+			if !expired(h.Recorded) {
 				continue
 			}
-			next, some, err := c.nextHeld(h, portions, over)
+			next, some, err := c.nextHeld(h, portions, expired)
 			if err != nil {
 				return err
 			}

@@ -3,7 +3,7 @@
 // expired or been superseded.
 //
 // Start with [Retention.Lead] in retention.go and the job list in jobs.go. trim.go and plan.go delete whole segments,
-// compaction.go deletes superseded events, and erasures.go, erase.go and erasejob.go implement erasure.
+// compaction.go deletes superseded events, and erasureservice.go, erase.go and erasejob.go implement erasure.
 //
 // # Terms
 //

@@ -38,8 +38,8 @@ func (w *Worker) forecast(ctx context.Context, topic string, rule Rule) (Forecas
 	if !rule.limited() {
 		return Forecast{Shard: w.Number}, nil // the policy trims nothing
 	}
-	alone := Worker{Options: w.Options, Number: w.Number, Log: w.Log, Shard: w.Shard, Logger: w.Logger, parent: w.parent}
-	alone.tracker.Time = wall(w.Clock.Now()).Add(minAge)
+	scratch := Worker{Options: w.Options, Number: w.Number, Log: w.Log, Shard: w.Shard, Logger: w.Logger, parent: w.parent}
+	scratch.tracker.Time = wall(w.Clock.Now()).Add(minAge)
 	rules := map[string]Rule{topic: rule}
 	others, _ := w.Options.Rules(w.Number)
 	for name, other := range others {
@@ -47,8 +47,8 @@ func (w *Worker) forecast(ctx context.Context, topic string, rule Rule) (Forecas
 			rules[name] = other
 		}
 	}
-	alone.Rules = rules
-	f := &trimmer{Worker: &alone, weights: map[string]map[uint64]*cachedWeight{}}
+	scratch.Rules = rules
+	f := &trimmer{Worker: &scratch, usages: map[string]map[uint64]*cachedUsage{}}
 	p, err := f.inspect(ctx)
 	result := Forecast{Shard: w.Number}
 	if err != nil || len(p.segments) == 0 {

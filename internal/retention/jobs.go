@@ -25,7 +25,7 @@ type job struct {
 }
 
 // newJobs creates the jobs of a worker, in execution order.
-func begin(w *Worker) (all []*job) {
+func newJobs(w *Worker) (all []*job) {
 	for _, j := range jobs {
 		all = append(all, &job{name: j.name, run: j.begin(w)})
 	}

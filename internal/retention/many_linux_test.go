@@ -79,10 +79,10 @@ func (x *fixture) write(topic, key string, size int) {
 
 // shrink waits until the log has stopped shrinking for a few seconds.
 func (x *fixture) shrink() {
-	look := time.NewTicker(100 * time.Millisecond)
-	defer look.Stop()
+	ticker := time.NewTicker(100 * time.Millisecond)
+	defer ticker.Stop()
 	since := time.Now()
-	for was := int64(0); time.Since(since) < 5*time.Second; <-look.C {
+	for was := int64(0); time.Since(since) < 5*time.Second; <-ticker.C {
 		if now := x.s.Status().LogBytes; now != was {
 			was, since = now, time.Now()
 		}

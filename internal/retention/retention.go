@@ -123,7 +123,7 @@ func (w *Worker) refresh(ctx context.Context) error {
 // Lead runs the jobs on a shard's leader until ctx is done.
 func (r *Retention) Lead(ctx context.Context, number uint32, log Log, replica *shard.Shard) {
 	w := &Worker{Options: r.o, Number: number, Log: log, Shard: replica, Logger: r.o.Logger.With("shard", number), parent: r, wakeCh: make(chan struct{}, 1)}
-	all := begin(w)
+	all := newJobs(w)
 	defer r.workers.add(w)()
 	defer r.forget(number)
 	for ctx.Err() == nil {

@@ -12,8 +12,8 @@ import (
 
 // systemRule is the policy of the system topics. systemMode is a sentinel that defers the choice to systemStreams.
 var (
-	systemRule      = Rule{Newest: true}
-	systemReplacing shard.CompactionMode
+	systemRule = Rule{Newest: true}
+	systemMode shard.CompactionMode
 )
 
 // systemStreams holds the compaction modes of system streams.

@@ -14,14 +14,14 @@ import (
 // trimmer is the job that deletes whole segments from the start of the log once all their events may be deleted.
 type trimmer struct {
 	*Worker
-	weights  map[string]map[uint64]*cachedWeight // by topic and segment
-	trimmed  time.Time                           // when this worker last trimmed
+	usages   map[string]map[uint64]*cachedUsage // by topic and segment
+	trimmed  time.Time                          // when this worker last trimmed
 	warnings warnState
 	last     uint64 // the last offset in the previous round
 }
 
 // cachedUsage is the cached event count and size of a topic in one segment.
-type cachedWeight struct {
+type cachedUsage struct {
 	shard.TopicSize
 	generation, hides uint64 // the segment's Generation and Hides when it was measured
 	whole             bool   // the segment is sealed and has been measured to its end
@@ -29,7 +29,7 @@ type cachedWeight struct {
 
 // newTrimJob returns the job that deletes whole segments from the start of the log.
 func newTrimJob(w *Worker) func(context.Context) error {
-	f := &trimmer{Worker: w, weights: map[string]map[uint64]*cachedWeight{}}
+	f := &trimmer{Worker: w, usages: map[string]map[uint64]*cachedUsage{}}
 	return f.round
 }
 
@@ -50,11 +50,11 @@ const (
 // round trims the segments that may be deleted or, if that is not worthwhile, considers sealing the open segment. It
 // also updates the shard's status.
 func (f *trimmer) round(ctx context.Context) error {
-	limited, replaces := false, false
+	limited, compacts := false, false
 	for _, r := range f.Rules {
-		limited, replaces = limited || r.limited(), replaces || r.compacts()
+		limited, compacts = limited || r.limited(), compacts || r.compacts()
 	}
-	if !limited && !replaces {
+	if !limited && !compacts {
 		f.report(nil, trimPlan{})
 		return nil
 	}
@@ -135,11 +135,11 @@ func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
 // nor count toward a limit.
 func (f *trimmer) excludeHidden(ctx context.Context, s *segmentInfo) error {
 	for topic := range s.topics {
-		weigh := f.weightOfFirst
+		measure := f.usageOfFirst
 		if rule := f.Rules[topic]; rule.hasSizeLimit() || rule.Before != nil && rule.Before.hasSizeLimit() {
-			weigh = f.weightOf
+			measure = f.usageOf
 		}
-		w, err := weigh(ctx, topic, s)
+		w, err := measure(ctx, topic, s)
 		if err != nil {
 			return err
 		}
@@ -166,8 +166,8 @@ func (f *trimmer) countOpenSegment(ctx context.Context, s *segmentInfo) error {
 	if s.others = s.LastOffset + 1 - s.FirstOffset; s.others == 0 {
 		return nil
 	}
-	weigh := func(topic string) (usage, error) {
-		w, err := f.weightOf(ctx, topic, s)
+	measure := func(topic string) (usage, error) {
+		w, err := f.usageOf(ctx, topic, s)
 		if err != nil {
 			return usage{}, err
 		}
@@ -175,12 +175,12 @@ func (f *trimmer) countOpenSegment(ctx context.Context, s *segmentInfo) error {
 		return usage{events: w.Events, bytes: w.Bytes}, nil
 	}
 	for _, topic := range event.SystemTopics {
-		if _, err := weigh(topic); err != nil {
+		if _, err := measure(topic); err != nil {
 			return err
 		}
 	}
 	for topic := range f.Rules {
-		has, err := weigh(topic)
+		has, err := measure(topic)
 		if err != nil {
 			return err
 		}
@@ -206,7 +206,7 @@ func (f *trimmer) measureBytes(ctx context.Context, p *logState) error {
 			s.topics[topic] = has
 		}
 	}
-	for _, by := range f.weights {
+	for _, by := range f.usages {
 		for segment := range by {
 			if segment < p.segments[0].Segment {
 				delete(by, segment)
@@ -222,7 +222,7 @@ func (f *trimmer) bytesOf(ctx context.Context, topic string, s *segmentInfo) (in
 	if len(s.topics) == 1 && s.system == 0 && s.Hides == 0 {
 		return s.Bytes, nil
 	}
-	has, err := f.weightOf(ctx, topic, s)
+	has, err := f.usageOf(ctx, topic, s)
 	if err != nil {
 		return 0, err
 	}
@@ -231,7 +231,7 @@ func (f *trimmer) bytesOf(ctx context.Context, topic string, s *segmentInfo) (in
 	}
 	all := has.Bytes
 	for _, system := range event.SystemTopics {
-		w, err := f.weightOf(ctx, system, s)
+		w, err := f.usageOf(ctx, system, s)
 		if err != nil {
 			return 0, err
 		}
@@ -241,26 +241,26 @@ func (f *trimmer) bytesOf(ctx context.Context, topic string, s *segmentInfo) (in
 }
 
 // usageOf returns the event count and size of a topic in a segment, reusing earlier results.
-func (f *trimmer) weightOf(ctx context.Context, topic string, s *segmentInfo) (*cachedWeight, error) {
+func (f *trimmer) usageOf(ctx context.Context, topic string, s *segmentInfo) (*cachedUsage, error) {
 	return f.countUpTo(ctx, topic, s, math.MaxUint64)
 }
 
 // usageOfFirst is like usageOf, but stops at the topic's first events. It suffices to learn whether the topic has any.
-func (f *trimmer) weightOfFirst(ctx context.Context, topic string, s *segmentInfo) (*cachedWeight, error) {
+func (f *trimmer) usageOfFirst(ctx context.Context, topic string, s *segmentInfo) (*cachedUsage, error) {
 	return f.countUpTo(ctx, topic, s, 1)
 }
 
 // countUpTo measures a topic in a segment until it has counted at least limit events or reached the end. It continues
 // from the cached result.
-func (f *trimmer) countUpTo(ctx context.Context, topic string, s *segmentInfo, limit uint64) (*cachedWeight, error) {
-	by := f.weights[topic]
+func (f *trimmer) countUpTo(ctx context.Context, topic string, s *segmentInfo, limit uint64) (*cachedUsage, error) {
+	by := f.usages[topic]
 	if by == nil {
-		by = map[uint64]*cachedWeight{}
-		f.weights[topic] = by
+		by = map[uint64]*cachedUsage{}
+		f.usages[topic] = by
 	}
 	w := by[s.Segment]
 	if w == nil || w.generation != s.Generation || w.hides != s.Hides || w.Next > s.LastOffset+1 {
-		w = &cachedWeight{generation: s.Generation, hides: s.Hides, TopicSize: shard.TopicSize{Next: s.FirstOffset, RetainedOnly: s.Hides > 0}}
+		w = &cachedUsage{generation: s.Generation, hides: s.Hides, TopicSize: shard.TopicSize{Next: s.FirstOffset, RetainedOnly: s.Hides > 0}}
 		by[s.Segment] = w
 	}
 	more := !w.whole && w.Next <= s.LastOffset

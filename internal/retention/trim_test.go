@@ -59,7 +59,7 @@ func (r *rig) open() *rig {
 		Carry:   func(context.Context, Log, string) error { return nil }, Forgets: func(string) bool { return false },
 	})
 	w := &Worker{Options: of.o, Number: 1, Log: r.s, Shard: r.s, Logger: of.o.Logger, parent: of}
-	r.f = &trimmer{Worker: w, weights: map[string]map[uint64]*cachedWeight{}}
+	r.f = &trimmer{Worker: w, usages: map[string]map[uint64]*cachedUsage{}}
 	return r
 }
 

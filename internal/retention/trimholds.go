@@ -44,8 +44,8 @@ type Held struct {
 // nextHeld is called when the hold on a parked event has expired. It returns the first event of the same stream in a
 // segment whose hold has not expired, or false if there is none. expired reports whether the hold on an event with the
 // given recorded time has expired.
-func (w *Worker) nextHeld(h Held, portions []shard.Portion, over func(recorded int64) bool) (next Held, some bool, err error) {
-	i := slices.IndexFunc(portions, func(e shard.Portion) bool { return e.LastOffset > h.Offset && e.Ends > 0 && !over(e.Ends) })
+func (w *Worker) nextHeld(h Held, portions []shard.Portion, expired func(recorded int64) bool) (next Held, some bool, err error) {
+	i := slices.IndexFunc(portions, func(e shard.Portion) bool { return e.LastOffset > h.Offset && e.Ends > 0 && !expired(e.Ends) })
 	if i < 0 || h.Alone {
 		return h, false, nil
 	}
@@ -104,7 +104,7 @@ func (f *trimmer) findBlockers(ctx context.Context, p *logState, n int) (all []b
 // findFirstNeeded finds the oldest event in the first n segments that a reader needs and whose hold has not expired,
 // and stores it in r. A segment is held as long as its newest event is.
 func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
-	over := func(recorded int64) bool { return p.safeNow.Sub(r.Waiting.holdStart(recorded)) >= r.Hold }
+	expired := func(recorded int64) bool { return p.safeNow.Sub(r.Waiting.holdStart(recorded)) >= r.Hold }
 	take := func(offset uint64, recorded, last int64) {
 		if r.from == 0 || offset < r.from {
 			r.from, r.since, r.until = offset, r.Waiting.holdStart(recorded), r.Waiting.holdStart(last).Add(r.Hold)
@@ -113,9 +113,9 @@ func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
 	for _, h := range r.Held {
 		switch {
 		case h.Offset > p.segments[n-1].LastOffset:
-		case over(h.Recorded):
+		case expired(h.Recorded):
 			r.late = true
-			next, some, err := f.nextHeld(h, p.portions, over)
+			next, some, err := f.nextHeld(h, p.portions, expired)
 			if err != nil {
 				return err
 			}
@@ -140,7 +140,7 @@ func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
 			case err != nil:
 				return err
 			case offset == 0 || offset > s.LastOffset:
-			case over(s.Ends):
+			case expired(s.Ends):
 				r.late = true
 			default:
 				take(offset, max(recorded, s.Begins), s.Ends)

@@ -44,14 +44,14 @@ func errShards(commit *event.Commit, other int, first, second uint32) error {
 	return errs.New(errs.Invalid,
 		"a commit cannot span shards: stream %s/%s is in shard %d and %s/%s is in shard %d; write two commits, or use the same key in colocated topics (gesta topics create --colocate)",
 		a.Topic, a.Key, first, b.Topic, b.Key, second).
-		With("field", streamField(other, "stream")).With("shards", text(first)+","+text(second))
+		With("field", streamField(other, "stream")).With("shards", formatShard(first)+","+formatShard(second))
 }
 
 // streamField returns the path of a field in the append with index i.
 func streamField(i int, name string) string { return "appends[" + strconv.Itoa(i) + "]." + name }
 
 // formatShard formats a shard number.
-func text(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
+func formatShard(n uint32) string { return strconv.FormatUint(uint64(n), 10) }
 
 // ShardOf returns a stream's shard according to this node's metadata. It returns FirstShard if the topic does not
 // exist.
@@ -90,12 +90,12 @@ func (r *Router) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, e
 
 // Lookup looks up stream heads and command outcomes in one shard. The results include every write acknowledged before
 // the call.
-func (r *Router) Lookup(ctx context.Context, shard uint32, looks []*event.Lookup) error {
+func (r *Router) Lookup(ctx context.Context, shard uint32, lookups []*event.Lookup) error {
 	s, err := r.Shard(shard)
 	if err != nil {
 		return err
 	}
-	return s.Lookup(ctx, looks)
+	return s.Lookup(ctx, lookups)
 }
 
 // Command returns the newest outcome of a command ID and the digest of that request, as far as this node knows.

@@ -31,7 +31,7 @@ type multiReader struct {
 	ready  []*shardReader // shards with a batch, in arrival order
 	taken  *shardReader   // the shard whose batch the caller holds
 	left   uint64         // events remaining until the limit
-	over   bool           // the read has ended
+	ended  bool           // the read has ended
 	others position.List  // buffer for otherPositions
 }
 
@@ -154,13 +154,13 @@ func viewEvent(recorded []byte) (v eventwire.View, err error) {
 // Next returns the next batch from any shard or, when ordering by recorded time, from the shard with the next event.
 func (r *multiReader) Next(ctx context.Context) (event.Batch, error) {
 	r.requestNext()
-	for !r.over {
+	for !r.ended {
 		p, err := r.nextShard(ctx)
 		if err != nil {
 			return event.Batch{}, err
 		}
 		if p == nil {
-			r.over = true
+			r.ended = true
 			break
 		}
 		if b, ok, err := r.emit(p); ok || err != nil {
@@ -173,7 +173,7 @@ func (r *multiReader) Next(ctx context.Context) (event.Batch, error) {
 
 // requestNext asks the shard whose batch has been consumed for its next one.
 func (r *multiReader) requestNext() {
-	if p := r.taken; p != nil && !p.pending && !p.done && !r.over {
+	if p := r.taken; p != nil && !p.pending && !p.done && !r.ended {
 		p.next <- struct{}{}
 	}
 	r.taken = nil
@@ -286,7 +286,7 @@ func (r *multiReader) emit(p *shardReader) (b event.Batch, ok bool, err error) {
 		}
 	}
 	if r.spec.Limit > 0 && uint64(len(b.Events)) >= r.left {
-		b.Events, r.over = b.Events[:r.left], true
+		b.Events, r.ended = b.Events[:r.left], true
 		p.pending = len(b.Events) < len(p.batch.Events)
 	}
 	if r.left -= min(r.left, uint64(len(b.Events))); p.pending {

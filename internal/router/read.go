@@ -122,7 +122,7 @@ func joinNumbers(list []uint32) string {
 		case i > 0:
 			all += ", "
 		}
-		all += text(n)
+		all += formatShard(n)
 	}
 	return all
 }

@@ -56,23 +56,23 @@ func (s *Shard) log() (event.Log, error) {
 	case s.remote != nil:
 		return s.remote, nil
 	}
-	return nil, s.errNotHere()
+	return nil, s.errNoLocalReplica()
 }
 
 // errNoLocalReplica returns the error for a shard without a usable local replica when other nodes cannot be reached.
-func (s *Shard) errNotHere() error {
+func (s *Shard) errNoLocalReplica() error {
 	return errs.New(errs.NoLeader, "shard %d has no replica on this node; retry, or use another node", s.number)
 }
 
 // remoteTarget returns the node to query when there is no local replica: the leader or, if that is unreachable, any
 // reachable replica.
 func (s *Shard) remoteTarget() (uint64, bool) {
-	leader, way := s.r.o.Cluster.Leader(s.number), s.r.o.Transport
-	if leader != 0 && way.Connected(leader) {
+	leader, transport := s.r.o.Cluster.Leader(s.number), s.r.o.Transport
+	if leader != 0 && transport.Connected(leader) {
 		return leader, true
 	}
 	for _, id := range s.r.o.Cluster.OtherReplicas(s.number) {
-		if way.Connected(id) {
+		if transport.Connected(id) {
 			return id, true
 		}
 	}
@@ -85,7 +85,7 @@ func (s *Shard) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, er
 		return l.Read(ctx, spec)
 	}
 	if s.remote == nil {
-		return nil, s.errNotHere()
+		return nil, s.errNoLocalReplica()
 	}
 	to, ok := s.remoteTarget()
 	if !ok {
@@ -140,8 +140,8 @@ func (s *Shard) Load(ctx context.Context, spec event.LoadSpec) (loaded event.Loa
 }
 
 // Lookup looks up stream heads and command outcomes.
-func (s *Shard) Lookup(ctx context.Context, looks []*event.Lookup) error {
-	return s.query(ctx, func(ctx context.Context, l event.Log) error { return l.Lookup(ctx, looks) })
+func (s *Shard) Lookup(ctx context.Context, lookups []*event.Lookup) error {
+	return s.query(ctx, func(ctx context.Context, l event.Log) error { return l.Lookup(ctx, lookups) })
 }
 
 // Command returns the newest outcome of a command ID from the local replica. Without one, it finds nothing.
@@ -150,7 +150,7 @@ func (s *Shard) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte
 		return l.Command(topic, key, id)
 	}
 	if s.remote == nil {
-		err = s.errNotHere()
+		err = s.errNoLocalReplica()
 	}
 	return o, digest, false, err
 }

@@ -54,7 +54,7 @@ func (w *worker) read(ctx context.Context, feed Feed) {
 			return
 		}
 		w.mailbox.put(func() {
-			w.mailbox.got = append(w.mailbox.got, b)
+			w.mailbox.batches = append(w.mailbox.batches, b)
 			w.mailbox.budget -= b.size()
 		})
 	}

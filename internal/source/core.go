@@ -85,10 +85,10 @@ type Write struct {
 	Marks   []Mark
 	Outcome event.Outcome
 
-	number        uint64 // the batch number, or 0 if the write has no batch
-	size          int
-	settled, done bool // whether the append has returned, and whether it is committed
-	resumes       bool // the write stores a resume patch
+	number         uint64 // the batch number, or 0 if the write has no batch
+	size           int
+	returned, done bool // whether the append has returned, and whether it is committed
+	resumes        bool // the write stores a resume patch
 }
 
 // Actions lists the operations that the caller of Next must perform.
@@ -178,7 +178,7 @@ func (c *Core) reopen(now time.Time, do *Actions) (wake time.Time) {
 // inFlight reports whether any submitted write has not returned yet.
 func (c *Core) inFlight() bool {
 	for _, w := range c.writes[:c.sent] {
-		if !w.settled {
+		if !w.returned {
 			return true
 		}
 	}
@@ -208,8 +208,8 @@ func (c *Core) reconcile(stored document, revision uint64) bool {
 		return false
 	}
 	for i, w := range c.writes {
-		if w.settled = false; uint64(i) < revision-first {
-			w.settled, w.done = true, true
+		if w.returned = false; uint64(i) < revision-first {
+			w.returned, w.done = true, true
 		}
 	}
 	c.sent = int(revision - first)
@@ -236,7 +236,7 @@ func (c *Core) discardUnwritten() {
 
 // Wrote reports the result of a write.
 func (c *Core) Wrote(now time.Time, w *Write, err error) {
-	if w.settled = true; err == nil {
+	if w.returned = true; err == nil {
 		w.done = true
 		c.dropDone()
 		return
@@ -265,7 +265,7 @@ func (w *Write) amend(err error) bool {
 	switch {
 	case e.Code == errs.Conflict && e.Details["topic"] != event.Cursors:
 		// The stream received new events after its deletion was decided, so the row exists again. Drop the deletion.
-		left := without(w.Events, e.Details["topic"], e.Details["key"])
+		left := withoutConditional(w.Events, e.Details["topic"], e.Details["key"])
 		if len(left) == len(w.Events) {
 			return false // the topic does not accept writes from this source
 		}
@@ -280,7 +280,7 @@ func (w *Write) amend(err error) bool {
 }
 
 // withoutConditional returns the events except those for the given stream that expect a revision.
-func without(all []Event, topic, key string) (left []Event) {
+func withoutConditional(all []Event, topic, key string) (left []Event) {
 	for i := range all {
 		if e := &all[i]; e.Revision == 0 || e.Topic != topic || e.Key != key {
 			left = append(left, *e)

@@ -81,8 +81,8 @@ type source struct {
 	backing  *resource.KafkaTopic // set only for the implicit source of a Kafka-backed topic
 	// reading migrates the input events of a derived topic. mark is a fingerprint of the migrations of the input
 	// topics.
-	reading event.Reading
-	mark    uint64
+	reading     event.Reading
+	fingerprint uint64
 }
 
 // running is a source on one shard of this node, for one version of its definition and one pause state. Its fields are
@@ -98,7 +98,7 @@ func (r *running) key() sourceKey { return sourceKey{r.def.id, r.shard} }
 
 // matches reports whether the source can continue to run under the definition s.
 func (r *running) matches(s source) bool {
-	return s.change == r.def.change && s.mark == r.def.mark && s.paused == r.def.paused && s.name == r.def.name
+	return s.change == r.def.change && s.fingerprint == r.def.fingerprint && s.paused == r.def.paused && s.name == r.def.name
 }
 
 // NewSources returns a Sources. No source runs until Lead is called.
@@ -174,7 +174,7 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 				spread: r.Shard == 0 && backing == nil, spec: spec, backing: backing,
 			}
 			if by != nil && spec.Events != nil {
-				s.reading, s.mark = by, by.Mark(spec.Events.Reads)
+				s.reading, s.fingerprint = by, by.Mark(spec.Events.Reads)
 			}
 			all[sourceKey{r.ID, shard}] = s
 		}

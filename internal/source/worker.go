@@ -48,8 +48,8 @@ type stats struct {
 // mailbox carries batches, append results and callbacks from other goroutines to the worker's loop.
 type mailbox struct {
 	mu      sync.Mutex
-	got     []Batch       // batches from the feed
-	wrote   []*event.Call // completed appends
+	batches []Batch       // batches from the feed
+	results []*event.Call // completed appends
 	calls   []func()
 	wake    chan struct{}
 	reading sync.Cond // signaled when the feed may read again
@@ -132,8 +132,8 @@ func (w *worker) spawn(f func()) {
 func (w *worker) processMailbox() {
 	m := &w.mailbox
 	m.mu.Lock()
-	got, wrote, calls := m.got, m.wrote, m.calls
-	m.got, m.wrote, m.calls = nil, nil, nil
+	got, wrote, calls := m.batches, m.results, m.calls
+	m.batches, m.results, m.calls = nil, nil, nil
 	m.mu.Unlock()
 	now := time.Now()
 	for _, c := range wrote {
@@ -235,7 +235,7 @@ var errPrecedingFailed = errs.New(errs.Conflict, "a preceding commit failed").Wi
 
 // done is the Done callback of the worker's appends. It passes the result to the loop.
 func (w *worker) done(c *event.Call) {
-	w.mailbox.put(func() { w.mailbox.wrote = append(w.mailbox.wrote, c) })
+	w.mailbox.put(func() { w.mailbox.results = append(w.mailbox.results, c) })
 }
 
 // prepare builds the commit for a write and ensures that its topics exist on this shard.

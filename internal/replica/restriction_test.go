@@ -12,25 +12,26 @@ func vote(kind pb.MessageType, from, logTerm, index uint64) *pb.Message {
 	return &pb.Message{Type: kind.Enum(), From: new(from), LogTerm: new(logTerm), Index: new(index)}
 }
 
-// TestDoubtWithholdsVotes follows the doubt rule step by step for voter 1, which may have lost entries up to 10.
-func TestDoubtWithholdsVotes(t *testing.T) {
-	d := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
+// TestRestrictionWithholdsVotes follows the voting restriction step by step for voter 1, which may have lost entries up
+// to 10.
+func TestRestrictionWithholdsVotes(t *testing.T) {
+	d := newRestriction(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	ask := func(kind pb.MessageType, from, term, index uint64) bool {
 		m := vote(kind, from, term, index)
 		d.recordReport(m)
 		return d.mayAccept(m, logEnd{3, 7})
 	}
 	if ask(pb.MsgPreVote, 2, 3, 9) {
-		t.Fatal("accepted a log that ends at 9, although the doubt is 10 and voter 3 has not reported")
+		t.Fatal("accepted a log that ends at 9, although the restriction is 10 and voter 3 has not reported")
 	}
 	if ask(pb.MsgVote, 2, 2, 10) {
 		t.Fatal("accepted a log of an older term, which has other entries at these indexes")
 	}
 	if !ask(pb.MsgVote, 2, 3, 10) {
-		t.Fatal("rejected a log that reaches the doubt")
+		t.Fatal("rejected a log that reaches the restriction")
 	}
 	if d.maySend(vote(pb.MsgVote, 1, 3, 7), logEnd{3, 7}) {
-		t.Fatal("a replica in doubt requested a vote with the shortest log")
+		t.Fatal("a restricted replica requested a vote with the shortest log")
 	}
 	if !d.maySend(vote(pb.MsgPreVote, 1, 3, 7), logEnd{3, 7}) {
 		t.Fatal("a pre-vote was withheld")
@@ -43,10 +44,10 @@ func TestDoubtWithholdsVotes(t *testing.T) {
 	}
 }
 
-// TestDoubtOnAllVoters checks that a group whose members all truncated a batch can still elect a leader: once all have
-// reported, the newest log wins.
-func TestDoubtOnAllVoters(t *testing.T) {
-	d := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
+// TestRestrictionOnAllVoters checks that a group whose members all truncated a batch can still elect a leader: once all
+// have reported, the newest log wins.
+func TestRestrictionOnAllVoters(t *testing.T) {
+	d := newRestriction(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	for _, m := range []*pb.Message{vote(pb.MsgPreVote, 2, 3, 8), vote(pb.MsgPreVote, 3, 2, 9)} {
 		d.recordReport(m)
 	}
@@ -58,19 +59,19 @@ func TestDoubtOnAllVoters(t *testing.T) {
 	}
 }
 
-// TestNoDoubtNoFilter checks that no message is filtered without a truncation, or after catching up.
-func TestNoDoubtNoFilter(t *testing.T) {
-	fresh := newDoubt(1, HardState{Conf: Conf{Voters: []uint64{1, 2, 3}}})
-	settled := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
+// TestNoRestrictionNoFilter checks that no message is filtered without a truncation, or after catching up.
+func TestNoRestrictionNoFilter(t *testing.T) {
+	fresh := newRestriction(1, HardState{Conf: Conf{Voters: []uint64{1, 2, 3}}})
+	settled := newRestriction(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3}}})
 	if !fresh.mayAccept(vote(pb.MsgVote, 2, 1, 1), logEnd{}) || !settled.mayAccept(vote(pb.MsgVote, 2, 1, 1), logEnd{3, 10}) {
-		t.Fatal("a vote was withheld without a doubt")
+		t.Fatal("a vote was withheld without a restriction")
 	}
 }
 
-// TestDoubtAsksBothHalves checks that outgoing voters are queried during a change from 1, 2, 3 to 1, 4, 5. Voters 1 and
-// 2 alone may have committed the change and everything before it.
-func TestDoubtAsksBothHalves(t *testing.T) {
-	d := newDoubt(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 4, 5}, VotersOutgoing: []uint64{1, 2, 3}}})
+// TestRestrictionAsksBothHalves checks that outgoing voters are queried during a change from 1, 2, 3 to 1, 4, 5. Voters
+// 1 and 2 alone may have committed the change and everything before it.
+func TestRestrictionAsksBothHalves(t *testing.T) {
+	d := newRestriction(1, HardState{Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 4, 5}, VotersOutgoing: []uint64{1, 2, 3}}})
 	for _, from := range []uint64{3, 4, 5} {
 		d.recordReport(vote(pb.MsgPreVote, from, 3, 7))
 	}
@@ -86,7 +87,7 @@ func TestDoubtAsksBothHalves(t *testing.T) {
 // TestTransferTargetRotates checks that transfer requests name each voter in turn, because the first may have been
 // removed.
 func TestTransferTargetRotates(t *testing.T) {
-	d := newDoubt(1, HardState{Term: 3, Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3, 4}}})
+	d := newRestriction(1, HardState{Term: 3, Doubt: 10, DoubtTerm: 3, Conf: Conf{Voters: []uint64{1, 2, 3, 4}}})
 	beat := &pb.Message{Type: pb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(3))}
 	var asked []uint64
 	for range 4 {
@@ -109,7 +110,7 @@ func TestTransferTargetRotates(t *testing.T) {
 }
 
 // TestLogQueries checks that every replica reports its log on request, even before it knows that it is a voter, and
-// that only responses to the current opening count.
+// that only responses to the current run count.
 func TestLogQueries(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 3)
 	open := func() (question *pb.Message) {
@@ -128,7 +129,7 @@ func TestLogQueries(t *testing.T) {
 		}
 		return question
 	}
-	tell := func(question *pb.Message) *pb.Message {
+	report := func(question *pb.Message) *pb.Message {
 		two.r.Step(question)
 		ms := two.ready()
 		if len(ms) != 1 || ms[0].GetTo() != 1 || ms[0].GetIndex() != two.r.Status().Last {
@@ -136,8 +137,8 @@ func TestLogQueries(t *testing.T) {
 		}
 		return ms[0]
 	}
-	stale := tell(open())
-	fresh := tell(open())
+	stale := report(open())
+	fresh := report(open())
 	if one.r.Step(stale); len(one.r.Doubt().Unheard) != 1 {
 		t.Fatal("a response to a request from before the restart was accepted")
 	}
@@ -149,9 +150,9 @@ func TestLogQueries(t *testing.T) {
 	}
 }
 
-// TestDoubtfulStaysInItsTerm grants pre-votes to a replica that may not request votes. If it started a new term and
-// voted for itself, it would repeatedly reject the candidate that can win.
-func TestDoubtfulStaysInItsTerm(t *testing.T) {
+// TestRestrictedReplicaStaysInItsTerm grants pre-votes to a replica that may not request votes. If it started a new
+// term and voted for itself, it would repeatedly reject the candidate that can win.
+func TestRestrictedReplicaStaysInItsTerm(t *testing.T) {
 	one := newMember(t, 1, 1, 2, 3)
 	st := one.disk.State.Load()
 	st.Doubt, st.DoubtTerm = 2, 1
@@ -174,7 +175,7 @@ func TestDoubtfulStaysInItsTerm(t *testing.T) {
 		t.Fatalf("replica advanced to term %d", one.r.Status().Term)
 	}
 	for _, from := range []uint64{2, 3} {
-		one.r.doubt.recordReport(vote(pb.MsgPreVote, from, 0, 0))
+		one.r.restriction.recordReport(vote(pb.MsgPreVote, from, 0, 0))
 	}
 	if grant(); one.r.Status().Term == 0 {
 		t.Fatal("replica has the newest log but does not request votes")
@@ -186,7 +187,7 @@ func TestDoubtfulStaysInItsTerm(t *testing.T) {
 func TestLeaderReportsSentEntries(t *testing.T) {
 	one, two := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
 	two.elect(one, two)
-	tells := func(ms []*pb.Message) (last uint64) {
+	reportedIndex := func(ms []*pb.Message) (last uint64) {
 		for _, m := range ms {
 			if bytes.HasPrefix(m.GetContext(), logResponsePrefix) {
 				last = m.GetIndex()
@@ -200,7 +201,7 @@ func TestLeaderReportsSentEntries(t *testing.T) {
 	}
 	question := one.r.reporter.logMessage(2, logRequestPrefix, one.r.confirms.nonce[:], logEnd{})
 	two.r.Step(question)
-	if last := tells(two.ready()); last != 0 {
+	if last := reportedIndex(two.ready()); last != 0 {
 		t.Fatalf("leader reported a log up to %d, but has sent up to %d", last, two.r.Status().Last)
 	}
 	writing := two.writes
@@ -209,33 +210,33 @@ func TestLeaderReportsSentEntries(t *testing.T) {
 	_ = two.ready()
 	two.r.Step(question)
 	two.writes, writing = writing, two.writes
-	if last := tells(two.store()); last != two.r.Status().Last-1 {
+	if last := reportedIndex(two.store()); last != two.r.Status().Last-1 {
 		t.Fatalf("leader reported a log up to %d after the entries at the time of the request became durable", last)
 	}
 	two.writes = writing
-	if last := tells(two.store()); last != 0 {
+	if last := reportedIndex(two.store()); last != 0 {
 		t.Fatalf("duplicate response: %d", last)
 	}
 }
 
-// TestDoubtEndsInALaterTerm runs a group in which one replica's doubt is far above the real end of the log. An entry
-// from a later leader ends the doubt, so the replica can be elected when that leader fails and only it has the newest
-// entry.
-func TestDoubtEndsInALaterTerm(t *testing.T) {
+// TestRestrictionEndsInALaterTerm runs a group in which one replica's restriction is far above the real end of the log.
+// An entry from a later leader ends the restriction, so the replica can be elected when that leader fails and only it
+// has the newest entry.
+func TestRestrictionEndsInALaterTerm(t *testing.T) {
 	one, two, three := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	one.elect(one, two, three)
 	one.propose()
 	settle(one, two, three)
-	two.reopen(func(h *HardState) { h.addDoubt(h.Doubt+1000, two.disk.end()) })
+	two.reopen(func(h *HardState) { h.restrict(h.Doubt+1000, two.disk.end()) })
 	if d := two.r.Doubt(); d.UpTo != 1000 || len(d.Unheard) != 2 {
-		t.Fatalf("replica lost entries, but its doubt is %+v", d)
+		t.Fatalf("replica lost entries, but its restriction is %+v", d)
 	}
 	one.r.Transfer(3)
 	settle(one, two, three)
 	three.propose()
 	settle(two, three)
 	if d := two.r.Doubt(); three.r.Status().Role != Leader || d.UpTo != 0 {
-		t.Fatalf("replica has caught up with a later leader, but its doubt is %+v", d)
+		t.Fatalf("replica has caught up with a later leader, but its restriction is %+v", d)
 	}
 	two.reopen(func(*HardState) {})
 	for range 100 {
@@ -244,7 +245,7 @@ func TestDoubtEndsInALaterTerm(t *testing.T) {
 		settle(one, two)
 	}
 	if two.r.Status().Role != Leader {
-		t.Fatalf("no leader: %+v, %+v; doubt %+v", one.r.Status(), two.r.Status(), two.r.Doubt())
+		t.Fatalf("no leader: %+v, %+v; restriction %+v", one.r.Status(), two.r.Status(), two.r.Doubt())
 	}
 }
 

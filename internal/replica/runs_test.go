@@ -7,9 +7,9 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// TestNoRoomForAnOpening opens a replica on a disk with no space to record the opening, and again later. It must not be
+// TestNoSpaceToRecordRun opens a replica on a disk with no space to record the run, and again later. It must not be
 // taken for a stale copy either time, although its peers have also restarted.
-func TestNoRoomForAnOpening(t *testing.T) {
+func TestNoSpaceToRecordRun(t *testing.T) {
 	a, b, c := newMember(t, 1, 1, 2, 3), newMember(t, 2, 1, 2, 3), newMember(t, 3, 1, 2, 3)
 	all := []*member{a, b, c}
 	pass := func() {
@@ -27,7 +27,7 @@ func TestNoRoomForAnOpening(t *testing.T) {
 	pass()
 	a.crash()
 	full := faultfs.New(a.fs)
-	full.Fail(faultfs.Rule{Op: faultfs.Write, Path: openingsName, Err: syscall.ENOSPC})
+	full.Fail(faultfs.Rule{Op: faultfs.Write, Path: runsFileName, Err: syscall.ENOSPC})
 	a.disk.fs = full
 	var err error
 	if a.r, err = Open(config(a.disk, a.id), a); err != nil {

@@ -9,12 +9,12 @@ import (
 
 // restriction limits voting after the log may have lost acknowledged entries. See "The voting restriction" in the
 // package comment.
-type doubt struct {
-	id     uint64            // this replica's ID
-	upTo   logEnd            // upper bound of the truncated entries; zero if none
-	voters []uint64          // the voters of the newest applied configuration, including outgoing ones
-	left   bool              // the log was deleted; see Leave
-	logs   map[uint64]logEnd // log ends that other voters have reported since this open
+type restriction struct {
+	id         uint64            // this replica's ID
+	upTo       logEnd            // upper bound of the truncated entries; zero if none
+	voters     []uint64          // the voters of the newest applied configuration, including outgoing ones
+	logDeleted bool              // the log was deleted; see Leave
+	logs       map[uint64]logEnd // log ends that other voters have reported since this open
 	// committed is the highest commit index that any voter reported. A log that ends before it, whatever its term, was
 	// written by illegitimate leaders that a stale copy voted for.
 	committed uint64
@@ -48,8 +48,8 @@ func (a logEnd) within(end logEnd) bool {
 }
 
 // newRestriction returns the voting restriction that the hard state of replica id records.
-func newDoubt(id uint64, h HardState) doubt {
-	return doubt{id: id, upTo: h.lost(), left: h.DoubtTerm&silenced != 0, voters: h.Conf.allVoters(), logs: map[uint64]logEnd{}, openTerm: h.Term}
+func newRestriction(id uint64, h HardState) restriction {
+	return restriction{id: id, upTo: h.lost(), logDeleted: h.DoubtTerm&silenced != 0, voters: h.Conf.allVoters(), logs: map[uint64]logEnd{}, openTerm: h.Term}
 }
 
 // isVote reports whether m requests a vote or a pre-vote.
@@ -58,7 +58,7 @@ func isVote(m *pb.Message) bool {
 }
 
 // recordReport records the log end that a peer reported.
-func (d *doubt) recordReport(m *pb.Message) {
+func (d *restriction) recordReport(m *pb.Message) {
 	d.logs[m.GetFrom()] = logEnd{m.GetLogTerm(), m.GetIndex()}
 	d.committed = max(d.committed, m.GetCommit())
 	d.stale.others = max(d.stale.others, m.GetTerm()-1) // like a pre-vote, a report carries the next term
@@ -67,9 +67,9 @@ func (d *doubt) recordReport(m *pb.Message) {
 // mayAccept reports whether m may be passed to Raft. It rejects a vote request that could elect a log without the
 // entries this replica may have acknowledged and lost, and messages from a leader that may count those entries as
 // stored here.
-func (d *doubt) mayAccept(m *pb.Message, own logEnd) bool {
+func (d *restriction) mayAccept(m *pb.Message, own logEnd) bool {
 	switch {
-	case d.settled(own):
+	case d.lifted(own):
 		return true
 	case isVote(m):
 		end := logEnd{m.GetLogTerm(), m.GetIndex()}
@@ -84,7 +84,7 @@ func (d *doubt) mayAccept(m *pb.Message, own logEnd) bool {
 // mayCountLost reports whether m comes from a leader that was elected before this replica was opened. Such a leader may
 // count truncated entries as stored here, and Raft cannot reset its match index. Another leader, or the same one in a
 // new term, starts from scratch.
-func (d *doubt) mayCountLost(m *pb.Message) bool {
+func (d *restriction) mayCountLost(m *pb.Message) bool {
 	if d.stale.on {
 		return d.stale.mayCountLost(m)
 	}
@@ -99,7 +99,7 @@ func (d *doubt) mayCountLost(m *pb.Message) bool {
 // each time, because this replica may know voters that were removed or cannot lead. If no transfer succeeds, this
 // replica's silence costs the leader its quorum and an election starts a new term. A leader that has no transfer target
 // and still has a quorum is sent a newer term, after which it can be elected again.
-func (d *doubt) requestTransfer(m *pb.Message) *pb.Message {
+func (d *restriction) requestTransfer(m *pb.Message) *pb.Message {
 	if !d.mayCountLost(m) || d.transferTicks > 0 {
 		return nil
 	}
@@ -114,21 +114,21 @@ func (d *doubt) requestTransfer(m *pb.Message) *pb.Message {
 
 // maySend reports whether m may be sent by a replica whose log ends at own. A restricted replica requests pre-votes,
 // but requests real votes only if all other voters have reported logs that are no newer than its own.
-func (d *doubt) maySend(m *pb.Message, own logEnd) bool {
+func (d *restriction) maySend(m *pb.Message, own logEnd) bool {
 	if m.GetType() == pb.MsgPreVote {
 		d.own = logEnd{m.GetLogTerm(), m.GetIndex()}
 	}
-	return m.GetType() != pb.MsgVote || d.settled(own) || d.newest(logEnd{m.GetLogTerm(), m.GetIndex()}) && d.stale.mayVoteIn(m.GetTerm())
+	return m.GetType() != pb.MsgVote || d.lifted(own) || d.newest(logEnd{m.GetLogTerm(), m.GetIndex()}) && d.stale.mayVoteIn(m.GetTerm())
 }
 
 // lifted reports whether the restriction no longer applies to a replica whose log ends at own.
-func (d *doubt) settled(own logEnd) bool { return !d.stale.on && d.complete(own) }
+func (d *restriction) lifted(own logEnd) bool { return !d.stale.on && d.complete(own) }
 
 // complete reports whether the log has recovered every entry that it may have lost.
-func (d *doubt) complete(own logEnd) bool { return d.upTo.within(own) }
+func (d *restriction) complete(own logEnd) bool { return d.upTo.within(own) }
 
-// unheard returns the other voters that have not reported their logs yet.
-func (d *doubt) unheard() (ids []uint64) {
+// unreported returns the other voters that have not reported their logs yet.
+func (d *restriction) unreported() (ids []uint64) {
 	for _, v := range d.voters {
 		if _, ok := d.logs[v]; !ok && v != d.id {
 			ids = append(ids, v)
@@ -139,11 +139,11 @@ func (d *doubt) unheard() (ids []uint64) {
 
 // silent reports whether the replica has deleted its log and not caught up since. It must not report its log end until
 // it has.
-func (d *doubt) silent(own logEnd) bool { return d.left && !d.complete(own) }
+func (d *restriction) silent(own logEnd) bool { return d.logDeleted && !d.complete(own) }
 
 // newest reports whether every other voter has reported its log and none is newer than end.
-func (d *doubt) newest(end logEnd) bool {
-	return len(d.unheard()) == 0 && end.index >= d.committed && !slices.ContainsFunc(d.voters, func(v uint64) bool {
+func (d *restriction) newest(end logEnd) bool {
+	return len(d.unreported()) == 0 && end.index >= d.committed && !slices.ContainsFunc(d.voters, func(v uint64) bool {
 		return v != d.id && end.less(d.logs[v]) && d.logs[v].index >= d.committed
 	})
 }
@@ -168,10 +168,10 @@ func (r *Replica) Doubt() (d Doubt) {
 		}
 	}
 	slices.Sort(d.Differ)
-	if r.doubt.settled(r.log.end()) {
+	if r.restriction.lifted(r.log.end()) {
 		return d
 	}
-	d.UpTo, d.Unheard, d.Older = r.doubt.upTo.index, r.doubt.unheard(), r.doubt.stale.on
+	d.UpTo, d.Unheard, d.Older = r.restriction.upTo.index, r.restriction.unreported(), r.restriction.stale.on
 	if d.Older {
 		d.UpTo = math.MaxUint64
 	}

@@ -23,10 +23,10 @@ func ForceSingleMember(o seglog.Options, id uint64) error {
 		// lift the restriction, but keep its index so that the truncation in the log does not restore it
 		h.DoubtTerm = 0
 	})
-	if o, e := loadOpenings(d.fs, d.dir); e != nil || o.since > 0 { // accept the loss of the forgotten entries
+	if o, e := loadRuns(d.fs, d.dir); e != nil || o.since > 0 { // accept the loss of the forgotten entries
 		o.since = 0
 		o.seq++
-		err = errors.Join(err, e, saveOpenings(d.fs, d.dir, o))
+		err = errors.Join(err, e, saveRuns(d.fs, d.dir, o))
 	}
 	return errors.Join(err, d.Close())
 }

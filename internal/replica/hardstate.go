@@ -78,7 +78,7 @@ func (h *HardState) lost() logEnd { return logEnd{h.DoubtTerm &^ silenced, h.Dou
 
 // restrict starts or extends the voting restriction. It records that the log, which now ends at end, may have lost
 // entries up to upTo. None of them has a later term than the hard state, which is saved before the entries of its term.
-func (h *HardState) addDoubt(upTo uint64, end logEnd) {
+func (h *HardState) restrict(upTo uint64, end logEnd) {
 	silent := h.DoubtTerm & silenced // a silenced replica stays silenced until it has caught up
 	if h.lost().within(end) {
 		silent = 0

@@ -16,7 +16,7 @@ import (
 const Overtakings = "@overtaken"
 
 // interleavedAppend is the data of an event in the Overtakings topic: where the append was actually stored.
-type overtaking struct {
+type interleavedAppend struct {
 	Revision uint64 `json:"revision"`
 	Offset   uint64 `json:"offset"`
 	Shard    uint32 `json:"shard"`
@@ -41,14 +41,14 @@ func OvertakingKey(of *Append) string {
 // be unique.
 func NewOvertaking(id string, of *Append, o *Outcome) *Commit {
 	s, at := &o.Streams[0], o.Position
-	data, _ := json.Marshal(overtaking{s.FirstRevision, s.FirstOffset, at.Shard, at.History}) // cannot fail for numbers
+	data, _ := json.Marshal(interleavedAppend{s.FirstRevision, s.FirstOffset, at.Shard, at.History}) // cannot fail for numbers
 	return NewSystem(Overtakings, OvertakingKey(of), Expect{}, &Event{ID: id, Type: "overtaken", ContentType: "application/json", Data: data}, nil)
 }
 
 // ReadOvertaking decodes the outcome from a recorded event created by NewOvertaking.
 func ReadOvertaking(recorded []byte) (o Outcome, err error) {
 	var r eventwire.Recorded
-	var kept overtaking
+	var kept interleavedAppend
 	if err := eventwire.DecodeRecorded(recorded, &r); err != nil {
 		return o, err
 	}

@@ -15,11 +15,11 @@ import (
 
 // attempt is the check of one changed resource, with the nodes' results.
 type attempt struct {
-	of     *resource.Declaration   // the resource as submitted
-	as     resource.Resource       // the resource as it would be stored
-	answer *gestav1.ResourceEffect // receives the notes
-	found  []*finding
-	err    error
+	declaration *resource.Declaration   // the resource as submitted
+	planned     resource.Resource       // the resource as it would be stored
+	answer      *gestav1.ResourceEffect // receives the notes
+	found       []*finding
+	err         error
 }
 
 // selfContainedKinds lists the kinds that depend on no other system and need no check.
@@ -41,7 +41,7 @@ func (s *Server) tryAll(
 				return err
 			}
 		}
-		attempts = append(attempts, &attempt{of: d, as: effects[i].Now, answer: answer[i]})
+		attempts = append(attempts, &attempt{declaration: d, planned: effects[i].Now, answer: answer[i]})
 	}
 	s.try(ctx, attempts, s.readingAfter(effects))
 	var problems resource.Problems
@@ -62,16 +62,16 @@ const checkConcurrency = 16
 
 // try checks the resources concurrently on their nodes, and stores the results in the attempts.
 func (s *Server) try(ctx context.Context, attempts []*attempt, by event.Reading) {
-	room := make(chan struct{}, checkConcurrency)
-	var under sync.WaitGroup
+	slots := make(chan struct{}, checkConcurrency)
+	var wg sync.WaitGroup
 	for _, a := range attempts {
-		room <- struct{}{}
-		under.Go(func() {
-			a.found, a.err = s.tryNodes(ctx, a.of.Body, a.as, by)
-			<-room
+		slots <- struct{}{}
+		wg.Go(func() {
+			a.found, a.err = s.tryNodes(ctx, a.declaration.Body, a.planned, by)
+			<-slots
 		})
 	}
-	under.Wait()
+	wg.Wait()
 }
 
 // connectionField returns the name of the field that specifies the system that a resource connects to.
@@ -90,7 +90,7 @@ func connectionField(body any) string {
 // report converts the findings to problems, or to notes if failures are accepted.
 func (a *attempt) report(problems *resource.Problems, accepted bool) {
 	if a.err != nil {
-		problems.Add(a.of.Problem(connectionField(a.of.Body), "is invalid: %s", a.err))
+		problems.Add(a.declaration.Problem(connectionField(a.declaration.Body), "is invalid: %s", a.err))
 		return
 	}
 	for _, f := range a.found {
@@ -99,12 +99,12 @@ func (a *attempt) report(problems *resource.Problems, accepted bool) {
 		}
 		switch {
 		case f.Code == errs.Invalid:
-			problems.Add(a.of.Problem(connectionField(a.of.Body), "is invalid: %s", f))
+			problems.Add(a.declaration.Problem(connectionField(a.declaration.Body), "is invalid: %s", f))
 		case f.Code == "" && !f.unreachable:
-		case accepted, f.unreachable && isExternal(a.of.Body): // other nodes can run the resource
+		case accepted, f.unreachable && isExternal(a.declaration.Body): // other nodes can run the resource
 			a.answer.Notes = append(a.answer.Notes, f.String())
 		default:
-			problems.Add(a.of.Problem(connectionField(a.of.Body),
+			problems.Add(a.declaration.Problem(connectionField(a.declaration.Body),
 				"failed its check: %s; pass --force to apply it anyway", f))
 		}
 	}

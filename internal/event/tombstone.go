@@ -31,16 +31,16 @@ func (m *builder) deletionProblem(p *parts) (name string, bad *problem) {
 }
 
 // allowRecreation lets the commit recreate deleted streams, which is necessary to copy streams that were recreated.
-func (c *Commit) allowNewLife() {
+func (c *Commit) allowRecreation() {
 	for i := range c.Streams {
-		if topic := c.Streams[i].Topic; !c.allowsNewLife(topic) {
+		if topic := c.Streams[i].Topic; !c.allowsRecreation(topic) {
 			c.NewLife = append(c.NewLife, topic)
 		}
 	}
 }
 
 // allowsRecreation reports whether the commit may recreate deleted streams of a topic.
-func (c *Commit) allowsNewLife(topic []byte) bool {
+func (c *Commit) allowsRecreation(topic []byte) bool {
 	return slices.ContainsFunc(c.NewLife, func(t []byte) bool { return bytes.Equal(t, topic) })
 }
 
@@ -49,5 +49,5 @@ func (c *Commit) allowsNewLife(topic []byte) bool {
 // state, which reflects the deletion. A stream without a key is not an entity: the first release accepted tombstones
 // there, and they do not end the stream.
 func (c *Commit) MayFollowDeletion(stream int) bool {
-	return len(c.Streams[stream].Key) == 0 || len(c.ExpectedID) > 0 || c.Request != nil || c.allowsNewLife(c.Streams[stream].Topic)
+	return len(c.Streams[stream].Key) == 0 || len(c.ExpectedID) > 0 || c.Request != nil || c.allowsRecreation(c.Streams[stream].Topic)
 }

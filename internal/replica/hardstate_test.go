@@ -145,7 +145,7 @@ func TestStateRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		ids := rapid.SliceOfN(rapid.Uint64(), 0, 9)
 		h := HardState{
-			Term: rapid.Uint64().Draw(t, "term"), Vote: rapid.Uint64().Draw(t, "vote"), Doubt: rapid.Uint64().Draw(t, "doubt"), ConfIndex: rapid.Uint64().Draw(t, "conf"),
+			Term: rapid.Uint64().Draw(t, "term"), Vote: rapid.Uint64().Draw(t, "vote"), Doubt: rapid.Uint64().Draw(t, "lostUpTo"), ConfIndex: rapid.Uint64().Draw(t, "conf"),
 			Conf: Conf{Voters: ids.Draw(t, "voters"), Learners: ids.Draw(t, "learners"), AutoLeave: rapid.Bool().Draw(t, "auto")},
 		}
 		seq := rapid.Uint64().Draw(t, "seq")

@@ -20,7 +20,7 @@ type logComparer struct {
 	store    *storage
 	log      *logView
 	control  *controlQueue
-	openings *openings // only read
+	runs     *runHistory // only read
 	confirms *confirms
 
 	matched    matched
@@ -87,7 +87,7 @@ func (c *logComparer) knownBefore(m *pb.Message, peerStamp stamp) uint64 {
 	switch {
 	case m.GetTerm() > c.state.term:
 		return c.state.commit
-	case peerStamp.counts != 0 && peerStamp.counts == c.openings.current():
+	case peerStamp.counts != 0 && peerStamp.counts == c.runs.current():
 		// The leader has had a response from this run.
 		return max(c.state.commitAtTermChange, c.cfg.Disk.commit)
 	}
@@ -154,7 +154,7 @@ func (c *logComparer) acceptAck(m *pb.Message) bool {
 		c.warnDiverged(m.GetFrom(), c.log.last+1)
 	}
 	if s, _ := stampOf(m); c.counted[m.GetFrom()] == 0 {
-		c.counted[m.GetFrom()] = max(s.opening, 1)
+		c.counted[m.GetFrom()] = max(s.runID, 1)
 	}
 	return !c.agreement(m.GetFrom()).differs
 }

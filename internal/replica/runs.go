@@ -22,16 +22,16 @@ import (
 //	crc32c of the rest u32 | seq u64 | voted u64 | since u32 |
 //	past: count u32, run ID u64 … | peers: count u32, (replica u64, run ID u64) …
 const (
-	openingsName = "openings"
-	slotOpenings = 8192
+	runsFileName = "openings"
+	runSlotBytes = 8192
 	// maxPastRuns and maxPeers keep the data within a slot. If a peer was away for more runs than that, its claim is
 	// trusted, and this replica catches up like a stale copy.
-	maxPastOpenings = 700
-	maxPeers        = 128
+	maxPastRuns = 700
+	maxPeers    = 128
 )
 
 // runHistory is the content of the file "openings". It is shared by value, so clone it before modifying it.
-type openings struct {
+type runHistory struct {
 	seq uint64 // incremented on every save; selects the slot
 	// past lists the IDs of this directory's runs, oldest first. The last is the current one.
 	past []uint64
@@ -45,67 +45,67 @@ type openings struct {
 }
 
 // clone returns a copy that shares no memory with o.
-func (o openings) clone() openings {
+func (o runHistory) clone() runHistory {
 	o.past, o.peers = slices.Clone(o.past), maps.Clone(o.peers)
 	return o
 }
 
 // recent returns the runs since the stale copy was detected. Everything acknowledged in them is stored.
-func (o *openings) recent() []uint64 { return o.past[len(o.past)-o.since:] }
+func (o *runHistory) recent() []uint64 { return o.past[len(o.past)-o.since:] }
 
 // begin adds the ID of a new run, which becomes the current one.
-func (o *openings) begin(number uint64) {
-	o.past = append(o.past, number)
+func (o *runHistory) begin(runID uint64) {
+	o.past = append(o.past, runID)
 	if o.since > 0 {
 		o.since++
 	}
-	if n := len(o.past); n > maxPastOpenings {
-		o.past = slices.Delete(o.past, 0, n-maxPastOpenings)
-		o.since = min(o.since, maxPastOpenings)
+	if n := len(o.past); n > maxPastRuns {
+		o.past = slices.Delete(o.past, 0, n-maxPastRuns)
+		o.since = min(o.since, maxPastRuns)
 	}
 }
 
 // addForgotten adds a run that the directory did not record, and marks the directory as stale from the current run on.
-func (o *openings) forgot(number uint64) {
+func (o *runHistory) addForgotten(runID uint64) {
 	o.since = max(o.since, 1)
-	o.past = slices.Insert(o.past, len(o.past)-o.since, number)
+	o.past = slices.Insert(o.past, len(o.past)-o.since, runID)
 }
 
 // recordPeer records the ID of a peer's newest run.
-func (o *openings) recordPeer(peer, number uint64) {
+func (o *runHistory) recordPeer(peer, runID uint64) {
 	if _, ok := o.peers[peer]; !ok && len(o.peers) >= maxPeers {
 		clear(o.peers) // only with heavy membership churn; a stale copy may go undetected
 	}
-	o.peers[peer] = number
+	o.peers[peer] = runID
 }
 
 // encode returns the history as one slot, including its checksum.
-func (o *openings) encode() []byte {
-	p := binary.LittleEndian.AppendUint64(make([]byte, 4, slotOpenings), o.seq)
+func (o *runHistory) encode() []byte {
+	p := binary.LittleEndian.AppendUint64(make([]byte, 4, runSlotBytes), o.seq)
 	p = binary.LittleEndian.AppendUint64(p, o.voted)
 	p = binary.LittleEndian.AppendUint32(p, uint32(o.since))
 	p = binary.LittleEndian.AppendUint32(p, uint32(len(o.past)))
-	for _, number := range o.past {
-		p = binary.LittleEndian.AppendUint64(p, number)
+	for _, runID := range o.past {
+		p = binary.LittleEndian.AppendUint64(p, runID)
 	}
 	p = binary.LittleEndian.AppendUint32(p, uint32(len(o.peers)))
 	for _, id := range slices.Sorted(maps.Keys(o.peers)) {
 		p = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(p, id), o.peers[id])
 	}
-	p = p[:slotOpenings]
+	p = p[:runSlotBytes]
 	binary.LittleEndian.PutUint32(p, crc32.Checksum(p[4:], castagnoli))
 	return p
 }
 
 // decodeRuns decodes one slot, or returns false if it is corrupt.
-func decodeOpenings(p []byte) (o openings, ok bool) {
-	if len(p) != slotOpenings || binary.LittleEndian.Uint32(p) != crc32.Checksum(p[4:], castagnoli) {
+func decodeRuns(p []byte) (o runHistory, ok bool) {
+	if len(p) != runSlotBytes || binary.LittleEndian.Uint32(p) != crc32.Checksum(p[4:], castagnoli) {
 		return o, false
 	}
 	o.seq, o.voted = binary.LittleEndian.Uint64(p[4:]), binary.LittleEndian.Uint64(p[12:])
 	o.since, p = int(binary.LittleEndian.Uint32(p[20:])), p[24:]
 	past := int(binary.LittleEndian.Uint32(p))
-	if p = p[4:]; past > maxPastOpenings || o.since > past {
+	if p = p[4:]; past > maxPastRuns || o.since > past {
 		return o, false
 	}
 	for range past {
@@ -124,9 +124,9 @@ func decodeOpenings(p []byte) (o openings, ok bool) {
 
 // loadRuns reads the run history. The result is empty if the directory was last used by a version without the file, or
 // if both slots are corrupt. Peers that remember a run then treat the directory as a stale copy.
-func loadOpenings(fsys vfs.FS, dir string) (o openings, err error) {
+func loadRuns(fsys vfs.FS, dir string) (o runHistory, err error) {
 	o.peers = map[uint64]uint64{}
-	f, err := fsys.Open(filepath.Join(dir, openingsName))
+	f, err := fsys.Open(filepath.Join(dir, runsFileName))
 	if errors.Is(err, fs.ErrNotExist) {
 		return o, nil
 	}
@@ -134,10 +134,10 @@ func loadOpenings(fsys vfs.FS, dir string) (o openings, err error) {
 		return o, err
 	}
 	defer f.Close()
-	b := make([]byte, slotOpenings)
-	for at := int64(0); at < 2*slotOpenings; at += slotOpenings {
+	b := make([]byte, runSlotBytes)
+	for at := int64(0); at < 2*runSlotBytes; at += runSlotBytes {
 		n, _ := f.ReadAt(b, at)
-		if slot, ok := decodeOpenings(b[:n]); ok && slot.seq >= o.seq {
+		if slot, ok := decodeRuns(b[:n]); ok && slot.seq >= o.seq {
 			o = slot
 		}
 	}
@@ -145,8 +145,8 @@ func loadOpenings(fsys vfs.FS, dir string) (o openings, err error) {
 }
 
 // saveRuns durably writes the run history. A crash during the write leaves the previous content.
-func saveOpenings(fsys vfs.FS, dir string, o openings) error {
-	name := filepath.Join(dir, openingsName)
+func saveRuns(fsys vfs.FS, dir string, o runHistory) error {
+	name := filepath.Join(dir, runsFileName)
 	f, err := fsys.Open(name)
 	made := errors.Is(err, fs.ErrNotExist)
 	if made {
@@ -156,10 +156,10 @@ func saveOpenings(fsys vfs.FS, dir string, o openings) error {
 		return err
 	}
 	if made { // allocate both slots now, so that later writes succeed on a full disk
-		_, err = f.WriteAt(make([]byte, 2*slotOpenings), 0)
+		_, err = f.WriteAt(make([]byte, 2*runSlotBytes), 0)
 	}
 	if err == nil {
-		_, err = f.WriteAt(o.encode(), int64(o.seq%2)*slotOpenings)
+		_, err = f.WriteAt(o.encode(), int64(o.seq%2)*runSlotBytes)
 	}
 	if err == nil {
 		err = f.SyncData()
@@ -173,7 +173,7 @@ func saveOpenings(fsys vfs.FS, dir string, o openings) error {
 // VerifyOpenings checks both slots of the file "openings", which holds the run history. A missing file is not an error,
 // because earlier versions did not write one.
 func VerifyOpenings(fsys vfs.FS, dir string) error {
-	name := filepath.Join(dir, openingsName)
+	name := filepath.Join(dir, runsFileName)
 	f, err := fsys.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
@@ -182,10 +182,10 @@ func VerifyOpenings(fsys vfs.FS, dir string) error {
 		return err
 	}
 	defer f.Close()
-	b := make([]byte, slotOpenings)
-	for at := int64(0); at < 2*slotOpenings; at += slotOpenings {
+	b := make([]byte, runSlotBytes)
+	for at := int64(0); at < 2*runSlotBytes; at += runSlotBytes {
 		n, _ := f.ReadAt(b, at)
-		if _, ok := decodeOpenings(b[:n]); !ok && (n < slotOpenings || slices.ContainsFunc(b, func(c byte) bool { return c != 0 })) {
+		if _, ok := decodeRuns(b[:n]); !ok && (n < runSlotBytes || slices.ContainsFunc(b, func(c byte) bool { return c != 0 })) {
 			return errs.New(errs.Corrupt, "file %s stores the replica's startup history twice, and at least one copy is corrupt; start the node. It uses the intact copy; if there is none, it treats the replica as stale and catches up from its peers", name).
 				With("file", name).With("offset", strconv.FormatInt(at, 10))
 		}
@@ -194,7 +194,7 @@ func VerifyOpenings(fsys vfs.FS, dir string) error {
 }
 
 // current returns the ID of the current run, or 0 if it could not be saved.
-func (o *openings) current() uint64 {
+func (o *runHistory) current() uint64 {
 	if n := len(o.past); n > 0 {
 		return o.past[n-1]
 	}

@@ -26,7 +26,7 @@ func Forget(o seglog.Options) (HardState, error) {
 	if err != nil {
 		return HardState{}, err
 	}
-	err = s.Update(func(h *HardState) { h.addDoubt(upTo, logEnd{}) })
+	err = s.Update(func(h *HardState) { h.restrict(upTo, logEnd{}) })
 	return s.Load(), errors.Join(err, s.close())
 }
 
