@@ -72,9 +72,9 @@ func TestProxy(t *testing.T) {
 }
 
 func TestProxyErrorNamesProxy(t *testing.T) {
-	stranger := startProxy(t)
+	rejecting := startProxy(t)
 	unreachable := &url.URL{Scheme: "http", Host: unusedAddr(t)}
-	for want, proxy := range map[string]*url.URL{"407 Proxy Authentication Required": stranger, "connection refused": unreachable} {
+	for want, proxy := range map[string]*url.URL{"407 Proxy Authentication Required": rejecting, "connection refused": unreachable} {
 		_, err := dialVia(t.Context(), proxy, "db.example.org:7070")
 		message := hint("db.example.org:7070", status.New(codes.Unavailable, "connection error"), &connError{errors.New("x"), err})
 		if !strings.Contains(message, "through proxy "+proxy.Host) || !strings.Contains(message, want) || !strings.Contains(message, "NO_PROXY") {

@@ -234,7 +234,7 @@ func TestHints(t *testing.T) {
 		t.Fatal(err)
 	}
 	l.Close()
-	everyCall(t, "nobody there", Options{Addrs: []string{l.Addr().String()}}, "gesta serve")
+	everyCall(t, "no server", Options{Addrs: []string{l.Addr().String()}}, "gesta serve")
 
 	other := grpc.NewServer()
 	l, err = net.Listen("tcp", "127.0.0.1:0")

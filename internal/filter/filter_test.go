@@ -201,7 +201,7 @@ func expensiveCases() map[string]struct{ text, data string } {
 		"cube":                 {`data.l.all(a, data.l.all(b, data.l.all(c, a + b + c == 0.0)))`, both},
 		"lists that double":    {`[[1]]` + doubling + `.size() == 7`, `{}`},
 		"walk of what doubles": {`[[1]].map(x, x` + strings.Repeat(" + x", 60) + `).all(x, x.all(y, y == 1))`, `{}`},
-		"texts that double":    {`["aa"]` + doubling + `.size() == 7`, `{}`},
+		"strings that double":  {`["aa"]` + doubling + `.size() == 7`, `{}`},
 		"equality in a loop":   {`data.l.all(x, data == data)`, both},
 		"sizes in a loop":      {`data.l.all(x, size(data.s) > 0)`, both},
 		"conversion in a loop": {`data.l.all(x, bytes(data.s) != b"x")`, both},

@@ -154,8 +154,8 @@ func TestNothingIsCompacted(t *testing.T) {
 	ok(t, ix.Close())
 }
 
-// TestIngestAgain ingests a segment's table a second time, replacing the first.
-func TestIngestAgain(t *testing.T) {
+// TestReingest ingests a segment's table a second time, replacing the first.
+func TestReingest(t *testing.T) {
 	s := newSmall(3, 200)
 	ix, err := s.open(vfs.NewMem())
 	ok(t, err)

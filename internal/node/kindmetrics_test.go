@@ -13,7 +13,7 @@ import (
 func TestMetricsNameKinds(t *testing.T) {
 	m := newMetrics()
 	l := m.entityListener()
-	l.Executed("made-up", 0, false, errs.New(errs.Unavailable, "nobody serves it"))
+	l.Executed("made-up", 0, false, errs.New(errs.Unavailable, "no handler is attached"))
 	l.Executed("account", 0, false, nil)
 	l.Executed("account", 0, false, errs.New(errs.Busy, "full"))
 	l.Faulted("account", "failure")

@@ -49,9 +49,9 @@ func TestOpenedLogIsDurable(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/%d/%d", at.name, n, i), func(t *testing.T) {
 				l, rec := mustOpen(t, testOptions(forgets))
 				shown := l.Segments()
-				again, recAgain := mustOpen(t, testOptions(after.Clone().CrashKeepSynced()))
-				if !slices.Equal(again.Segments(), shown) || recAgain.Cut != nil || recAgain.Doubt != rec.Doubt {
-					t.Fatalf("first open:\n%+v\n%+v\nafter the power failure:\n%+v\n%+v, %+v", shown, rec, again.Segments(), recAgain, recAgain.Cut)
+				again, secondRec := mustOpen(t, testOptions(after.Clone().CrashKeepSynced()))
+				if !slices.Equal(again.Segments(), shown) || secondRec.Cut != nil || secondRec.Doubt != rec.Doubt {
+					t.Fatalf("first open:\n%+v\n%+v\nafter the power failure:\n%+v\n%+v, %+v", shown, rec, again.Segments(), secondRec, secondRec.Cut)
 				}
 				survives(t, after, &x)
 			})

@@ -11,7 +11,7 @@ import (
 
 // A full disk fails appends before anything is written. They resume when there is space, without reopening or data
 // loss.
-func TestDiskFullAndFreeAgain(t *testing.T) {
+func TestDiskFullThenFreed(t *testing.T) {
 	disk := crashfs.New(1)
 	disk.SetCapacity(40 << 10)
 	o := testOptions(disk)

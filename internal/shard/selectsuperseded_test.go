@@ -88,7 +88,7 @@ func testSuperseded(t *testing.T, states bool, at int) {
 	type written struct{ revision, offset uint64 }
 	var all [keys][]written
 	var with [keys][]uint64 // revisions with a snapshot of version 2
-	looked := uint64(0)
+	scanned := uint64(0)
 	for round := range 4 {
 		for i := range 300 {
 			key := dice.IntN(keys)
@@ -107,10 +107,10 @@ func testSuperseded(t *testing.T, states bool, at int) {
 			all[key] = append(all[key], written{after + 1, o.Position.Offset})
 		}
 		until(t, "segments are sealed", func() bool { return len(r.s.ix.Ingested()) >= len(r.s.Segments())-1 })
-		looked = r.replace(looked, at, mode)
+		scanned = r.replace(scanned, at, mode)
 		var end uint64
 		for _, m := range r.s.ix.Ingested() {
-			if m.Segment <= looked {
+			if m.Segment <= scanned {
 				end, _ = m.End()
 			}
 		}
@@ -145,7 +145,7 @@ func testSuperseded(t *testing.T, states bool, at int) {
 		if round == 2 {
 			r.close()
 			r.open().mustServe()
-			looked = 0 // a new leader rescans from the start
+			scanned = 0 // a new leader rescans from the start
 		}
 	}
 }

@@ -14,8 +14,8 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 2000, "how many worlds to play")
-	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
+	seeds = flag.Int("seeds", 2000, "number of simulations to run")
+	seed  = flag.Uint64("seed", 0, "run only the simulation with this seed, and log every step")
 )
 
 // world simulates an upstream system, a shard's log and the workers of successive leaders. A replaced leader may not
@@ -117,7 +117,7 @@ func (w *world) tryCommit(one *Write) error {
 	for i := range one.Events {
 		switch e := &one.Events[i]; {
 		case e.Revision > 0:
-			return errs.New(errs.Conflict, "the stream goes on").With("topic", e.Topic).With("key", e.Key)
+			return errs.New(errs.Conflict, "the stream has newer events").With("topic", e.Topic).With("key", e.Key)
 		case e.ID != "" && !one.Renamed:
 			return errs.New(errs.Invalid, "the id was used for something else")
 		}
@@ -199,7 +199,7 @@ func (s *simWorker) step() {
 func (s *simWorker) load() {
 	w := s.w
 	if s.over || !w.calm && w.r.IntN(5) == 0 {
-		s.core.Loaded(w.now, storedCheckpoint{}, errs.New(errs.NoLeader, "nobody leads"))
+		s.core.Loaded(w.now, storedCheckpoint{}, errs.New(errs.NoLeader, "no leader"))
 		return
 	}
 	w.settle()
@@ -330,9 +330,9 @@ func (w *world) run() {
 	w.t.Fatalf("no progress: the log is at %s with %d upstream transactions: %+v, feed %t", w.at.encode(), w.happened, s.core.status(), s.feed)
 }
 
-// TestWorlds runs the core against random faults. Every transaction must reach the log once and in order, and nothing
+// TestSimulation runs the core against random faults. Every transaction must reach the log once and in order, and nothing
 // may be confirmed before it is committed.
-func TestWorlds(t *testing.T) {
+func TestSimulation(t *testing.T) {
 	first, count := uint64(1), *seeds
 	if *seed != 0 {
 		first, count = *seed, 1

@@ -73,7 +73,7 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		var got []string
 		sink := funcSink(func(e *Event) error {
 			if !open.Load() {
-				return &Failure{Fault: FaultSink, Message: "nobody is there"}
+				return &Failure{Fault: FaultSink, Message: "sink is unreachable"}
 			}
 			got = append(got, string(e.View.Key))
 			return nil

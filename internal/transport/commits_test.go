@@ -214,7 +214,7 @@ func (n *node) limit(from *node, size int) int {
 }
 
 // A commit is forwarded at most once.
-func TestForwardedCommitsAreNotForwardedAgain(t *testing.T) {
+func TestForwardedCommitsAreNotForwardedTwice(t *testing.T) {
 	t.Parallel()
 	known := newAddressBook()
 	a, b, c := start(t, known, 1, ""), start(t, known, 2, ""), start(t, known, 3, "")

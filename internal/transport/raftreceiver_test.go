@@ -120,7 +120,7 @@ func TestClockEstimateResetsAfterJump(t *testing.T) {
 	}
 }
 
-func TestAPeerThatRestartsIsFoundAgain(t *testing.T) {
+func TestReconnectsToRestartedPeer(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	a.connectTo(t, 2)

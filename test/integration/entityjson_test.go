@@ -96,7 +96,7 @@ func takeNotes(task *gestav1.Task) *gestav1.Result {
 	for _, cmd := range task.Commands {
 		note := &gestav1.Action{}
 		if proto.Unmarshal(cmd.Payload.GetData(), note) != nil || cmd.Payload.GetContentType() != "application/protobuf" || cmd.Payload.GetType() != "gesta.v1.Action" {
-			r.Decisions = append(r.Decisions, &gestav1.Decision{Outcome: &gestav1.Decision_Rejection{Rejection: &gestav1.Rejection{Code: "no_note", Message: "that is no note"}}})
+			r.Decisions = append(r.Decisions, &gestav1.Decision{Outcome: &gestav1.Decision_Rejection{Rejection: &gestav1.Rejection{Code: "no_note", Message: "not a note"}}})
 			continue
 		}
 		newest = cmd.Payload.Data

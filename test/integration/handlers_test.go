@@ -65,7 +65,7 @@ func (d *tillHandler) decide(s till, o order, id string) (events []sold, reply a
 	case "fail":
 		return nil, nil, false, errors.New("a fault")
 	case "panic":
-		panic("told to")
+		panic("requested by the test")
 	case "hang":
 		<-d.hang
 	case "large reply":

@@ -36,7 +36,7 @@ const killedNode = "GESTA_TEST_NODE"
 
 // member is a node that runs in its own process, so that it can be killed.
 type member struct {
-	Folder, Name, GRPC, Peer, Initial string
+	Dir, Name, GRPC, Peer, Initial string
 
 	process *exec.Cmd
 	out     io.Reader
@@ -170,7 +170,7 @@ func TestTablesOfKilledNodes(t *testing.T) {
 func members(t *testing.T, names ...string) (all []*member) {
 	var initial []string
 	for _, name := range names {
-		m := &member{Folder: t.TempDir(), Name: name, GRPC: testkit.FreeAddr(t), Peer: testkit.FreeAddr(t)}
+		m := &member{Dir: t.TempDir(), Name: name, GRPC: testkit.FreeAddr(t), Peer: testkit.FreeAddr(t)}
 		initial, all = append(initial, name+"="+m.Peer), append(all, m)
 	}
 	for _, m := range all {
@@ -184,7 +184,7 @@ func members(t *testing.T, names ...string) (all []*member) {
 	return all
 }
 
-func (m *member) files() string { return filepath.Join(m.Folder, "sqlite") }
+func (m *member) files() string { return filepath.Join(m.Dir, "sqlite") }
 
 func (m *member) start(t *testing.T) {
 	t.Helper()
@@ -228,7 +228,7 @@ func runUntilKilled(t *testing.T, config string) {
 	if err := json.Unmarshal([]byte(config), &m); err != nil {
 		t.Fatal(err)
 	}
-	conf := testConfig(t, filepath.Join(m.Folder, "data"))
+	conf := testConfig(t, filepath.Join(m.Dir, "data"))
 	conf.GRPC, conf.Cluster.NodeID, conf.Cluster.PeerListen, conf.Cluster.Initial = m.GRPC, m.Name, m.Peer, m.Initial
 	sinks := databaseFactories()
 	files := &sqlite.Files{Dir: m.files()}

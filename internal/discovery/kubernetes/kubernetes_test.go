@@ -127,7 +127,7 @@ func TestNamespaceAndPort(t *testing.T) {
 }
 
 // Kubernetes rotates the token while the pod runs.
-func TestTokenIsReadAgain(t *testing.T) {
+func TestTokenIsReloaded(t *testing.T) {
 	a := newAPI(t, list(podJSON("gesta-0", "10.1.0.1", "Running", "True")))
 	p := a.pods("app=gesta")
 	if _, err := p.Seeds(t.Context()); err != nil {

@@ -141,7 +141,7 @@ func TestLatestSchemaApplies(t *testing.T) {
 	if checked, _ := b.Check(one, 0); checked.Refusal != nil || checked.By != 2 {
 		t.Errorf("the old schema still applies: %+v", checked)
 	}
-	k.away = errs.New(errs.NoLeader, "nobody answers")
+	k.away = errs.New(errs.NoLeader, "no leader")
 	if _, err := b.Check(one, 3); errs.CodeOf(err) != errs.NoLeader {
 		t.Errorf("with stale resources: %v", err)
 	}

@@ -138,5 +138,5 @@ const (
 	elsewhere = "Kafka is not part of the main simulation and has its own tests"
 	producers = "./internal/kafka/kafkatest -run TestOnceInOrder -seeds 10000"
 	sinks     = "./internal/subscription/sink/kafka -run TestSimulation -seeds 5000"
-	topics    = "./internal/source/backed -seeds 5000 -run TestWorlds"
+	topics    = "./internal/source/backed -seeds 5000 -run TestSimulation"
 )

@@ -24,8 +24,8 @@ import (
 )
 
 var (
-	seeds = flag.Int("seeds", 200, "how many worlds of each kind to play")
-	seed  = flag.Uint64("seed", 0, "the one world to play, with every step")
+	seeds = flag.Int("seeds", 200, "number of simulations of each kind to run")
+	seed  = flag.Uint64("seed", 0, "run only the simulation with this seed, and log every step")
 )
 
 // parts is the topic's number of partitions. Each key belongs to one of them.
@@ -132,7 +132,7 @@ func (l *leader) Submit(calls []*event.Call) {
 			l.shard.w.Then(l.name(), "notes what a decision has left", func() { l.note(c) })
 			continue
 		}
-		what := fmt.Sprintf("judges %s", c.Commit.Streams[0].Events[0].ID)
+		what := fmt.Sprintf("validates %s", c.Commit.Streams[0].Events[0].ID)
 		l.shard.w.Then(l.name(), what, func() {
 			l.validate(c)
 			l.shard.w.Then(l.name(), what+", and has the answer", func() { c.Done(c) })
@@ -259,7 +259,7 @@ func (c *caller) call(l *leader, w *kafkatest.World) {
 		call.Commit.CommandID, call.Commit.Reply = []byte("command "+c.id), &event.Payload{Type: "Done"}
 	}
 	call.Done = func(call *event.Call) {
-		w.Then("caller "+c.id, fmt.Sprintf("hears of try %d: %+v %v", try, call.Outcome.Streams, call.Err), func() { c.hear(call, try, w) })
+		w.Then("caller "+c.id, fmt.Sprintf("receives the result of attempt %d: %+v %v", try, call.Outcome.Streams, call.Err), func() { c.hear(call, try, w) })
 	}
 	w.Then("caller "+c.id, "appends at "+l.name(), func() { l.worker.add([]*event.Call{call}) })
 }
@@ -405,9 +405,9 @@ func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
 	}
 }
 
-// TestWorlds checks the package's guarantees in simulations with leader changes, broker failures, lost responses and
+// TestSimulation checks the package's guarantees in simulations with leader changes, broker failures, lost responses and
 // another producer.
-func TestWorlds(t *testing.T) {
+func TestSimulation(t *testing.T) {
 	first, count := uint64(1), *seeds
 	if *seed != 0 {
 		first, count = *seed, 1

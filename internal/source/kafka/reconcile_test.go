@@ -26,7 +26,7 @@ func TestReconcile(t *testing.T) {
 		"another record at its place":  {"t", span{0, 20}, nil, map[int32]hole{0: {From: 9, To: 10}}, "[9-10] 10"},
 		"a batch that cannot be read":  {"t", span{0, 20}, nil, map[int32]hole{0: {From: 10, To: 15}}, "[10-15] 15"},
 		"what was found is over":       {"t", span{0, 20}, nil, map[int32]hole{0: {From: 5, To: 8}}, "[] 10"},
-		"made anew":                    {"u", span{0, 20}, map[int32]int64{0: 20}, nil, "[10-0] 0"},
+		"recreated":                    {"u", span{0, 20}, map[int32]int64{0: 20}, nil, "[10-0] 0"},
 		"brokers that have no ids":     {"", span{0, 20}, nil, nil, "[] 10"},
 		"brokers without ids, shorter": {"", span{0, 5}, nil, nil, "[5-10] 5"},
 	} {

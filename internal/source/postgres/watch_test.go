@@ -172,7 +172,7 @@ func TestSilentChangesCauseSnapshot(t *testing.T) {
 		do   string
 		want string
 	}{
-		"made anew": {"create table next(id int primary key, name text); insert into next values (1, 'new'); drop table items; " +
+		"recreated": {"create table next(id int primary key, name text); insert into next values (1, 'new'); drop table items; " +
 			"alter table next rename to items", "R items >1,new"},
 		"new column":     {"alter table items add more int default 5", "R items >1,one,5"},
 		"another type":   {"alter table items alter name type int using 7", "R items >1,7"},

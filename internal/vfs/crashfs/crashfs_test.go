@@ -316,7 +316,7 @@ func TestDeterminism(t *testing.T) {
 
 // history uses a disk through several crashes and returns a description of its contents.
 func history(t *testing.T, seed uint64) string {
-	var told strings.Builder
+	var report strings.Builder
 	d := New(seed)
 	for round := range 5 {
 		must(t, d.MkdirAll(fmt.Sprintf("dir%d/sub", round)))
@@ -335,24 +335,24 @@ func history(t *testing.T, seed uint64) string {
 			t.Fatalf("seed %d: two clones crash differently", seed)
 		}
 		d = d.Crash()
-		told.WriteString(dump(t, d, "."))
+		report.WriteString(dump(t, d, "."))
 	}
-	return told.String()
+	return report.String()
 }
 
 func dump(t *testing.T, d *FS, dir string) string {
 	names, err := d.List(dir)
 	must(t, err)
-	var told strings.Builder
+	var report strings.Builder
 	for _, name := range names {
 		name = dir + "/" + name
 		if info, err := d.Stat(name); err == nil && info.IsDir() {
-			told.WriteString(name + dump(t, d, name))
+			report.WriteString(name + dump(t, d, name))
 		} else {
-			fmt.Fprintf(&told, "%s=%q\n", name, content(t, d, name))
+			fmt.Fprintf(&report, "%s=%q\n", name, content(t, d, name))
 		}
 	}
-	return told.String()
+	return report.String()
 }
 
 func TestCloneIsIndependent(t *testing.T) {
