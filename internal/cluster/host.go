@@ -82,7 +82,7 @@ func New(o Options) *Host {
 	h.manager = replicaManager{
 		o: &h.o, life: &h.life, roster: &h.roster, health: &h.healthTracker, rpc: &h.peerRPC,
 		replicas: &h.replicaSet, repairer: &h.repairer,
-		topics: topicMarker{o: &h.o, life: &h.life, roster: &h.roster}, turns: replica.NewTurns(),
+		topics: topicMarker{o: &h.o, life: &h.life, roster: &h.roster}, turns: replica.NewWriteScheduler(),
 		dropped: map[uint32]bool{}, movedShards: map[uint32]movedShard{},
 	}
 

@@ -170,8 +170,8 @@ func (rs *replicaSet) hasIntactReplica(group uint32) bool {
 			return false
 		}
 		runs, _ := m.Ready()
-		return runs && m.Status().Doubt.UpTo == 0
+		return runs && m.Status().VotingRestriction.UpTo == 0
 	}
 	s := rs.Local(group)
-	return s != nil && s.Running() && s.Status().Doubt.UpTo == 0
+	return s != nil && s.Running() && s.Status().VotingRestriction.UpTo == 0
 }

@@ -23,7 +23,7 @@ type replicaManager struct {
 	repairer *repairer
 
 	topics topicMarker
-	turns  *replica.Turns // schedules the Raft ticks of all local shards
+	turns  *replica.WriteScheduler // schedules the Raft ticks of all local shards
 
 	// Only Host.Open and then the reconciler's goroutine use these maps, which are keyed by shard.
 	dropped     map[uint32]bool // set if the group has removed the replica whose directory is still here
@@ -86,7 +86,7 @@ func (rm *replicaManager) shardOptions(number uint32) shard.Options {
 	o.Lineage = rm.replicas.lineage(number)
 	o.Used, o.Use = rm.roster.meta.Used, rm.topics.markUsed
 	o.Node = rm.roster.displayName
-	o.Turns = rm.turns
+	o.Scheduler = rm.turns
 	o.Offered = func(m shard.Manifest) { rm.onSnapshotOffer(number, m) }
 	return o
 }

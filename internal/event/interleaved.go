@@ -10,12 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Overtakings is the system topic that records appends to Kafka-backed topics that an interleaved write moved from
+// InterleavedWrites is the system topic that records appends to Kafka-backed topics that an interleaved write moved from
 // their expected revision. Once its ID has left the deduplication window, an append is normally found at its expected
 // revision; these are found here instead. Each has its own stream, whose newest event is current.
-const Overtakings = "@overtaken"
+const InterleavedWrites = "@overtaken"
 
-// interleavedAppend is the data of an event in the Overtakings topic: where the append was actually stored.
+// interleavedAppend is the data of an event in the InterleavedWrites topic: where the append was actually stored.
 type interleavedAppend struct {
 	Revision uint64 `json:"revision"`
 	Offset   uint64 `json:"offset"`
@@ -23,18 +23,18 @@ type interleavedAppend struct {
 	History  uint64 `json:"history"`
 }
 
-// OvertakingsOf returns the key prefix of the Overtakings streams for a topic.
-func OvertakingsOf(topic []byte) string { return string(topic) + "/" }
+// InterleavedPrefix returns the key prefix of the InterleavedWrites streams for a topic.
+func InterleavedPrefix(topic []byte) string { return string(topic) + "/" }
 
-// OvertakingKey returns the key of the Overtakings stream for a single-event append.
-func OvertakingKey(of *Append) string {
+// InterleavedKey returns the key of the InterleavedWrites stream for a single-event append.
+func InterleavedKey(of *Append) string {
 	e := &of.Events[0]
 	h := sha256.New()
 	for _, part := range [][]byte{of.Key, SourceOf(e.Bytes), e.ID} {
 		h.Write(part)
 		h.Write([]byte{0})
 	}
-	return OvertakingsOf(of.Topic) + base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:18])
+	return InterleavedPrefix(of.Topic) + base64.RawURLEncoding.EncodeToString(h.Sum(nil)[:18])
 }
 
 // NewOvertaking returns the commit that records the outcome of an append that an interleaved write displaced. id must
@@ -42,7 +42,7 @@ func OvertakingKey(of *Append) string {
 func NewOvertaking(id string, of *Append, o *Outcome) *Commit {
 	s, at := &o.Streams[0], o.Position
 	data, _ := json.Marshal(interleavedAppend{s.FirstRevision, s.FirstOffset, at.Shard, at.History}) // cannot fail for numbers
-	return NewSystem(Overtakings, OvertakingKey(of), Expect{}, &Event{ID: id, Type: "overtaken", ContentType: "application/json", Data: data}, nil)
+	return NewSystem(InterleavedWrites, InterleavedKey(of), Expect{}, &Event{ID: id, Type: "overtaken", ContentType: "application/json", Data: data}, nil)
 }
 
 // ReadOvertaking decodes the outcome from a recorded event created by NewOvertaking.

@@ -235,15 +235,15 @@ func (r *payloadReader) payload() Payload {
 	return Payload{ContentType: string(r.bytes()), Type: string(r.bytes()), Data: r.bytes()}
 }
 
-// Carried is a snapshot record: an entity's state together with its stream and revision.
-type Carried struct {
+// SnapshotRecord is a snapshot record: an entity's state together with its stream and revision.
+type SnapshotRecord struct {
 	Topic, Key []byte
 	Revision   uint64
 	State
 }
 
 // AppendCarried appends the payload to dst.
-func AppendCarried(dst []byte, c *Carried) []byte {
+func AppendCarried(dst []byte, c *SnapshotRecord) []byte {
 	dst = append(dst, recordFormat)
 	dst = binary.LittleEndian.AppendUint64(dst, c.Revision)
 	dst = binary.LittleEndian.AppendUint32(dst, c.Version)
@@ -254,14 +254,14 @@ func AppendCarried(dst []byte, c *Carried) []byte {
 
 // DecodeCarried decodes the output of AppendCarried. Topic, Key and Data alias b. The error is errs.Corrupt, or
 // errs.Unsupported for a newer format.
-func DecodeCarried(b []byte) (Carried, error) {
+func DecodeCarried(b []byte) (SnapshotRecord, error) {
 	r := payloadReader{b: b, kind: KindState}
 	r.format()
-	c := Carried{Revision: r.u64()}
+	c := SnapshotRecord{Revision: r.u64()}
 	c.Version, c.Topic, c.Key = r.u32(), r.bytes(), r.bytes()
 	c.Payload = r.payload()
 	if err := r.end(); err != nil {
-		return Carried{}, err
+		return SnapshotRecord{}, err
 	}
 	return c, nil
 }

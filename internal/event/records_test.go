@@ -32,8 +32,8 @@ func goldenReply() Payload {
 	return Payload{ContentType: "application/json", Type: "R", Data: []byte("{}")}
 }
 
-func goldenCarried() Carried {
-	return Carried{Topic: []byte("orders"), Key: []byte("o"), Revision: 300, State: State{Version: 3, Payload: Payload{ContentType: "b", Type: "S", Data: []byte{1, 2, 3}}}}
+func goldenCarried() SnapshotRecord {
+	return SnapshotRecord{Topic: []byte("orders"), Key: []byte("o"), Revision: 300, State: State{Version: 3, Payload: Payload{ContentType: "b", Type: "S", Data: []byte{1, 2, 3}}}}
 }
 
 // TestGoldenRecords pins the bytes of format 1, which is stored in logs and must always be readable.

@@ -50,9 +50,9 @@ type List struct {
 	// Hold keeps the events in the file while the segment is in the deduplication window, so that late duplicates are
 	// recognized. Erase overrides it.
 	Hold bool
-	// Again means that an earlier removal already listed everything to erase. A file that was rewritten for that
+	// Relisted means that an earlier removal already listed everything to erase. A file that was rewritten for that
 	// removal need not be rewritten soon.
-	Again bool
+	Relisted bool
 	// Gone holds the offsets of the deleted events.
 	Gone Offsets
 }
@@ -88,7 +88,7 @@ func AppendRemoval(dst []byte, o *Removal) []byte {
 		if o.Lists[i].Hold {
 			flags |= listHold
 		}
-		if o.Lists[i].Again {
+		if o.Lists[i].Relisted {
 			flags |= listRepeated
 		}
 		dst = o.Lists[i].Gone.append(append(binary.AppendUvarint(dst, o.Lists[i].Segment), flags))
@@ -119,7 +119,7 @@ func DecodeRemoval(b []byte) (Removal, error) {
 	for n := r.uvarint(uint64(len(r.b))); n > 0 && r.err == nil; n-- {
 		segment, flags := number(), r.uvarint(listErase|listHold|listRepeated)
 		o.Lists = append(o.Lists, List{
-			Segment: segment, Erase: flags&listErase != 0, Hold: flags&listHold != 0, Again: flags&listRepeated != 0, Gone: r.offsets(),
+			Segment: segment, Erase: flags&listErase != 0, Hold: flags&listHold != 0, Relisted: flags&listRepeated != 0, Gone: r.offsets(),
 		})
 	}
 	return o, r.end()

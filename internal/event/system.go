@@ -9,7 +9,7 @@ import "github.com/gesta-db/gesta/api/eventwire"
 const Cursors = "@cursors"
 
 // SystemTopics lists all system topics.
-var SystemTopics = [...]string{Cursors, Decisions, Overtakings, Erasures}
+var SystemTopics = [...]string{Cursors, Decisions, InterleavedWrites, Erasures}
 
 // IsSystem reports whether topic is a system topic.
 func IsSystem(topic []byte) bool { return len(topic) > 0 && topic[0] == '@' }

@@ -36,14 +36,14 @@ func (d *Draft) AddState(topic, key []byte, revision uint64, loc Loc) {
 
 // Write atomically writes the table to a synced file. past describes the compaction that produced the segment and its
 // newest removal record, and is stored in the table's SegmentSummary.
-func (d *Draft) Write(file string, past Past) (Built, error) {
+func (d *Draft) Write(file string, past RemovalInfo) (Built, error) {
 	d.t.past = past
 	d.t.freeze()
 	return d.ix.buildFrom(d.t, file, d.began)
 }
 
-// ReadMark verifies all block checksums of a table file and returns its segment summary.
-func ReadMark(fsys vfs.FS, segment uint64, file string) (SegmentSummary, error) {
+// ReadSummary verifies all block checksums of a table file and returns its segment summary.
+func ReadSummary(fsys vfs.FS, segment uint64, file string) (SegmentSummary, error) {
 	if fsys == nil {
 		fsys = vfs.Default
 	}

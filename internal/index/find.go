@@ -51,10 +51,10 @@ func (ix *Index) Find(q Query, from uint64, backwards bool) *Finder {
 // at the end of a backward search.
 func (f *Finder) At() uint64 { return f.at }
 
-// Whole returns, after a call to Next that found nothing, the end of a range that the caller must scan itself. The
+// ScanEnd returns, after a call to Next that found nothing, the end of a range that the caller must scan itself. The
 // range starts at the Finder's previous position, and every event in it is a candidate, so listing them would be slower
 // than reading them in order. It returns 0 if there is no such range. A backward search always lists the events.
-func (f *Finder) Whole() uint64 { return f.whole }
+func (f *Finder) ScanEnd() uint64 { return f.whole }
 
 // Next fills dst with the next candidates and returns their number. n can be 0 for a part of the log without
 // candidates; more reports whether the log continues. A read failure is errs.Corrupt or a file system error, and the

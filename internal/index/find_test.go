@@ -63,7 +63,7 @@ func (m *model) checkFind(t *rapid.T) {
 			n, more, err := f.Next(scratch)
 			m.no(err)
 			for i := range m.events {
-				if o := m.events[i].Offset; f.Whole() > 0 && o >= at && o <= f.Whole() {
+				if o := m.events[i].Offset; f.ScanEnd() > 0 && o >= at && o <= f.ScanEnd() {
 					found[o] = true
 				}
 			}

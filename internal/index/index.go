@@ -148,10 +148,10 @@ next:
 }
 
 // AddRemoval records that an entry of the current segment is a removal record.
-func (ix *Index) AddRemoval(entry uint64) { ix.SetPast(Past{Removal: entry}) }
+func (ix *Index) AddRemoval(entry uint64) { ix.SetRemovalInfo(RemovalInfo{Removal: entry}) }
 
-// SetPast records the compaction and removal metadata of the current segment.
-func (ix *Index) SetPast(p Past) {
+// SetRemovalInfo records the compaction and removal metadata of the current segment.
+func (ix *Index) SetRemovalInfo(p RemovalInfo) {
 	t := ix.current
 	t.mu.Lock()
 	defer t.mu.Unlock()

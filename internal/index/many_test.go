@@ -48,11 +48,11 @@ func TestManySegments(t *testing.T) {
 		check("an absent topic")
 	}
 	end := want[segments-1].LastOffset
-	if newest, err := ix.NewestBut([]string{"nowhere"}, end); err != nil || newest != end {
+	if newest, err := ix.NewestExcluding([]string{"nowhere"}, end); err != nil || newest != end {
 		t.Errorf("the newest event is %d, want %d: %v", newest, end, err)
 	}
 	check("the newest event")
-	if newest, err := ix.NewestBut([]string{"nowhere", string(benchTopic)}, end); err != nil || newest != 0 {
+	if newest, err := ix.NewestExcluding([]string{"nowhere", string(benchTopic)}, end); err != nil || newest != 0 {
 		t.Errorf("the newest event of no topic is %d: %v", newest, err)
 	}
 	n, err := ix.TopicEvents(benchTopic)

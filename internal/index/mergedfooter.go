@@ -155,7 +155,7 @@ func (m *mergedTable) matches(sealed []*segment, dropped int) bool {
 		if c.Generation != s.Generation {
 			return c.Segment == s.Segment
 		}
-		c.Past = s.Past // the table stores only the generation
+		c.RemovalInfo = s.RemovalInfo // the table stores only the generation
 		return c == s.SegmentSummary
 	}
 	covers := m.covers[dropped:]

@@ -2,9 +2,9 @@ package index
 
 import "slices"
 
-// NewestBut returns the offset of the newest event, at or before last, that is in none of the given topics, or 0 if
+// NewestExcluding returns the offset of the newest event, at or before last, that is in none of the given topics, or 0 if
 // there is none. It reads no segment before the one that contains that event.
-func (ix *Index) NewestBut(topics []string, last uint64) (uint64, error) {
+func (ix *Index) NewestExcluding(topics []string, last uint64) (uint64, error) {
 	for v := ix.view.Load(); last > 0; {
 		u := v.containing(last)
 		if u.none() {
@@ -20,7 +20,7 @@ func (ix *Index) NewestBut(topics []string, last uint64) (uint64, error) {
 	return 0, nil
 }
 
-// newestBut implements NewestBut for one segment. The result is below the segment's first offset if there is no such
+// newestBut implements NewestExcluding for one segment. The result is below the segment's first offset if there is no such
 // event.
 func (ix *Index) newestBut(u segmentRef, topics []string, last uint64) (uint64, error) {
 	newest := make([]uint64, len(topics)) // per topic, the newest offset up to last

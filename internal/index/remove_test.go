@@ -55,11 +55,11 @@ func (m *model) compact(t *rapid.T) {
 		d.AddState(c.topic, c.key, c.revision, c.loc)
 	}
 	m.generation++
-	_, err := d.Write(m.file(at), Past{Generation: m.generation, EndOffset: end, EndTime: ended})
+	_, err := d.Write(m.file(at), RemovalInfo{Generation: m.generation, EndOffset: end, EndTime: ended})
 	m.no(err)
 	r, err := m.ix.Verify(m.segments[at], m.file(at))
 	m.no(err)
-	m.ix.Settle()
+	m.ix.WaitLoaded()
 	hits := m.cached()
 	m.no(m.ix.Exchange(r))
 	if m.cached() != hits {
@@ -107,7 +107,7 @@ func (m *model) drop(t *rapid.T) {
 }
 
 func (m *model) free(*rapid.T) {
-	m.ix.Settle()
+	m.ix.WaitLoaded()
 	m.no(m.ix.Free())
 }
 
@@ -155,11 +155,11 @@ func TestCompactedUnderMerged(t *testing.T) {
 			left := s.batches[4+i][0][:1]
 			d := ix.Draft(s.firsts[4+i])
 			d.Add(left)
-			_, err := d.Write(file(4+i), Past{Generation: 1000})
+			_, err := d.Write(file(4+i), RemovalInfo{Generation: 1000})
 			ok(t, err)
 			r, err := ix.Verify(s.firsts[4+i], file(4+i))
 			ok(t, err)
-			ix.Settle()
+			ix.WaitLoaded()
 			ok(t, ix.Exchange(r))
 			all -= 199
 			if v := ix.view.Load(); len(v.merged) != 2 || v.outdated[1] != i+1 {
@@ -185,8 +185,8 @@ func TestCompactedUnderMerged(t *testing.T) {
 // TestMarkVersion checks that a table has the newer version only if its segment has removals, so that a downgrade
 // rebuilds as little as possible.
 func TestMarkVersion(t *testing.T) {
-	for want, past := range map[byte]Past{tableVersion: {}, compactedTableVersion: {Removal: 7}} {
-		if got := (&layout{SegmentSummary: SegmentSummary{Past: past}}).append(nil)[0]; got != want {
+	for want, past := range map[byte]RemovalInfo{tableVersion: {}, compactedTableVersion: {Removal: 7}} {
+		if got := (&layout{SegmentSummary: SegmentSummary{RemovalInfo: past}}).append(nil)[0]; got != want {
 			t.Errorf("%+v has version %d, want %d", past, got, want)
 		}
 	}

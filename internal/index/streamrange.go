@@ -8,8 +8,8 @@ func (ix *Index) StreamBefore(segment uint64, topic, key []byte, revision uint64
 	return it
 }
 
-// StreamBehind iterates over a stream from its first event in the given segment or a later one.
-func (ix *Index) StreamBehind(segment uint64, topic, key []byte) *Iter {
+// StreamFromSegment iterates over a stream from its first event in the given segment or a later one.
+func (ix *Index) StreamFromSegment(segment uint64, topic, key []byte) *Iter {
 	it := ix.Stream(topic, key, 1, false)
 	it.segment, it.positioned = segment, true
 	return it

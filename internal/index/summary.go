@@ -19,12 +19,12 @@ type SegmentSummary struct {
 	Events uint64
 	// FirstTime and LastTime are recorded times in Unix nanoseconds.
 	FirstTime, LastTime int64
-	// Past describes the segment's compaction and its removal records.
-	Past
+	// RemovalInfo describes the segment's compaction and its removal records.
+	RemovalInfo
 }
 
-// Past is the part of a SegmentSummary that describes the segment's compaction and its removal records.
-type Past struct {
+// RemovalInfo is the part of a SegmentSummary that describes the segment's compaction and its removal records.
+type RemovalInfo struct {
 	// Generation is the generation of the segment file if it was compacted. EndOffset and EndTime then describe the
 	// newest event that the segment ever contained.
 	Generation uint64
@@ -58,7 +58,7 @@ type layout struct {
 // append appends the encoded summary and layout, which are the value of a table's first key.
 func (l *layout) append(dst []byte) []byte {
 	version := byte(tableVersion)
-	if l.Past != (Past{}) {
+	if l.RemovalInfo != (RemovalInfo{}) {
 		version = compactedTableVersion
 	}
 	dst = append(dst, version)
@@ -91,7 +91,7 @@ func (l *layout) decode(segment uint64, value []byte) error {
 	l.idBits, l.idWidth = uint8(in.uvarint()), uint8(in.uvarint())
 	l.states, l.terms, l.unindexed = in.uvarint(), in.uvarint(), in.uvarint()
 	if version == compactedTableVersion {
-		l.Past = Past{Generation: in.uvarint(), EndOffset: in.uvarint(), EndTime: int64(in.uvarint()), Removal: in.uvarint()}
+		l.RemovalInfo = RemovalInfo{Generation: in.uvarint(), EndOffset: in.uvarint(), EndTime: int64(in.uvarint()), Removal: in.uvarint()}
 	}
 	if l.idBits > 16 || l.idWidth > 8 {
 		return errMalformed

@@ -27,7 +27,7 @@ type table struct {
 	terms    terms
 	topics   []topicRow
 	byTopic  map[string]uint32
-	past     Past
+	past     RemovalInfo
 }
 
 // none is the row number that means "no row".

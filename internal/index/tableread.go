@@ -186,7 +186,7 @@ func (t *table) topicEvents(topic []byte) uint64 {
 // summary returns the segment summary for the table's current contents.
 func (t *table) summary() SegmentSummary {
 	defer t.runlock(t.rlock())
-	m := SegmentSummary{Segment: t.segment, Events: uint64(t.rows.len()), Past: t.past}
+	m := SegmentSummary{Segment: t.segment, Events: uint64(t.rows.len()), RemovalInfo: t.past}
 	if m.Events > 0 {
 		first, last := t.rows.at(0), t.rows.at(t.rows.len()-1)
 		m.FirstOffset, m.LastOffset = t.base, t.base+uint64(last.offset)

@@ -36,8 +36,8 @@ func (vh *viewHolder) Front() uint64 { return vh.view.Load().first }
 // Ingested returns the ingested segments, oldest first. The slice is shared and must not be modified.
 func (vh *viewHolder) Ingested() []SegmentSummary { return vh.view.Load().summaries() }
 
-// Mark returns the summary of an ingested segment, or false if the segment is not ingested.
-func (vh *viewHolder) Mark(segment uint64) (SegmentSummary, bool) {
+// Summary returns the summary of an ingested segment, or false if the segment is not ingested.
+func (vh *viewHolder) Summary(segment uint64) (SegmentSummary, bool) {
 	s := vh.sealed(segment)
 	if s == nil {
 		return SegmentSummary{}, false

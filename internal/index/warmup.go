@@ -29,9 +29,9 @@ func (w *warmer) close() {
 	<-w.heads
 }
 
-// Settle waits for the background loading that follows Open. Exchange and Free require it, because they remove or
+// WaitLoaded waits for the background loading that follows Open. Exchange and Free require it, because they remove or
 // replace the tables being read.
-func (sc *sealedCaches) Settle() {
+func (sc *sealedCaches) WaitLoaded() {
 	<-sc.warm.done
 	sc.startLoadingHeads() // start it now, so that it cannot start later
 	<-sc.warm.heads

@@ -101,7 +101,7 @@ func TestRemovals(t *testing.T) {
 	if l, _, err = seglog.Open(o); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Trim(l.Behind(0)); err != nil { // also trims the removal record
+	if err := l.Trim(l.SealedBefore(0)); err != nil { // also trims the removal record
 		t.Fatal(err)
 	}
 	if err := l.Close(); err != nil {

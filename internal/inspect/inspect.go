@@ -142,11 +142,11 @@ func (r *Report) meta(o Options) error {
 		}
 	}
 	r.add(replica.VerifyState(o.FS, dir), dir)
-	r.add(replica.VerifyOpenings(o.FS, dir), dir)
+	r.add(replica.VerifyRunHistory(o.FS, dir), dir)
 	return nil
 }
 
-func (r *Report) addCorruption(ds []seglog.Damage) {
+func (r *Report) addCorruption(ds []seglog.Corruption) {
 	for _, d := range ds {
 		r.Findings = append(r.Findings, Finding{File: d.File, Offset: d.Offset, Message: d.Reason, Doubtful: d.Doubtful})
 	}

@@ -62,12 +62,12 @@ func (c *checker) check() error {
 	if err != nil {
 		return err
 	}
-	c.all.addCorruption(report.Damages)
-	if len(report.Segments) == 0 && len(report.Damages) == 0 {
+	c.all.addCorruption(report.Corruptions)
+	if len(report.Segments) == 0 && len(report.Corruptions) == 0 {
 		c.report(Finding{File: c.dir, Message: "directory contains no log segments; " + replica.Remedy})
 	}
 	c.all.add(replica.VerifyState(c.o.FS, c.dir), c.dir)
-	c.all.add(replica.VerifyOpenings(c.o.FS, c.dir), c.dir)
+	c.all.add(replica.VerifyRunHistory(c.o.FS, c.dir), c.dir)
 	c.compareHeads()
 	if err := c.tables(); err != nil {
 		return err

@@ -77,7 +77,7 @@ func (n *raftNode) install(offer replica.Snapshot) error {
 	n.quiesce()
 	// The last writes may have completed meanwhile.
 	held := n.disk.Holds(offer.Index, offer.Term)
-	in.Doubt = n.disk.Doubt()
+	in.Doubt = n.disk.RestrictionIndex()
 	if err := n.disk.Close(); err != nil {
 		return err
 	}

@@ -73,7 +73,7 @@ func (n *raftNode) open(log seglog.Options) error {
 		_ = disk.Close()
 		return err
 	}
-	n.repairing.Store(disk.Log.Last() == 0 && disk.Doubt() > 0)
+	n.repairing.Store(disk.Log.Last() == 0 && disk.RestrictionIndex() > 0)
 	// Entries without a command do not advance the state's index.
 	n.markApplied(max(n.catalog.state.Load().Index, disk.Loadable()))
 	return nil

@@ -13,8 +13,8 @@ type Status struct {
 	// Members is the leader's view of the group's replicas. It is nil on a follower.
 	Members []replica.Member
 	Conf    replica.Conf
-	// Doubt describes the entries that this replica may have acknowledged and then lost.
-	Doubt replica.Doubt
+	// VotingRestriction describes the entries that this replica may have acknowledged and then lost.
+	VotingRestriction replica.VotingRestriction
 }
 
 // Status returns the group's current status.
@@ -22,7 +22,7 @@ func (n *raftNode) Status() Status { return *n.status.Load() }
 
 // publish updates the value that Status returns.
 func (n *raftNode) publish() {
-	n.status.Store(&Status{Status: n.rep.Status(), Members: n.rep.Members(), Conf: n.rep.Conf(), Doubt: n.rep.Doubt()})
+	n.status.Store(&Status{Status: n.rep.Status(), Members: n.rep.Members(), Conf: n.rep.Conf(), VotingRestriction: n.rep.VotingRestriction()})
 }
 
 // Ready reports whether the local replica is usable, and if not, why.
@@ -32,7 +32,7 @@ func (n *raftNode) Ready() (bool, string) {
 	switch {
 	case n.stopped != nil:
 		return false, fmt.Sprintf("meta group stopped: %v", n.stopped)
-	case n.status.Load().Doubt.Older:
+	case n.status.Load().VotingRestriction.Older:
 		return false, "the meta group directory on this node is a stale copy; it rejoins the quorum after catching up"
 	case n.repairing.Load():
 		return false, "the meta group log on this node was corrupt and is being restored from other members"

@@ -257,8 +257,8 @@ func TestRepairThroughEveryCrash(t *testing.T) {
 			if err != nil {
 				t.Fatalf("operation %d: %v", n, err)
 			}
-			if len(m.disk.State.Load().Conf.Voters) != 3 || m.Count() > 0 || m.disk.Doubt() < last || m.Status().Role == replica.Leader {
-				t.Fatalf("operation %d: %d topics, a doubt up to %d, and the log had %d", n, m.Count(), m.disk.Doubt(), last)
+			if len(m.disk.State.Load().Conf.Voters) != 3 || m.Count() > 0 || m.disk.RestrictionIndex() < last || m.Status().Role == replica.Leader {
+				t.Fatalf("operation %d: %d topics, a doubt up to %d, and the log had %d", n, m.Count(), m.disk.RestrictionIndex(), last)
 			}
 			if err := m.Close(); err != nil {
 				t.Fatal(err)

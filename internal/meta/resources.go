@@ -115,7 +115,7 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 			Kind: d.Kind, Name: d.Name, ID: s.newResourceID(d.Name, a.Salt), Versions: []resource.Version{version},
 			From: d.From, Scopes: d.Scopes, Shard: shard, Paused: d.Paused,
 		}
-		made.Keeps(nil, a.Time, d.Now)
+		made.UpdateRetention(nil, a.Time, d.Now)
 		s.Resources[refOf(&made)] = made
 		return resource.Effect{Action: resource.Created, Now: made}, nil
 	}
@@ -135,7 +135,7 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 		}
 	}
 	if action == resource.Changed || d.Now {
-		now.Keeps(&was, a.Time, d.Now)
+		now.UpdateRetention(&was, a.Time, d.Now)
 	}
 	if action == resource.Unchanged && now.Retention != was.Retention {
 		action = resource.Changed
@@ -150,13 +150,13 @@ func (s *state) rename(d *resource.Item) (was resource.Resource, known bool, err
 	if d.Was == "" {
 		return was, known, nil
 	}
-	old, there := s.Resources[ref{d.Kind, d.Was}]
+	old, exists := s.Resources[ref{d.Kind, d.Was}]
 	switch {
-	case known && there:
+	case known && exists:
 		return was, known, errs.New(errs.Exists, "cannot rename %s %s to %s: both exist; delete one, or remove the `was` field (the previous name)", d.Kind, d.Was, d.Name).With("field", "was")
 	case known: // already renamed
 		return was, known, nil
-	case !there:
+	case !exists:
 		return was, known, errs.New(errs.NotFound, "cannot rename %s %s to %s: not found; correct the `was` field (the previous name), or remove it to create a new resource", d.Kind, d.Was, d.Name).With("field", "was")
 	case d.Kind == resource.KindTopic:
 		return was, known, errs.New(errs.Invalid, "cannot rename topic %s: its name is stored in its events", d.Was).With("field", "was")
@@ -198,8 +198,8 @@ func (s *state) putTopic(d *resource.Item, a *resource.Application) error {
 		return errs.New(errs.Invalid, "cannot decode topic %s: %w", d.Name, err)
 	}
 	l := Layout{Shards: wanted.Shards, Partitions: wanted.Partitions, Colocate: wanted.Colocate}
-	t, there := s.Topics[d.Name]
-	if !there {
+	t, exists := s.Topics[d.Name]
+	if !exists {
 		if err := s.addTopic(&Topic{Name: d.Name, Created: a.Time}, &l, a.Topics); err != nil {
 			return err
 		}

@@ -95,7 +95,7 @@ func TestDeclareIsAtomic(t *testing.T) {
 	if effects[0].Action != resource.Renamed || effects[0].Now.ID != "a_1_k3x9" {
 		t.Fatalf("%+v", effects)
 	}
-	if _, there := m.Resource("subscription", "a"); there {
+	if _, exists := m.Resource("subscription", "a"); exists {
 		t.Fatal("the old name is still there")
 	}
 	if effects, change := declare(t, m, renamed("c", "a")); effects[0].Action != resource.Unchanged || change != 2 {

@@ -15,9 +15,9 @@ func (s *state) putSource(d *resource.Item, shard uint32, a *resource.Applicatio
 		return 0, nil
 	}
 	for _, name := range d.Topics {
-		t, there := s.Topics[name]
+		t, exists := s.Topics[name]
 		switch {
-		case !there:
+		case !exists:
 		case t.Kafka != "":
 			return 0, errs.New(errs.Conflict, "topic %s is Kafka-backed, so source %s cannot write to it; use another topic", name, d.Name).With("topic", name)
 		case t.Reserved:

@@ -70,7 +70,7 @@ func TestSourceCyclesAreRejected(t *testing.T) {
 	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "from topic a to b to a") {
 		t.Fatal(err)
 	}
-	if _, there := m.Resource("source", "back"); there {
+	if _, exists := m.Resource("source", "back"); exists {
 		t.Error("the rejected source was created")
 	}
 	declare(t, m, derived("on", "b", "c"))

@@ -9,7 +9,7 @@ import (
 
 // Verify checks a closed meta directory. It returns the number of topics and the corruption found in the log. The error
 // reports a corrupt snapshot, missing or invalid entries, or an unreadable directory.
-func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Damage, err error) {
+func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Corruption, err error) {
 	s, broken := loadSnapshot(fsys, dir)
 	if broken != nil {
 		s = newState() // still verify the log
@@ -28,10 +28,10 @@ func Verify(fsys vfs.FS, dir string) (topics int, damages []seglog.Damage, err e
 	})
 	if broken != nil {
 		err = broken
-	} else if err == nil && len(report.Segments) == 0 && len(report.Damages) == 0 {
+	} else if err == nil && len(report.Segments) == 0 && len(report.Corruptions) == 0 {
 		err = errs.New(errs.Corrupt, "%s contains no meta log segments; %s", dir, replica.Remedy).With("file", dir).With("offset", "0")
 	} else if err == nil && report.First > s.Index+1 {
 		err = errMissingEntries(dir, report.First, s.Index)
 	}
-	return c.Count(), report.Damages, err
+	return c.Count(), report.Corruptions, err
 }

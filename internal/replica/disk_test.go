@@ -259,8 +259,8 @@ func TestSalvageNeedsPeers(t *testing.T) {
 			}
 			continue
 		}
-		if err != nil || d.Log.Last() != 1 || d.Cut == nil || d.Doubt() < 5 {
-			t.Fatalf("%v, last %d, cut %+v, restriction %d", err, d.Log.Last(), d.Cut, d.Doubt())
+		if err != nil || d.Log.Last() != 1 || d.Cut == nil || d.RestrictionIndex() < 5 {
+			t.Fatalf("%v, last %d, cut %+v, restriction %d", err, d.Log.Last(), d.Cut, d.RestrictionIndex())
 		}
 		if err := d.Close(); err != nil {
 			t.Fatal(err)
@@ -294,7 +294,7 @@ func TestRestrictionIsRecordedAtNextOpen(t *testing.T) {
 		t.Fatal(err)
 	}
 	m.open()
-	if d := m.r.Doubt(); m.disk.Log.Last() != 2 || d.UpTo != 1000 {
+	if d := m.r.VotingRestriction(); m.disk.Log.Last() != 2 || d.UpTo != 1000 {
 		t.Fatalf("log has entries up to %d of 3, with restriction %+v", m.disk.Log.Last(), d)
 	}
 }

@@ -12,15 +12,15 @@
 //   - A batch is a group of entries that is written with one fsync. A mark is a write that follows the last batch when
 //     the log is idle, and proves that the batch was synced. A sealed segment is a log file that is no longer appended
 //     to.
-//   - A voting restriction limits the votes of a replica that may have lost acknowledged entries. The exported names
-//     call it Doubt.
-//   - A run is one incarnation of a replica, from Open to Close, with a random run ID. In exported names and in the
-//     name of the file that stores the IDs, a run is called an opening.
+//   - A voting restriction limits the votes of a replica that may have lost acknowledged entries. Stored fields call
+//     it Doubt.
+//   - A run is one incarnation of a replica, from Open to Close, with a random run ID. The file that stores the IDs
+//     is named "openings".
 //   - A stale copy is a replica directory that was restored from an earlier copy.
 //   - A fingerprint is a checksum of an entry's content. A stamp is the data that this package adds to a Raft message:
 //     the sender's run ID, its last index and a fingerprint.
 //   - A side-channel message is a pre-vote with a special context, which replicas exchange without passing it to Raft.
-//   - A [Pump] stores a replica's writes on its own goroutine, and [Turns] limits how many pumps of a node write at
+//   - A [Pump] stores a replica's writes on its own goroutine, and [WriteScheduler] limits how many pumps of a node write at
 //     once.
 //
 // # Guarantees
@@ -96,7 +96,7 @@
 // from before the restart is ignored. A queried voter responds even if it has missed the change that made it a voter. A
 // voter that is permanently gone blocks the restricted replica, and with it any group that needs that replica for a
 // majority. There is no safe way to continue, because the two may be the majority that had e. The replica reports which
-// voters it is waiting for (Replica.Doubt), and an operator must decide.
+// voters it is waiting for (Replica.VotingRestriction), and an operator must decide.
 //
 // # Stale copies
 //

@@ -330,7 +330,7 @@ func TestRestrictionWithOneKnownVoter(t *testing.T) {
 		t.Fatal(err)
 	}
 	two.open()
-	if d := two.r.Doubt(); two.disk.Log.Last() >= last || d.UpTo < last || len(d.Unheard) != 1 {
+	if d := two.r.VotingRestriction(); two.disk.Log.Last() >= last || d.UpTo < last || len(d.Unheard) != 1 {
 		t.Fatalf("log ends at %d of %d, with restriction %+v", two.disk.Log.Last(), last, d)
 	}
 }

@@ -17,8 +17,8 @@ const idleMarkDelay = 10 * time.Millisecond
 type Pump struct {
 	disk  *Disk
 	wrote func([]*Write, error)
-	// Turns schedules this group's writes among the groups of the node. It is optional and must be set before Run.
-	Turns *Turns
+	// Scheduler schedules this group's writes among the groups of the node. It is optional and must be set before Run.
+	Scheduler *WriteScheduler
 	// Full is called with the error when writes start waiting for disk space, and with nil when they resume. It is
 	// optional and must be set before Run.
 	Full func(error)
@@ -90,7 +90,7 @@ func (p *Pump) Run() {
 			}
 			idle.Reset(idleMarkDelay)
 		case <-idle.C:
-			err := p.disk.Mark(p.commit)
+			err := p.disk.Summary(p.commit)
 			if err != nil && !p.disk.isRetryable(err) {
 				p.wrote(nil, err)
 				return
@@ -105,10 +105,10 @@ func (p *Pump) Run() {
 // drain stores writes until the queue is empty. A failed write or fsync poisons the log, and nothing more is stored.
 func (p *Pump) drain() error {
 	for p.hasQueued() {
-		turn := p.Turns.acquire()
+		turn := p.Scheduler.acquire()
 		ws := p.take()
 		if len(ws) == 0 { // closed concurrently
-			p.Turns.release(turn)
+			p.Scheduler.release(turn)
 			return nil
 		}
 		began, stores := time.Now(), slices.ContainsFunc(ws, func(w *Write) bool { return !w.Empty() })
@@ -119,7 +119,7 @@ func (p *Pump) drain() error {
 		if stores {
 			p.latency.end(time.Since(began))
 		}
-		p.Turns.release(turn)
+		p.Scheduler.release(turn)
 		if err != nil {
 			p.wrote(nil, err)
 			return err

@@ -194,7 +194,7 @@ func Open(cfg Config, m Machine) (_ *Replica, err error) {
 		return nil, fmt.Errorf("replica: open group: %w", err)
 	}
 	r.node = node
-	if d := r.Doubt(); d.Older {
+	if d := r.VotingRestriction(); d.Older {
 		cfg.Logger.Error(staleCopyMessage, "waits_for", d.Unheard)
 	} else if d.UpTo > 0 && hs.Conf.Several() {
 		cfg.Logger.Warn("end of the log was lost, possibly including acknowledged entries; this replica cannot lead, and votes only after reaching the other voters or catching up", "up_to_index", d.UpTo, "waits_for", d.Unheard)

@@ -148,8 +148,8 @@ func (d *restriction) newest(end logEnd) bool {
 	})
 }
 
-// Doubt describes a replica's voting restriction: the entries that it may have acknowledged and lost.
-type Doubt struct {
+// VotingRestriction describes a replica's voting restriction: the entries that it may have acknowledged and lost.
+type VotingRestriction struct {
 	// UpTo is the highest index that may have been lost. It is 0 if there is none or the replica has caught up.
 	UpTo uint64
 	// Unheard lists the voters that must report their logs before the replica votes for a log that ends before UpTo.
@@ -160,8 +160,8 @@ type Doubt struct {
 	Differ []uint64
 }
 
-// Doubt returns the state of this replica's voting restriction, and the peers whose logs have diverged from its own.
-func (r *Replica) Doubt() (d Doubt) {
+// VotingRestriction returns the state of this replica's voting restriction, and the peers whose logs have diverged from its own.
+func (r *Replica) VotingRestriction() (d VotingRestriction) {
 	for id, a := range r.comparer.agreements {
 		if a.differs {
 			d.Differ = append(d.Differ, id)

@@ -139,10 +139,10 @@ func TestLogQueries(t *testing.T) {
 	}
 	stale := report(open())
 	fresh := report(open())
-	if one.r.Step(stale); len(one.r.Doubt().Unheard) != 1 {
+	if one.r.Step(stale); len(one.r.VotingRestriction().Unheard) != 1 {
 		t.Fatal("a response to a request from before the restart was accepted")
 	}
-	if one.r.Step(fresh); len(one.r.Doubt().Unheard) != 0 {
+	if one.r.Step(fresh); len(one.r.VotingRestriction().Unheard) != 0 {
 		t.Fatal("a valid response was ignored")
 	}
 	if two.r.Step(fresh); len(two.ready()) != 0 {
@@ -228,14 +228,14 @@ func TestRestrictionEndsInALaterTerm(t *testing.T) {
 	one.propose()
 	settle(one, two, three)
 	two.reopen(func(h *HardState) { h.restrict(h.Doubt+1000, two.disk.end()) })
-	if d := two.r.Doubt(); d.UpTo != 1000 || len(d.Unheard) != 2 {
+	if d := two.r.VotingRestriction(); d.UpTo != 1000 || len(d.Unheard) != 2 {
 		t.Fatalf("replica lost entries, but its restriction is %+v", d)
 	}
 	one.r.Transfer(3)
 	settle(one, two, three)
 	three.propose()
 	settle(two, three)
-	if d := two.r.Doubt(); three.r.Status().Role != Leader || d.UpTo != 0 {
+	if d := two.r.VotingRestriction(); three.r.Status().Role != Leader || d.UpTo != 0 {
 		t.Fatalf("replica has caught up with a later leader, but its restriction is %+v", d)
 	}
 	two.reopen(func(*HardState) {})
@@ -245,7 +245,7 @@ func TestRestrictionEndsInALaterTerm(t *testing.T) {
 		settle(one, two)
 	}
 	if two.r.Status().Role != Leader {
-		t.Fatalf("no leader: %+v, %+v; restriction %+v", one.r.Status(), two.r.Status(), two.r.Doubt())
+		t.Fatalf("no leader: %+v, %+v; restriction %+v", one.r.Status(), two.r.Status(), two.r.VotingRestriction())
 	}
 }
 

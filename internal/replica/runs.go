@@ -170,9 +170,9 @@ func saveRuns(fsys vfs.FS, dir string, o runHistory) error {
 	return err
 }
 
-// VerifyOpenings checks both slots of the file "openings", which holds the run history. A missing file is not an error,
+// VerifyRunHistory checks both slots of the file "openings", which holds the run history. A missing file is not an error,
 // because earlier versions did not write one.
-func VerifyOpenings(fsys vfs.FS, dir string) error {
+func VerifyRunHistory(fsys vfs.FS, dir string) error {
 	name := filepath.Join(dir, runsFileName)
 	f, err := fsys.Open(name)
 	if errors.Is(err, fs.ErrNotExist) {

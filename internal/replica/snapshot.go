@@ -36,7 +36,7 @@ func (s *storage) first() uint64 {
 	if n == 0 {
 		n = segmentsBehind
 	}
-	return max(s.log.First(), s.log.Behind(n), s.log.Compacted()+1, s.broken)
+	return max(s.log.First(), s.log.SealedBefore(n), s.log.Compacted()+1, s.broken)
 }
 
 // Snapshot returns the state machine's snapshot with the configuration as of its last entry.
@@ -134,9 +134,9 @@ func (d *Disk) Holds(index, term uint64) bool {
 	return err == nil && t == term
 }
 
-// Doubt returns the index of the voting restriction, which is the highest index that a truncated batch may have held.
+// RestrictionIndex returns the index of the voting restriction, which is the highest index that a truncated batch may have held.
 // It returns 0 once the log has reached that index; see the package comment.
-func (d *Disk) Doubt() uint64 {
+func (d *Disk) RestrictionIndex() uint64 {
 	if st := d.State.Load(); st.Doubt > d.Log.Last() && st.DoubtTerm != 0 {
 		return st.Doubt
 	}
@@ -145,7 +145,7 @@ func (d *Disk) Doubt() uint64 {
 
 // sealed returns the last index of the newest sealed segment, or 0 if there is none.
 func (d *Disk) sealed() uint64 {
-	if first := d.Log.Behind(0); first > d.Log.First() {
+	if first := d.Log.SealedBefore(0); first > d.Log.First() {
 		return first - 1
 	}
 	return 0

@@ -63,9 +63,9 @@ type staleCopy struct {
 // logs.
 func (o *staleCopy) mayVoteIn(term uint64) bool { return !o.on || term > o.others }
 
-// Openings returns the ID of the current run and the newest durably recorded run ID of each peer. peers is nil while a
+// RunIDs returns the ID of the current run and the newest durably recorded run ID of each peer. peers is nil while a
 // change is not yet durable.
-func (r *Replica) Openings() (own uint64, peers map[uint64]uint64) {
+func (r *Replica) RunIDs() (own uint64, peers map[uint64]uint64) {
 	if r.unsaved || r.saving > 0 {
 		return r.runs.current(), nil
 	}

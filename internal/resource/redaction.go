@@ -67,7 +67,7 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 		if !strings.Contains(t.Value, Hidden) {
 			return t
 		}
-		if old, there := known[field]; there && redactValue(field, old) == t {
+		if old, exists := known[field]; exists && redactValue(field, old) == t {
 			return old
 		}
 		name, _, _ := strings.Cut(field, "[")

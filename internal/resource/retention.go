@@ -163,9 +163,9 @@ func keepOf(spec []byte) *Keep {
 	return t.Keep
 }
 
-// Keeps updates r.Retention, which records when the retention policy takes effect, for a topic that was applied at the
+// UpdateRetention updates r.Retention, which records when the retention policy takes effect, for a topic that was applied at the
 // given time. was is the previous resource, if any. If immediately is set, a stricter policy has no grace period.
-func (r *Resource) Keeps(was *Resource, at time.Time, immediately bool) {
+func (r *Resource) UpdateRetention(was *Resource, at time.Time, immediately bool) {
 	if r.Kind != KindTopic {
 		return
 	}

@@ -79,7 +79,7 @@ func TestGracePeriod(t *testing.T) {
 		if r != nil {
 			next.Retention = r.Retention
 		}
-		next.Keeps(r, begin.Add(time.Duration(minute)*time.Minute), now)
+		next.UpdateRetention(r, begin.Add(time.Duration(minute)*time.Minute), now)
 		r = &next
 		return r.Retention
 	}

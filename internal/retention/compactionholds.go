@@ -132,7 +132,7 @@ func (r *laggingReaders) holdApplies(reader *Waiting, recorded int64) bool {
 }
 
 // findBlockers returns the readers that block compaction: for each topic, those that need its first unscanned segment.
-func (c *compactor) findBlockers(rules map[string]*Rule, r *laggingReaders, portions []shard.Portion) (all []Keeper, err error) {
+func (c *compactor) findBlockers(rules map[string]*Rule, r *laggingReaders, portions []shard.Portion) (all []Blocker, err error) {
 	if len(r.all) == 0 {
 		return nil, nil
 	}
@@ -145,7 +145,7 @@ func (c *compactor) findBlockers(rules map[string]*Rule, r *laggingReaders, port
 		for i := range r.all {
 			reader := &r.all[i]
 			if first, last, waits := r.blocks(reader, topic, e); waits {
-				all = append(all, Keeper{
+				all = append(all, Blocker{
 					Kind: reader.Kind, Name: reader.Name, Replaced: topic, Since: reader.holdStart(first), Until: reader.holdStart(last).Add(reader.Hold),
 				})
 			}

@@ -18,7 +18,7 @@
 //     the parties ([Holder]) that may still have a copy.
 //   - A reader is a subscription or the source of a derived topic. Its retention hold is how long it may delay the
 //     deletion of events that it has not processed. A parked event is one that it has set aside after a failed
-//     delivery. A [Keeper] is a reader or topic that blocks deletion.
+//     delivery. A [Blocker] is a reader or topic that blocks deletion.
 //   - The deduplication window is the period in which a shard recognizes a retried append by its event IDs.
 //   - A cursor is the stream in the system topic @cursors that stores the checkpoint of a subscription or source.
 //

@@ -143,13 +143,13 @@ type trimPlan struct {
 	// segments is the number of segments to delete. expired is the number that would be deleted if no reader and no
 	// topic without a policy blocked them.
 	segments, expired int
-	holders           []Keeper          // the topics and readers that block the deletion of expired segments
+	holders           []Blocker         // the topics and readers that block the deletion of expired segments
 	reasons           map[string]string // by topic, the reason why no more is deleted
 	forever           bool              // set if some topic keeps all events
 }
 
-// Keeper is a topic or reader that blocks the deletion of expired or superseded events.
-type Keeper struct {
+// Blocker is a topic or reader that blocks the deletion of expired or superseded events.
+type Blocker struct {
 	// Kind is topic, subscription or source.
 	Kind  string `json:"kind"`
 	Name  string `json:"name"`
@@ -182,14 +182,14 @@ func (p *logState) plan(readers []blocker) trimPlan {
 		}
 		stop("topic", name, n)
 	}
-	hold := func(h Keeper, n int) {
+	hold := func(h Blocker, n int) {
 		stop(h.Kind, h.Name, n)
 		if h.Bytes = p.limitedBytes(n, c.expired); h.Bytes > 0 {
 			c.holders = append(c.holders, h)
 		}
 	}
 	for name, n := range ends {
-		hold(Keeper{Kind: "topic", Name: name, Since: time.Unix(0, p.segments[n].Begins)}, n)
+		hold(Blocker{Kind: "topic", Name: name, Since: time.Unix(0, p.segments[n].Begins)}, n)
 	}
 	for i := range readers {
 		r := &readers[i]
@@ -197,7 +197,7 @@ func (p *logState) plan(readers []blocker) trimPlan {
 		for n < open && p.segments[n].LastOffset < r.from {
 			n++
 		}
-		hold(Keeper{Kind: r.Kind, Name: r.Name, Since: r.since, Until: r.until}, n)
+		hold(Blocker{Kind: r.Kind, Name: r.Name, Since: r.since, Until: r.until}, n)
 	}
 	for name, n := range lets {
 		if p.hasEvents(name, c.segments, n) {

@@ -21,7 +21,7 @@ type Status struct {
 	Doubt   time.Time `json:"doubt,omitzero"`
 	Trusted time.Time `json:"trusted,omitzero"`
 	// Holders lists the topics and readers that block deletion.
-	Holders []Keeper `json:"holders,omitempty"`
+	Holders []Blocker `json:"holders,omitempty"`
 	// Topics holds, for each topic, the reason why no more is deleted.
 	Topics map[string]string `json:"topics,omitempty"`
 }
@@ -50,7 +50,7 @@ func (f *trimmer) report(p *logState, c trimPlan) {
 
 // compactionStatus lists the readers that block compaction and, for each topic, the reason why no more is compacted.
 type compactionStatus struct {
-	holders []Keeper
+	holders []Blocker
 	why     map[string]string
 }
 
@@ -83,9 +83,9 @@ func (r *Retention) Status() (all []Status) {
 }
 
 // mergeLanes merges the entries for the lanes of a subscription into one, that of the lane that has waited the longest.
-func mergeLanes(all []Keeper) (some []Keeper) {
+func mergeLanes(all []Blocker) (some []Blocker) {
 	for _, k := range all {
-		same := func(o Keeper) bool { return o.Kind == k.Kind && o.Name == k.Name && o.Replaced == k.Replaced }
+		same := func(o Blocker) bool { return o.Kind == k.Kind && o.Name == k.Name && o.Replaced == k.Replaced }
 		i := slices.IndexFunc(some, same)
 		if i < 0 {
 			some = append(some, k)

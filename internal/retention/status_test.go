@@ -8,12 +8,12 @@ import (
 
 func TestLanesAreMerged(t *testing.T) {
 	now := time.Now()
-	mails := func(bytes int64, since time.Time) Keeper {
-		return Keeper{Kind: "subscription", Name: "mails", Bytes: bytes, Since: since, Until: since.Add(time.Hour)}
+	mails := func(bytes int64, since time.Time) Blocker {
+		return Blocker{Kind: "subscription", Name: "mails", Bytes: bytes, Since: since, Until: since.Add(time.Hour)}
 	}
-	other := Keeper{Kind: "topic", Name: "mails", Bytes: 1, Since: now}
-	got := mergeLanes([]Keeper{mails(5, now), other, mails(3, now.Add(-time.Minute)), mails(4, now)})
-	if want := []Keeper{mails(5, now.Add(-time.Minute)), other}; !slices.Equal(got, want) {
+	other := Blocker{Kind: "topic", Name: "mails", Bytes: 1, Since: now}
+	got := mergeLanes([]Blocker{mails(5, now), other, mails(3, now.Add(-time.Minute)), mails(4, now)})
+	if want := []Blocker{mails(5, now.Add(-time.Minute)), other}; !slices.Equal(got, want) {
 		t.Errorf("%+v", got)
 	}
 }

@@ -240,7 +240,7 @@ func TestSoundPrefixOfEveryLength(t *testing.T) {
 		if _, err := f.WriteAt(whole[:n], 0); err != nil {
 			t.Fatal(err)
 		}
-		got, err := SoundPrefix(at, s.First, "part")
+		got, err := IntactPrefix(at, s.First, "part")
 		if err != nil || got < before || got > int64(n) || got > s.Bytes {
 			t.Fatalf("%d of %d bytes: %d after %d, %v", n, len(whole), got, before, err)
 		}
@@ -255,22 +255,22 @@ func TestSoundPrefixOfEveryLength(t *testing.T) {
 func TestBehindCountsSealedSegments(t *testing.T) {
 	l, _ := mustOpen(t, testOptions(crashfs.New(1)))
 	defer l.Close()
-	if l.Behind(0) != 1 || l.Behind(4) != 1 {
+	if l.SealedBefore(0) != 1 || l.SealedBefore(4) != 1 {
 		t.Fatal("an empty log")
 	}
 	mustAppend(t, l, 150, 1)
-	if l.Behind(1) != 1 {
+	if l.SealedBefore(1) != 1 {
 		t.Fatal("nothing is sealed")
 	}
 	list := l.Segments()
 	if err := l.Seal(1); err != nil {
 		t.Fatal(err)
 	}
-	if l.Behind(0) != list[1].First {
-		t.Fatalf("%d, want the first one that is not sealed", l.Behind(0))
+	if l.SealedBefore(0) != list[1].First {
+		t.Fatalf("%d, want the first one that is not sealed", l.SealedBefore(0))
 	}
 	sealFull(t, l)
-	if n := len(list); l.Behind(0) != list[n-1].First || l.Behind(1) != list[n-2].First || l.Behind(n) != 1 {
+	if n := len(list); l.SealedBefore(0) != list[n-1].First || l.SealedBefore(1) != list[n-2].First || l.SealedBefore(n) != 1 {
 		t.Fatal("sealed ones do not count")
 	}
 }

@@ -86,8 +86,8 @@ func TestCompact(t *testing.T) {
 			}
 		}
 		report, err := Verify(l.o, nil)
-		if err != nil || len(report.Damages) > 0 {
-			t.Errorf("%v %v", report.Damages, err)
+		if err != nil || len(report.Corruptions) > 0 {
+			t.Errorf("%v %v", report.Corruptions, err)
 		}
 	}
 	check(l)
@@ -138,8 +138,8 @@ func TestCompactedSparseFooter(t *testing.T) {
 			t.Fatal(err)
 		}
 		report, err := Verify(o, nil)
-		if err != nil || len(report.Damages) > 0 {
-			t.Fatalf("%v: %v %v", kept, report.Damages, err)
+		if err != nil || len(report.Corruptions) > 0 {
+			t.Fatalf("%v: %v %v", kept, report.Corruptions, err)
 		}
 		l, _ = mustOpen(t, o)
 		for i := uint64(1); i <= last; i++ {
@@ -147,7 +147,7 @@ func TestCompactedSparseFooter(t *testing.T) {
 				t.Fatalf("%v: entry %d is %v, %v", kept, i, es, err)
 			}
 			left := append(slices.DeleteFunc(slices.Clone(kept), func(k uint64) bool { return k < i }), last+1)
-			if next, err := l.NextLeft(i); err != nil || next != left[0] {
+			if next, err := l.NextRetained(i); err != nil || next != left[0] {
 				t.Fatalf("%v: after entry %d, the next retained entry is %d, want %d: %v", kept, i, next, left[0], err)
 			}
 		}

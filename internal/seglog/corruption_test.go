@@ -86,11 +86,11 @@ func reported(t *testing.T, disk *crashfs.FS, path string, out outcome) {
 		t.Fatal(err)
 	}
 	found := false
-	for _, d := range r.Damages {
+	for _, d := range r.Corruptions {
 		found = found || d.File == path
 	}
 	if !found {
-		t.Fatalf("verify does not name %s: %v", path, r.Damages)
+		t.Fatalf("verify does not name %s: %v", path, r.Corruptions)
 	}
 	if out.corrupt != nil && out.corrupt.Details["file"] != path {
 		t.Fatalf("the error names %s, not %s: %v", out.corrupt.Details["file"], path, out.corrupt)
@@ -180,7 +180,7 @@ func TestGrownFileCutAtEveryLength(t *testing.T) {
 	for len(l.Segments()) < 2 || l.tail.used < 3*minSegmentBytes/4 {
 		mustAppend(t, l, 1, 1)
 		for range 8 { // marks grow the file beyond its preallocated size
-			if err := l.Mark(l.tail.commit + 1); err != nil {
+			if err := l.Summary(l.tail.commit + 1); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -228,10 +228,10 @@ func TestVerifyReportsAllCorruption(t *testing.T) {
 		visited++
 		return nil
 	})
-	if err != nil || len(r.Damages) != 6 || visited != r.Entries || visited < uint64(len(want))/2 {
+	if err != nil || len(r.Corruptions) != 6 || visited != r.Entries || visited < uint64(len(want))/2 {
 		t.Fatalf("%d of %d visited, %+v, %v", visited, len(want), r, err)
 	}
-	for _, d := range r.Damages {
+	for _, d := range r.Corruptions {
 		if d.Offset < pageBytes || d.Doubtful || d.Reason == "" {
 			t.Errorf("%+v", d)
 		}
@@ -327,7 +327,7 @@ func TestCorruptionBeforeAMarkIsAnError(t *testing.T) {
 	mustAppend(t, l, 3, 1)
 	path, end := l.tail.file.path, l.tail.end
 	mustAppend(t, l, 2, 1)
-	if err := l.Mark(0); err != nil {
+	if err := l.Summary(0); err != nil {
 		t.Fatal(err)
 	}
 	for _, at := range []int64{end + 5, end + batchHeader + 5} {
@@ -383,7 +383,7 @@ func TestMissingMarkIsCorrupt(t *testing.T) {
 		mustAppend(t, l, 1, 1)
 	}
 	f, end := l.tail.file.f, l.tail.end
-	if err := l.Mark(0); err != nil {
+	if err := l.Summary(0); err != nil {
 		t.Fatal(err)
 	}
 	mustAppend(t, l, 1, 1)

@@ -137,8 +137,8 @@ func readsAs(l *Log, r *Reader, want Entry) error {
 func mustVerify(t testing.TB, o Options, last uint64) Report {
 	t.Helper()
 	r, err := Verify(o, nil)
-	if err != nil || len(r.Damages) > 0 || r.Last != last {
-		t.Fatalf("verify: last %d, want %d; %v; %v", r.Last, last, r.Damages, err)
+	if err != nil || len(r.Corruptions) > 0 || r.Last != last {
+		t.Fatalf("verify: last %d, want %d; %v; %v", r.Last, last, r.Corruptions, err)
 	}
 	return r
 }
@@ -208,7 +208,7 @@ func TestSegmentsAreAFunctionOfTheEntries(t *testing.T) {
 				t.Fatal(err)
 			}
 			if step%2 == 0 {
-				_ = l.Mark(uint64(len(all) - len(rest)))
+				_ = l.Summary(uint64(len(all) - len(rest)))
 			}
 		}
 		for _, s := range l.Segments() {
@@ -234,25 +234,25 @@ func TestSegmentsAreAFunctionOfTheEntries(t *testing.T) {
 func TestRedundantMarksAreSkipped(t *testing.T) {
 	fs := crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(fs))
-	if err := l.Mark(0); err != nil {
+	if err := l.Summary(0); err != nil {
 		t.Fatal(err)
 	}
 	mustAppend(t, l, 3, 1)
 	for range 3 {
-		if err := l.Mark(2); err != nil {
+		if err := l.Summary(2); err != nil {
 			t.Fatal(err)
 		}
 	}
 	before := fs.Counts()
 	for range 3 {
-		if err := l.Mark(2); err != nil {
+		if err := l.Summary(2); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if fs.Counts() != before {
 		t.Fatal("a mark after a mark did something")
 	}
-	if err := l.Mark(3); err != nil {
+	if err := l.Summary(3); err != nil {
 		t.Fatal(err)
 	}
 	if after := fs.Counts(); after.Writes != before.Writes+1 || after.Syncs != before.Syncs+1 || after.WrittenBytes > before.WrittenBytes+batchHeader+pageBytes {
@@ -290,7 +290,7 @@ func errOf[T any](_ T, err error) error { return err }
 func TestTruncateRejectsCommittedEntries(t *testing.T) {
 	l, _ := mustOpen(t, testOptions(crashfs.New(1)))
 	mustAppend(t, l, 200, 1)
-	if err := l.Mark(150); err != nil {
+	if err := l.Summary(150); err != nil {
 		t.Fatal(err)
 	}
 	wantCode(t, l.Truncate(150), errs.Internal)
@@ -365,7 +365,7 @@ func TestMissingSegmentsAreNamed(t *testing.T) {
 			}
 		}
 		o := testOptions(disk)
-		if r, err := Verify(o, nil); err != nil || len(r.Damages) == 0 {
+		if r, err := Verify(o, nil); err != nil || len(r.Corruptions) == 0 {
 			t.Errorf("verify without %v found nothing: %v", drop, err)
 		}
 		_, _, err := Open(o)

@@ -119,7 +119,7 @@ func TestOpenSinceASegment(t *testing.T) {
 			if l.First() != first || l.Last() != 150 {
 				t.Fatalf("entries %d to %d", l.First(), l.Last())
 			}
-			err = errors.Join(l.DropPassed(), l.Close())
+			err = errors.Join(l.DropSkipped(), l.Close())
 		}
 		disk = disk.Crash()
 		if l, _, opens := Open(testOptions(disk)); opens == nil {

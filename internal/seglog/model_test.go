@@ -69,7 +69,7 @@ func (m *model) append(t *rapid.T) {
 
 func (m *model) mark(t *rapid.T) {
 	m.commit = rapid.Uint64Range(m.commit, m.last()).Draw(t, "commit")
-	m.ok(t, m.l.Mark(m.commit))
+	m.ok(t, m.l.Summary(m.commit))
 }
 
 func (m *model) truncate(t *rapid.T) {
@@ -120,7 +120,7 @@ func (m *model) check(t *rapid.T) {
 		}
 	}
 	r, err := Verify(testOptions(m.disk), nil)
-	if err != nil || len(r.Damages) > 0 || r.Entries != uint64(len(m.have)) {
-		t.Fatalf("%d entries, %d found: %v %v", len(m.have), r.Entries, r.Damages, err)
+	if err != nil || len(r.Corruptions) > 0 || r.Entries != uint64(len(m.have)) {
+		t.Fatalf("%d entries, %d found: %v %v", len(m.have), r.Entries, r.Corruptions, err)
 	}
 }

@@ -51,8 +51,8 @@ func VisitSealed(o Options, first uint64, file string, visit func(Entry) error) 
 	if err := c.verifySegment(0, nil); err != nil {
 		return Segment{}, err
 	}
-	if len(c.r.Damages) > 0 {
-		d := c.r.Damages[0]
+	if len(c.r.Corruptions) > 0 {
+		d := c.r.Corruptions[0]
 		return Segment{}, corrupt(d.File, d.Offset, "%s", d.Reason)
 	}
 	return c.r.Segments[0], nil
@@ -72,9 +72,9 @@ func ReadSealed(o Options, first, index uint64) (Entry, error) {
 	return new(segmentSet).entryOf(s, new(readBuffer), index, 0)
 }
 
-// SoundPrefix returns the end of the last intact batch in a sealed segment file that is incomplete or was corrupted in
+// IntactPrefix returns the end of the last intact batch in a sealed segment file that is incomplete or was corrupted in
 // transit. It returns 0 if the header page is not intact.
-func SoundPrefix(o Options, first uint64, file string) (int64, error) {
+func IntactPrefix(o Options, first uint64, file string) (int64, error) {
 	f, err := openSegmentFileAs(&o, segmentName(first), file)
 	if f == nil {
 		return 0, err

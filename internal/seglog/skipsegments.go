@@ -20,10 +20,10 @@ func (o *Options) skipBeforeSince(names []string) ([]string, error) {
 	return names, nil
 }
 
-// DropPassed removes the segments that Open skipped because of Options.Since, and durably records the new first index.
+// DropSkipped removes the segments that Open skipped because of Options.Since, and durably records the new first index.
 // It removes the files first, because a corrupt one would fail the next Open. A crash in between leaves a gap that is
 // detected again; see Gaps.
-func (l *Log) DropPassed() error {
+func (l *Log) DropSkipped() error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	if err := l.usable(); err != nil {

@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Damage describes one corrupt location in a log.
-type Damage struct {
+// Corruption describes one corrupt location in a log.
+type Corruption struct {
 	File   string
 	Offset int64
 	Reason string
@@ -26,7 +26,7 @@ type Report struct {
 	Entries     uint64
 	Bytes       int64 // total size of the batches
 	Commit      uint64
-	Damages     []Damage
+	Corruptions []Corruption
 }
 
 // Verify reads a whole log and reports all corruption in it. The log must not be open and is not modified. visit, if
@@ -86,7 +86,7 @@ func (c *verifier) noteCorrupt(err error) bool {
 
 // report adds corruption at a byte offset of a file to the report.
 func (c *verifier) report(file string, at int64, reason string) {
-	c.r.Damages = append(c.r.Damages, Damage{File: file, Offset: at, Reason: reason})
+	c.r.Corruptions = append(c.r.Corruptions, Corruption{File: file, Offset: at, Reason: reason})
 }
 
 // verifyAll verifies the links between the segments and then each segment, skipping those that are already trimmed.
@@ -153,14 +153,14 @@ func (c *verifier) verifySegment(i int, last *scan) error {
 	}
 	defer f.file.done()
 	w := &batchWalker{c: c, f: f, tail: newTail(f.file, f.name, f.head)}
-	before := len(c.r.Damages)
+	before := len(c.r.Corruptions)
 	if err := c.findBatchesEnd(w, i, last); err != nil {
 		return err
 	}
 	if err := w.run(); err != nil {
 		return err
 	}
-	if len(c.r.Damages) == before {
+	if len(c.r.Corruptions) == before {
 		c.checkEnd(w, i)
 	}
 	c.summarize(w)
@@ -200,7 +200,7 @@ func (c *verifier) findBatchesEnd(w *batchWalker, i int, last *scan) error {
 		}
 	}
 	c.report(f.file.path, sc.stop.offset, sc.stop.reason)
-	c.r.Damages[len(c.r.Damages)-1].Doubtful = !sc.stop.definite && i == len(c.files)-1
+	c.r.Corruptions[len(c.r.Corruptions)-1].Doubtful = !sc.stop.definite && i == len(c.files)-1
 	w.known = sc.stop.offset
 	w.limit = sc.length
 	return nil
@@ -386,6 +386,6 @@ func (w *batchWalker) noteCorruptBlock(err error) error {
 	if !w.c.noteCorrupt(err) {
 		return err
 	}
-	w.known = w.c.r.Damages[len(w.c.r.Damages)-1].Offset
+	w.known = w.c.r.Corruptions[len(w.c.r.Corruptions)-1].Offset
 	return nil
 }

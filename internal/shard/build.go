@@ -177,7 +177,7 @@ func (b *builder) writeStates(commit *event.Commit, revision uint64) {
 
 // writeState writes a record with the entity snapshot of stream s at a revision.
 func (b *builder) writeState(s *event.Append, revision uint64, state *event.State) {
-	carried := event.Carried{Topic: s.Topic, Key: s.Key, Revision: revision, State: *state}
+	carried := event.SnapshotRecord{Topic: s.Topic, Key: s.Key, Revision: revision, State: *state}
 	start := len(b.data)
 	b.data = event.AppendCarried(seglog.BeginRecord(b.data, byte(event.KindState)), &carried)
 	seglog.EndRecord(b.data, start, b.shard, b.proposal.index)

@@ -38,7 +38,7 @@ func nextCompaction(log *seglog.Log, l *removalView, worth func(seglog.Segment, 
 	if len(l.hidden) == 0 {
 		return compactionTask{}, false
 	}
-	sealed := log.Behind(0)
+	sealed := log.SealedBefore(0)
 	for i := range l.hidden {
 		list := &l.hidden[i]
 		removal := l.newestFor(list.Segment)
@@ -99,7 +99,7 @@ func (c *compactor) swap(made seglog.Segment, in string) error {
 	if err != nil {
 		return err
 	}
-	c.ix.Settle()
+	c.ix.WaitLoaded()
 	before := filepath.Join(in, backupDir)
 	defer func() { _ = c.fs.RemoveAll(before) }()
 	if err := errors.Join(c.fs.RemoveAll(before), c.fs.MkdirAll(before)); err != nil {
@@ -276,7 +276,7 @@ func (r *entryRewriter) stateIsGone(state *record) (bool, error) {
 // record must be in a sealed segment, so that any replica that copies the log receives it, unless full reports that the
 // disk is full. Leftovers from an interrupted deletion can always be deleted.
 func canDeleteTrimmed(log *seglog.Log, l *removalView, full bool) bool {
-	return l.Entry > 0 && (l.Entry <= log.First() || l.since < log.Behind(0) || full)
+	return l.Entry > 0 && (l.Entry <= log.First() || l.since < log.SealedBefore(0) || full)
 }
 
 // deleteTrimmed deletes the segment files that precede the entry index before, along with their index table files, and
@@ -299,6 +299,6 @@ func deleteTrimmed(log *seglog.Log, ix *index.Index, dir string, before uint64, 
 			return diskError(err, dir)
 		}
 	}
-	ix.Settle()
+	ix.WaitLoaded()
 	return excludeReads(ix.Free)
 }

@@ -122,7 +122,7 @@ func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 	for i := range k.s.removed.load().hidden {
 		bytes += k.s.removed.load().hidden[i].Gone.Bytes()
 	}
-	firstRecent := k.s.disk.Log.Behind(recentSegments)
+	firstRecent := k.s.disk.Log.SealedBefore(recentSegments)
 	maps.DeleteFunc(k.firstConsidered, func(segment uint64, _ time.Time) bool { return segment < firstRecent })
 	return func(s seglog.Segment, list *event.List) bool {
 		if s.First >= firstRecent && k.neededByFollower(s.Last) && k.waitedFor(s.First) < followerGracePeriod {

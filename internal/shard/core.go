@@ -144,7 +144,7 @@ func (c *Core) Tick() {
 // idle reports whether no work or timeout is pending. A replica that may have lost acknowledged entries (see
 // replica.Doubt) is never idle, because it counts ticks between its queries to the other replicas.
 func (c *Core) idle() bool {
-	return len(c.removals)+len(c.queue)+len(c.inFlight)+c.confirms.waiting()+c.writing == 0 && c.rep.Doubt().UpTo == 0
+	return len(c.removals)+len(c.queue)+len(c.inFlight)+c.confirms.waiting()+c.writing == 0 && c.rep.VotingRestriction().UpTo == 0
 }
 
 // leads reports whether this replica is the Raft leader. It may not be serving appends yet.

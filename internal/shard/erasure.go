@@ -23,7 +23,7 @@ func erasingAfter(before []event.Listed, entry uint64, r *event.Removal) []event
 	for i := range r.Lists {
 		segment := r.Lists[i].Segment
 		at, waits := slices.BinarySearchFunc(after, segment, func(l event.Listed, segment uint64) int { return cmp.Compare(l.Segment, segment) })
-		if r.Lists[i].Erase && !r.Lists[i].Again && !waits {
+		if r.Lists[i].Erase && !r.Lists[i].Relisted && !waits {
 			after = slices.Insert(after, at, event.Listed{Segment: segment, Removal: entry})
 		}
 	}

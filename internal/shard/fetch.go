@@ -267,7 +267,7 @@ func (f *FetchOptions) resume(dir string, p *Piece, page []byte) (w *incomingFil
 	w = &incomingFile{file: file, path: path}
 	localHeader := make([]byte, seglog.HeaderBytes)
 	if n, err := file.ReadAt(localHeader, 0); n == len(localHeader) && (err == nil || errors.Is(err, io.EOF)) && string(localHeader) == string(page) {
-		if intact, err = seglog.SoundPrefix(f.logOptions(dir), p.First, name); err != nil {
+		if intact, err = seglog.IntactPrefix(f.logOptions(dir), p.First, name); err != nil {
 			_ = file.Close()
 			return nil, 0, err
 		}

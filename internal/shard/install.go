@@ -79,7 +79,7 @@ func logCovers(cfg Config, fsys vfs.FS, dir string, m Manifest) (held bool, doub
 	if err != nil {
 		return false, 0, err
 	}
-	held, doubt = disk.Holds(m.Index, m.Term), disk.Doubt()
+	held, doubt = disk.Holds(m.Index, m.Term), disk.RestrictionIndex()
 	return held, doubt, disk.Close()
 }
 

@@ -214,7 +214,7 @@ func (l *loader) findSnapshot() error {
 		if err != nil || !ok {
 			return err
 		}
-		if there, err := l.isRetained(revision); err != nil || !there {
+		if exists, err := l.isRetained(revision); err != nil || !exists {
 			if atMost = revision - 1; err != nil {
 				return err
 			}
@@ -249,10 +249,10 @@ func (l *loader) isRetained(revision uint64) (bool, error) {
 }
 
 // state reads the snapshot record at loc, and checks that it belongs to this stream and revision.
-func (l *loader) state(revision uint64, loc index.Loc) (event.Carried, error) {
+func (l *loader) state(revision uint64, loc index.Loc) (event.SnapshotRecord, error) {
 	payload, _, err := l.r.record(loc)
 	if err != nil {
-		return event.Carried{}, err
+		return event.SnapshotRecord{}, err
 	}
 	c, err := event.DecodeCarried(payload)
 	if err == nil && (c.Revision != revision || !bytes.Equal(c.Topic, l.spec.Topic) || !bytes.Equal(c.Key, l.spec.Key)) {
@@ -326,11 +326,11 @@ func (l *loader) firstReadable(from uint64) (uint64, error) {
 		if err != nil || !ok {
 			return 0, err
 		}
-		there, err := l.isRetained(revision)
+		exists, err := l.isRetained(revision)
 		if err != nil {
 			return 0, err
 		}
-		if there {
+		if exists {
 			c, err := l.state(revision, loc)
 			if err != nil || l.spec.Accept.Has(c.Type, c.Version) {
 				return revision, err

@@ -314,10 +314,10 @@ func TestExpiredCall(t *testing.T) {
 
 // TestSnapshotWithoutItsEvent checks that an entry is rejected if a snapshot has no matching event in its commit.
 func TestSnapshotWithoutItsEvent(t *testing.T) {
-	of := func(key string, revision uint64) event.Carried {
-		return event.Carried{Topic: []byte("bank"), Key: []byte(key), Revision: revision}
+	of := func(key string, revision uint64) event.SnapshotRecord {
+		return event.SnapshotRecord{Topic: []byte("bank"), Key: []byte(key), Revision: revision}
 	}
-	for name, carried := range map[string][]event.Carried{
+	for name, carried := range map[string][]event.SnapshotRecord{
 		"another revision":       {of("a", 3)},
 		"another entity":         {of("b", 1)},
 		"one that is not there":  {of("a", 3), of("a", 2)},
@@ -347,7 +347,7 @@ func TestSnapshotWithoutItsEvent(t *testing.T) {
 }
 
 // entryOfTwo returns the data of an entry with one commit of two events and the given snapshots.
-func entryOfTwo(carried []event.Carried) (data []byte) {
+func entryOfTwo(carried []event.SnapshotRecord) (data []byte) {
 	add := func(kind event.Kind, write func(data []byte) []byte) {
 		at := len(data)
 		data = write(seglog.BeginRecord(data, byte(kind)))

@@ -90,7 +90,7 @@ func (l *loaded) loadSegment(cfg Config, s seglog.Segment, in map[uint64]index.S
 		return nil
 	}
 	if s.Sealed && l.ingest(s.First) == nil {
-		if m, ok := l.index.Mark(s.First); ok && l.adoptEnd(s, m) {
+		if m, ok := l.index.Summary(s.First); ok && l.adoptEnd(s, m) {
 			return nil
 		}
 	}
@@ -168,7 +168,7 @@ func (l *loaded) read(cfg Config, s seglog.Segment) error {
 	past, err := pastOf(l.disk.Log, s, &f)
 	if err == nil {
 		l.lastOffset = past.EndOffset
-		l.index.SetPast(past)
+		l.index.SetRemovalInfo(past)
 	}
 	return err
 }

@@ -52,7 +52,7 @@ func newestRemoval(disk *replica.Disk, tables IndexFS, dir string) (r *event.Rem
 	for i := len(segs) - 1; i >= 0 && r == nil && err == nil; i-- {
 		s := segs[i]
 		if s.Sealed {
-			if m, err := index.ReadMark(tables, s.First, IndexFile(dir, s.First)); err == nil && m.Generation == s.Generation {
+			if m, err := index.ReadSummary(tables, s.First, IndexFile(dir, s.First)); err == nil && m.Generation == s.Generation {
 				if m.Removal == 0 {
 					continue
 				}
@@ -121,7 +121,7 @@ func preludeOf(e seglog.Entry) (event.Prelude, error) {
 // preludeFrom reads the first prelude at or after an entry, and reports whether there is one.
 func preludeFrom(log *seglog.Log, entry uint64) (p event.Prelude, found bool, err error) {
 	for i := entry; ; i++ {
-		if i, err = log.NextLeft(i); err != nil || i > log.Last() {
+		if i, err = log.NextRetained(i); err != nil || i > log.Last() {
 			return p, false, err
 		}
 		es, err := log.Entries(i, i+1, 1)
@@ -138,8 +138,8 @@ func preludeFrom(log *seglog.Log, entry uint64) (p event.Prelude, found bool, er
 // pastOf returns the generation and the original end (offset and time) of a compacted segment, whose remaining entries
 // f has decoded. The segment's last events may have been removed, so its end offset comes from the next entry. That is
 // at the latest its removal record, which may also be the segment's own last entry.
-func pastOf(log *seglog.Log, s seglog.Segment, f *Fold) (index.Past, error) {
-	past := index.Past{Generation: s.Generation, EndOffset: f.LastOffset, EndTime: f.LastTime}
+func pastOf(log *seglog.Log, s seglog.Segment, f *Fold) (index.RemovalInfo, error) {
+	past := index.RemovalInfo{Generation: s.Generation, EndOffset: f.LastOffset, EndTime: f.LastTime}
 	p, found, err := preludeFrom(log, s.Last+1)
 	if err != nil {
 		return past, err

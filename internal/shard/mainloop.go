@@ -35,7 +35,7 @@ type mainLoop struct {
 
 // run drives the core until the shard is closed or fails.
 func (l *mainLoop) run() {
-	l.ticks = newTicker(l.o.Turns)
+	l.ticks = newTicker(l.o.Scheduler)
 	defer l.ticks.timer.Stop()
 	l.again = time.NewTimer(0)
 	defer l.again.Stop()
@@ -174,7 +174,7 @@ func (l *mainLoop) publish() {
 	l.store.status.Store(&Status{
 		Status: l.core.rep.Status(), History: l.core.cfg.Lineage.history(l.core.settings.History), originalHistory: l.core.settings.History,
 		LastOffset: l.core.lastOffset, LastEvent: l.core.lastEvent, Serving: l.core.serving, segment: l.core.segment, settings: l.core.settings,
-		Members: l.members, Committed: l.committed, Conf: l.core.rep.Conf(), Doubt: l.core.rep.Doubt(),
+		Members: l.members, Committed: l.committed, Conf: l.core.rep.Conf(), VotingRestriction: l.core.rep.VotingRestriction(),
 	})
 }
 

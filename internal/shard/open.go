@@ -75,7 +75,7 @@ const maxBatchEntries = 1024
 
 // start brings an opened index up to date with its log, creates the core, and starts the shard's goroutines.
 func start(o Options, disk *replica.Disk, ix *index.Index, settings event.Settings) (*Shard, error) {
-	o.Shared = o.Turns.Shared
+	o.Shared = o.Scheduler.Shared
 	l, err := load(o.Config, o.FS, o.Dir, disk, ix, settings)
 	if err != nil {
 		return nil, fmt.Errorf("load shard %d: %w", o.Number, err)
@@ -112,7 +112,7 @@ func newShard(o Options, core *Core) *Shard {
 	}
 	s.mail = mailbox{admission: &s.admission, wakeCh: make(chan struct{}, 1), halted: make(chan struct{})}
 	s.pump = replica.NewPump(s.disk, s.mail.postWritten)
-	s.pump.Full, s.pump.Turns = s.diskFull, o.Turns
+	s.pump.Full, s.pump.Scheduler = s.diskFull, o.Scheduler
 	s.maint = newMaintainer(&s.store, &s.admission, s.mail.halted)
 	return s
 }
@@ -122,7 +122,7 @@ func openCore(cfg Config, l *loaded) (*Core, error) {
 	c := newCore(cfg, l)
 	c.tail.set(l.lastOffset)
 	var err error
-	if c.lastEvent, err = l.index.NewestBut(systemTopics[:], l.lastOffset); err != nil {
+	if c.lastEvent, err = l.index.NewestExcluding(systemTopics[:], l.lastOffset); err != nil {
 		return nil, err
 	}
 	if err := c.loadSchemaVersion(); err != nil {

@@ -22,14 +22,14 @@ const (
 // happens in between and a node may have many idle groups.
 type ticker struct {
 	timer      *time.Timer
-	turns      *replica.Turns
+	turns      *replica.WriteScheduler
 	from       time.Time // the time from which the next ticks are counted
 	leaderSeen bool      // a leader's message has arrived since the timer fired
 	idle       bool      // the timer is set to the longer interval of an idle group
 }
 
 // newTicker starts a ticker. turns, which may be nil, aligns its ticks with those of the node's other shards.
-func newTicker(turns *replica.Turns) *ticker {
+func newTicker(turns *replica.WriteScheduler) *ticker {
 	return &ticker{timer: time.NewTimer(turns.Until(TickEvery)), turns: turns, from: time.Now()}
 }
 

@@ -14,7 +14,7 @@ import (
 // fires.
 func TestTicks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		k := newTicker(replica.NewTurns())
+		k := newTicker(replica.NewWriteScheduler())
 		defer k.timer.Stop()
 		ring := func(after time.Duration, want int) {
 			t.Helper()

@@ -93,7 +93,7 @@ func (r *reader) fetchFiltered() (bool, error) {
 	if r.fetched = r.at[:n]; n > 0 {
 		return true, nil
 	}
-	if r.scanUpTo = min(r.finder.Whole(), r.end); r.next <= r.scanUpTo {
+	if r.scanUpTo = min(r.finder.ScanEnd(), r.end); r.next <= r.scanUpTo {
 		return true, nil
 	}
 	if more = more && r.finder.At() <= r.end; more {

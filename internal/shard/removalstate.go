@@ -63,7 +63,7 @@ func (l *removalState) apply(entry uint64, r *event.Removal) {
 // still contain their removed events, and listed is the result of newestLists for the original record.
 func (l *removalState) restore(entry uint64, r *event.Removal, listed []event.Listed) {
 	for i := range r.Lists {
-		r.Lists[i].Again = false // the removals already applied to the file are no longer known
+		r.Lists[i].Relisted = false // the removals already applied to the file are no longer known
 	}
 	l.apply(entry, r)
 	now := *l.load()
@@ -107,7 +107,7 @@ func (l *removalState) restoreHidden(removal uint64, list event.List) {
 	if next.newestFor(list.Segment) != removal || next.hiddenIn(list.Segment) != nil {
 		return
 	}
-	list.Again = false
+	list.Relisted = false
 	next.hidden = append(slices.Clone(next.hidden), list)
 	slices.SortFunc(next.hidden, func(a, b event.List) int { return cmp.Compare(a.Segment, b.Segment) })
 	// The oldest removal that the file is missing is unknown, so assume the earliest possible entry, 1.

@@ -48,5 +48,5 @@ func (s *Shard) Removals() Removals {
 // newest removal record is in a segment that is not sealed yet. erases is set if any erasure is outstanding.
 func (s *store) RemovalOpen() (open, erases bool) {
 	l := s.removed.load()
-	return len(l.hidden) > 0 && l.at >= s.disk.Log.Behind(0), len(l.erasing) > 0
+	return len(l.hidden) > 0 && l.at >= s.disk.Log.SealedBefore(0), len(l.erasing) > 0
 }

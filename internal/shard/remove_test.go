@@ -165,7 +165,7 @@ func TestCompactedShard(t *testing.T) {
 	r.close()
 	r.open().mustServe()
 	check("hidden, after a start")
-	until(t, "the removals are sealed", func() bool { return r.s.removed.load().at < r.s.disk.Log.Behind(0) })
+	until(t, "the removals are sealed", func() bool { return r.s.removed.load().at < r.s.disk.Log.SealedBefore(0) })
 	r.s.maint.compact(func(seglog.Segment, *event.List) bool { return true })
 	check("compacted")
 	for _, s := range r.s.Segments()[:len(marks)] {
@@ -259,8 +259,8 @@ func TestFreeWithOngoingDeletions(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	r.fill("x", 4)
-	until(t, "a segment is sealed", func() bool { return r.s.disk.Log.Behind(0) > 1 })
-	sealed, open := r.s.disk.Log.Behind(0)-1, r.s.disk.Log.Last()+1
+	until(t, "a segment is sealed", func() bool { return r.s.disk.Log.SealedBefore(0) > 1 })
+	sealed, open := r.s.disk.Log.SealedBefore(0)-1, r.s.disk.Log.Last()+1
 	l := newRemovalState()
 	for _, c := range []struct {
 		at, begins uint64

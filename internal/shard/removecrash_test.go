@@ -149,7 +149,7 @@ func (r *rig) removed(name string) {
 	until(r.t, name+": all tables are taken in", func() bool { return len(r.s.ix.Ingested()) == len(r.s.Pieces()) })
 	marks := r.s.ix.Ingested()
 	for i, p := range r.s.Pieces() {
-		attached, err := index.ReadMark(r.mem, p.First, IndexFile(r.o.Dir, p.First))
+		attached, err := index.ReadSummary(r.mem, p.First, IndexFile(r.o.Dir, p.First))
 		if err != nil || marks[i] != attached || marks[i].Segment != p.First || marks[i].Generation != p.Generation || p.Generation < r.s.removed.load().newestFor(p.First) {
 			r.t.Fatalf("%s: file %+v, table %+v, index %+v: %v", name, p, attached, marks[i], err)
 		}

@@ -162,7 +162,7 @@ func TestCompactedEntriesAreNotReplicated(t *testing.T) {
 		r.Lists = []event.List{twoOfThree(marks[len(marks)-1])}
 		return nil
 	}, func(err error) { removed = err == nil })
-	g.until("it is removed, and that is sealed", func() bool { return removed && leader.s.core.removed.load().at < leader.s.disk.Log.Behind(0) })
+	g.until("it is removed, and that is sealed", func() bool { return removed && leader.s.core.removed.load().at < leader.s.disk.Log.SealedBefore(0) })
 	if err := work(leader.s); err != nil {
 		t.Fatal(err)
 	}

@@ -236,8 +236,8 @@ func TestCompactedSegmentsAreSentAsFiles(t *testing.T) {
 	g.fill(1)
 	g.remove(0, 5)
 	g.append()
-	g.until("the removal is sealed", func() bool { return leader.s.core.removed.load().at < leader.s.disk.Log.Behind(0) })
-	if next := slow.s.Status().Last + 1; next < leader.s.disk.Log.Behind(g.config(leader).Behind) {
+	g.until("the removal is sealed", func() bool { return leader.s.core.removed.load().at < leader.s.disk.Log.SealedBefore(0) })
+	if next := slow.s.Status().Last + 1; next < leader.s.disk.Log.SealedBefore(g.config(leader).Behind) {
 		t.Fatalf("entry %d is not given any more in any case", next)
 	}
 	if err := work(leader.s); err != nil {

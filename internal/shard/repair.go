@@ -194,7 +194,7 @@ func (f *FetchOptions) repairPrefix(ctx context.Context, cfg Config, g seglog.Ga
 	if err != nil {
 		return err
 	}
-	return errors.Join(log.DropPassed(), log.Close())
+	return errors.Join(log.DropSkipped(), log.Close())
 }
 
 // logSuffix describes the part of a log after a missing or corrupt segment, compared with a peer's manifest.
@@ -216,7 +216,7 @@ func inspectSuffix(cfg Config, fsys vfs.FS, dir string, g seglog.Gap, m *Manifes
 	defer func() { err = errors.Join(err, disk.Close()) }()
 	r.voter = slices.Contains(disk.State.Load().Conf.Voters, cfg.Replica)
 	term, _ := disk.Log.Term(m.Index)
-	r.doubt, r.extendsPast = disk.Doubt(), term == m.Term && disk.Log.Last() > m.Index
+	r.doubt, r.extendsPast = disk.RestrictionIndex(), term == m.Term && disk.Log.Last() > m.Index
 	for _, s := range disk.Log.Segments() {
 		p := m.piece(s.First)
 		switch {

@@ -61,7 +61,7 @@ func TestRepairOfRemovedSegment(t *testing.T) {
 			if now := m.s.Status().Last; now < last {
 				t.Errorf("segment %d, behind %v: the log ended with entry %d, and now with %d", corrupt, behind, last, now)
 			}
-			if sealed := m.s.disk.Log.Behind(0); m.s.FirstRetainedEntry() > 1 && m.s.core.removed.load().at >= sealed || newestGeneration(m) >= sealed {
+			if sealed := m.s.disk.Log.SealedBefore(0); m.s.FirstRetainedEntry() > 1 && m.s.core.removed.load().at >= sealed || newestGeneration(m) >= sealed {
 				t.Errorf("segment %d, behind %v: files depend on unsealed removal records", corrupt, behind)
 			}
 			g.append()

@@ -175,7 +175,7 @@ func (s *store) StreamFrom(segment uint64, topic, key string) (offset uint64, er
 		return 0, err
 	}
 	defer s.release()
-	it := s.ix.StreamBehind(segment, []byte(topic), []byte(key))
+	it := s.ix.StreamFromSegment(segment, []byte(topic), []byte(key))
 	defer it.Close()
 	var one [1]index.Posting
 	_, err = it.Next(one[:])

@@ -148,7 +148,7 @@ func extendList(segment uint64, before *event.Removal, offsets *event.Offsets, e
 	for i := range before.Lists {
 		if old := &before.Lists[i]; old.Segment == segment {
 			list.Gone, list.Erase = list.Gone.Union(&old.Gone), list.Erase || old.Erase
-			list.Hold, list.Again = old.Hold, old.Erase && !erase
+			list.Hold, list.Relisted = old.Hold, old.Erase && !erase
 		}
 	}
 	return list

@@ -149,7 +149,7 @@ func (c *supersededScan) selectAllButNewest(ctx context.Context, all []streamInS
 		newest.Put(all[i].head.Offset)
 		last = max(last, all[i].head.Offset)
 	}
-	if m, ok := c.s.ix.Mark(c.segment); ok {
+	if m, ok := c.s.ix.Summary(c.segment); ok {
 		first = m.FirstOffset
 	}
 	for i := range all {

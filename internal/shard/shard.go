@@ -35,8 +35,8 @@ type Options struct {
 	Clock clock.Clock
 	// ReadTimeout is how long a read waits for a leader to confirm the commit index. It defaults to 5 seconds.
 	ReadTimeout time.Duration
-	// Turns coordinates the ticks and writes of all shards on a node. It may be nil if there is only one.
-	Turns *replica.Turns
+	// Scheduler coordinates the ticks and writes of all shards on a node. It may be nil if there is only one.
+	Scheduler *replica.WriteScheduler
 	// Send sends messages to peers. It must not block, and may be nil for a single replica.
 	Send func([]*pb.Message)
 	// Offered is called with a leader's snapshot offer when this replica is too far behind for log replication. The

@@ -41,8 +41,8 @@ type Status struct {
 	Committed uint64
 	// Conf is the Raft group's membership as applied on this replica.
 	Conf replica.Conf
-	// Doubt describes the entries that this replica may have acknowledged and then lost.
-	Doubt replica.Doubt
+	// VotingRestriction describes the entries that this replica may have acknowledged and then lost.
+	VotingRestriction replica.VotingRestriction
 }
 
 // Newest returns the term and index of the last entry in this replica's log, committed or not.
@@ -91,7 +91,7 @@ func (s *store) Index() index.Metrics {
 
 // describeDoubt explains why a replica that may have lost acknowledged entries withholds its vote, and suggests a
 // remedy. The result is a suffix for a message, and is empty if nothing was lost.
-func describeDoubt(d replica.Doubt) string {
+func describeDoubt(d replica.VotingRestriction) string {
 	switch {
 	case len(d.Differ) > 0:
 		return ": its replicas' logs have diverged, probably because a data directory was restored from a stale copy; see the node's log"
@@ -115,8 +115,8 @@ func (s *Shard) Ready() (bool, []string) {
 	if st.Stopped != nil {
 		why = append(why, fmt.Sprintf("shard %d stopped: %v", s.o.Number, st.Stopped))
 	} else if !st.Serving && (st.Leader == 0 || st.Role == replica.Leader) {
-		why = append(why, fmt.Sprintf("shard %d has no leader yet%s", s.o.Number, describeDoubt(st.Doubt)))
-	} else if st.Doubt.Older {
+		why = append(why, fmt.Sprintf("shard %d has no leader yet%s", s.o.Number, describeDoubt(st.VotingRestriction)))
+	} else if st.VotingRestriction.Older {
 		why = append(why, fmt.Sprintf("shard %d is under-replicated%s", s.o.Number, staleCopyDetail))
 	}
 	if st.Refusal != nil {

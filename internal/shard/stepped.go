@@ -106,9 +106,9 @@ func (s *Stepped) Wrote(ws []*replica.Write) {
 	}
 }
 
-// Mark appends a sync mark to the log, which proves after a crash that all earlier writes were complete. A running
+// Summary appends a sync mark to the log, which proves after a crash that all earlier writes were complete. A running
 // Shard does this when it is idle.
-func (s *Stepped) Mark() error { return s.disk.Mark(s.core.rep.Status().Commit) }
+func (s *Stepped) Summary() error { return s.disk.Summary(s.core.rep.Status().Commit) }
 
 // Prepare preallocates the next segment.
 func (s *Stepped) Prepare() error { return s.disk.Log.Prepare() }
@@ -219,14 +219,18 @@ func (s *Stepped) ConfIndex() uint64 { return s.disk.State.Load().ConfIndex }
 func (s *Stepped) Transfer(to uint64) { s.core.rep.Transfer(to) }
 
 // Stored returns the last entry on disk. doubt is set if later entries may have been lost; see package replica.
-func (s *Stepped) Stored() (last uint64, doubt bool) { return s.disk.Log.Last(), s.disk.Doubt() > 0 }
+func (s *Stepped) Stored() (last uint64, doubt bool) {
+	return s.disk.Log.Last(), s.disk.RestrictionIndex() > 0
+}
 
-// Doubt describes the entries that this replica may have acknowledged and lost, and the peers that it is waiting for.
-func (s *Stepped) Doubt() replica.Doubt { return s.core.rep.Doubt() }
+// VotingRestriction describes the entries that this replica may have acknowledged and lost, and the peers that it is waiting for.
+func (s *Stepped) VotingRestriction() replica.VotingRestriction {
+	return s.core.rep.VotingRestriction()
+}
 
-// Openings returns the ID that this replica got when it was last opened, and the newest such ID that it has recorded
+// RunIDs returns the ID that this replica got when it was last opened, and the newest such ID that it has recorded
 // for each peer. Package replica uses them to detect a directory that was restored from a stale copy.
-func (s *Stepped) Openings() (own uint64, peers map[uint64]uint64) { return s.core.rep.Openings() }
+func (s *Stepped) RunIDs() (own uint64, peers map[uint64]uint64) { return s.core.rep.RunIDs() }
 
 // Cut returns the possibly incomplete last batch that was truncated at open, if any.
 func (s *Stepped) Cut() *seglog.Cut { return s.disk.Cut }

@@ -34,7 +34,7 @@ func (t *tableBuilder) add(e seglog.Entry) error {
 
 // write writes the table next to the segment.
 func (t *tableBuilder) write(s seglog.Segment) (err error) {
-	past := index.Past{}
+	past := index.RemovalInfo{}
 	if s.Generation > 0 {
 		if past, err = pastOf(t.c.log, s, &t.fold); err != nil {
 			return err

@@ -176,7 +176,7 @@ func (r *resolver) loadBlock(p *tombstoneBlock, number uint64) error {
 			}
 		}
 		// The index has no list here, because most events match or their types were not indexed. Read each event.
-		if whole := min(find.Whole(), last); n == 0 && first <= whole {
+		if whole := min(find.ScanEnd(), last); n == 0 && first <= whole {
 			if viewed += whole + 1 - first; viewed > maxBlockReads {
 				return nil
 			}

@@ -83,7 +83,7 @@ func (a *archive) act() error {
 
 // remembered reports whether every other node knows the node's current opening.
 func (a *archive) remembered() bool {
-	own, _ := a.of.shard.Openings()
+	own, _ := a.of.shard.RunIDs()
 	for _, o := range a.w.nodes {
 		if o == a.of {
 			continue
@@ -91,7 +91,7 @@ func (a *archive) remembered() bool {
 		if o.shard == nil {
 			return false
 		}
-		if _, peers := o.shard.Openings(); peers[a.of.id] != own {
+		if _, peers := o.shard.RunIDs(); peers[a.of.id] != own {
 			return false
 		}
 	}

@@ -32,7 +32,7 @@ func (n *node) describe() string {
 	st, conf := n.shard.Status(), n.shard.Conf()
 	last, _ := n.shard.Stored()
 	text := fmt.Sprintf("node %d: %s, stored %d, writes waiting %d\n    group as of entry %d: %s", n.id, describe(st.Status), last, len(n.pending), n.shard.ConfIndex(), describeConf(conf))
-	if d := n.shard.Doubt(); d.UpTo > 0 {
+	if d := n.shard.VotingRestriction(); d.UpTo > 0 {
 		text += fmt.Sprintf("; doubt up to %d, waits for %v", d.UpTo, d.Unheard)
 	}
 	for _, m := range n.shard.Members() {

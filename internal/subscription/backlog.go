@@ -53,7 +53,7 @@ func (n *flushLimiter) forget(shard uint32, want map[laneKey]subscription) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for at := range n.at {
-		if _, there := want[at]; !there && at.shard == shard {
+		if _, exists := want[at]; !exists && at.shard == shard {
 			delete(n.at, at)
 		}
 	}
@@ -100,8 +100,8 @@ func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *subsc
 		return c, err
 	}
 	if s.isTransactional() {
-		if there, known := m.sinkCheckpoint(ctx, at); known && there.Position.Offset != c.Position.Offset {
-			return there, m.copyCheckpoint(ctx, lane, log, there)
+		if exists, known := m.sinkCheckpoint(ctx, at); known && exists.Position.Offset != c.Position.Offset {
+			return exists, m.copyCheckpoint(ctx, lane, log, exists)
 		}
 	} else if r := m.lanes.Get(at); r != nil && !s.paused {
 		r.flushCheckpoint(ctx)

@@ -36,14 +36,14 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 	var some []Event
 	for i := range events {
 		e := &events[i]
-		if there := e.View.Offset; waited(*e) && there < newest {
-			there, err = firstLocalOffset(ctx, log, event.ReadSpec{
+		if exists := e.View.Offset; waited(*e) && exists < newest {
+			exists, err = firstLocalOffset(ctx, log, event.ReadSpec{
 				Scope: event.ScopeStream, Topic: e.View.Topic, Key: e.View.Key, From: event.Point{Kind: event.Number, Number: e.View.Revision},
 			})
 			if err != nil {
 				return nil, existenceUnknown(err)
 			}
-			if there != e.View.Offset {
+			if exists != e.View.Offset {
 				if err := checkEventTrimmed(ctx, log, e, table); err != nil {
 					return nil, err
 				}

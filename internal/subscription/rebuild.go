@@ -224,10 +224,10 @@ func (m *Subscriptions) switchTable(ctx context.Context, r *laneRunner, w *worke
 func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *worker) error {
 	name, _ := rebuildTarget(r.name())
 	live, declared := m.o.Store.Resource(resource.KindSubscription, name)
-	rebuild, there := m.o.Store.Resource(resource.KindSubscription, r.name())
+	rebuild, exists := m.o.Store.Resource(resource.KindSubscription, r.name())
 	table := w.src.TxSink.(Rebuilder)
 	switch {
-	case !there || rebuild.ID != r.sub.id: // the lane is about to stop
+	case !exists || rebuild.ID != r.sub.id: // the lane is about to stop
 		return nil
 	case !declared || len(rebuild.Versions) > 1 || !bytes.Equal(rebuild.Version().Spec, live.Version().Spec) || r.sub.outdated(&rebuild):
 		return m.restartRebuild(context.WithoutCancel(ctx), table, &rebuild, &live, declared)
@@ -278,7 +278,7 @@ func (m *Subscriptions) restartRebuild(ctx context.Context, table Rebuilder, reb
 func withdrawRebuild(ctx context.Context, s Store, rebuild *resource.Resource) error {
 	for {
 		_, change, _ := s.Declared(rebuild.Kind)
-		if now, there := s.Resource(rebuild.Kind, rebuild.Name); !there || now.ID != rebuild.ID {
+		if now, exists := s.Resource(rebuild.Kind, rebuild.Name); !exists || now.ID != rebuild.ID {
 			return nil
 		}
 		err := s.Withdraw(ctx, rebuild.Kind, rebuild.Name, &change)

@@ -30,9 +30,9 @@ func (s *Server) ListSubscriptions(ctx context.Context, q *gestav1.ListSubscript
 		return nil, err
 	}
 	for _, o := range s.others(ctx, gestav1.Subscriptions_ListSubscriptions_FullMethodName, body) {
-		var there gestav1.ListSubscriptionsResponse
-		if o.unmarshal(&there, new([]uint32)) == nil {
-			list.Lanes = append(list.Lanes, there.GetLanes()...)
+		var exists gestav1.ListSubscriptionsResponse
+		if o.unmarshal(&exists, new([]uint32)) == nil {
+			list.Lanes = append(list.Lanes, exists.GetLanes()...)
 		}
 	}
 	s.addMissing(q.GetName(), list)
@@ -81,9 +81,9 @@ func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse
 		subscription string
 		shard, lane  uint32
 	}
-	there := map[place]bool{}
+	exists := map[place]bool{}
 	for _, l := range list.GetLanes() {
-		there[place{l.GetSubscription(), l.GetShard(), l.GetLane()}] = true
+		exists[place{l.GetSubscription(), l.GetShard(), l.GetLane()}] = true
 	}
 	declared, _, _ := s.store.Declared(resource.KindSubscription)
 	topics, _ := s.local.topics()
@@ -97,7 +97,7 @@ func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse
 		}
 		for _, shard := range on {
 			for lane := range uint32(sub.lanes()) {
-				if !there[place{sub.name, shard, lane}] {
+				if !exists[place{sub.name, shard, lane}] {
 					of := sub.forLane(int(lane))
 					l := missingLane(&of, Starting, "status unavailable: the shard has no leader, or a node is unreachable")
 					l.Shard, l.Lane = shard, lane

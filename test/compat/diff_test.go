@@ -26,7 +26,7 @@ func differences(at string, was, is any) (reason []string) {
 			return []string{fmt.Sprintf("%s is %s, and was an object", at, jsonText(is))}
 		}
 		for _, name := range slices.Sorted(maps.Keys(was)) {
-			if member, there := object[name]; there {
+			if member, exists := object[name]; exists {
 				reason = append(reason, differences(at+"."+name, was[name], member)...)
 			} else {
 				reason = append(reason, fmt.Sprintf("%s.%s is missing, and was %s", at, name, jsonText(was[name])))

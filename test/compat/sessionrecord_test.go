@@ -42,7 +42,7 @@ func intersect(one, other any) any {
 		}
 		both := map[string]any{}
 		for member := range a {
-			if _, there := b[member]; there {
+			if _, exists := b[member]; exists {
 				both[member] = intersect(a[member], b[member])
 			}
 		}

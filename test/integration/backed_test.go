@@ -180,9 +180,9 @@ func happened(id string) []client.Event { return []client.Event{{ID: id, Type: "
 // TestBackedTopic checks that appends to a Kafka-backed topic are validated locally and written upstream, in a single
 // order with the records of other producers.
 func TestBackedTopic(t *testing.T) {
-	conf, there := testConfig(t, t.TempDir()), newFakeKafka()
-	there.foreign("7", "before")
-	n := start(t, conf, there.option())
+	conf, exists := testConfig(t, t.TempDir()), newFakeKafka()
+	exists.foreign("7", "before")
+	n := start(t, conf, exists.option())
 	if err := applyText(t, n, backedTopic); err != nil {
 		t.Fatal(err)
 	}
@@ -200,11 +200,11 @@ func TestBackedTopic(t *testing.T) {
 	if again, err := to("a", client.Revision(1)); err != nil || !again.Repeated || again.Position != first.Position {
 		t.Errorf("%+v, %v", again, err)
 	}
-	there.between = func() { there.foreign("7", "meanwhile") }
+	exists.between = func() { exists.foreign("7", "meanwhile") }
 	if r, err := to("b", client.Revision(2)); err != nil || r.Streams[0].FirstRevision != 4 || !r.Overtaken {
 		t.Errorf("%+v, %v", r, err)
 	}
-	there.unsure = true
+	exists.unsure = true
 	if r, err := to("c", client.Revision(4)); err != nil || r.Streams[0].FirstRevision != 5 || r.Overtaken {
 		t.Errorf("%+v, %v", r, err)
 	}
@@ -212,12 +212,12 @@ func TestBackedTopic(t *testing.T) {
 		t.Errorf("two events: %v", err)
 	}
 	closeNode(t, n)
-	n = start(t, conf, there.option())
+	n = start(t, conf, exists.option())
 	c = clientOf(t, n)
 	if r, err := to("d", client.Revision(5)); err != nil || r.Streams[0].FirstRevision != 6 {
 		t.Errorf("%+v, %v", r, err)
 	}
-	checkMatchesUpstream(t, c, there, 6)
+	checkMatchesUpstream(t, c, exists, 6)
 }
 
 // A topic that already has events cannot become Kafka-backed, and a source cannot write to a Kafka-backed topic.
@@ -239,21 +239,21 @@ func TestBackedTopicRestrictions(t *testing.T) {
 // A node that starts paused, such as a restored copy, neither reads from nor writes to Kafka until the topic is
 // resumed.
 func TestBackedTopicsCanBePaused(t *testing.T) {
-	conf, there := testConfig(t, t.TempDir()), newFakeKafka()
-	n := start(t, conf, there.option())
+	conf, exists := testConfig(t, t.TempDir()), newFakeKafka()
+	n := start(t, conf, exists.option())
 	if err := applyText(t, n, backedTopic); err != nil {
 		t.Fatal(err)
 	}
 	closeNode(t, n)
-	taken := there.holder
+	taken := exists.holder
 	conf.Paused = true
-	n = start(t, conf, there.option())
+	n = start(t, conf, exists.option())
 	c := clientOf(t, n)
 	soon, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	_, err := c.Append(soon, client.Append{Topic: "orders", Key: "7", Events: happened("a")})
-	if err == nil || !strings.Contains(err.Error(), "is paused") || there.holder != taken || len(there.ids()) != 0 {
-		t.Fatalf("%v; the writer epoch advanced %d times", err, there.holder-taken)
+	if err == nil || !strings.Contains(err.Error(), "is paused") || exists.holder != taken || len(exists.ids()) != 0 {
+		t.Fatalf("%v; the writer epoch advanced %d times", err, exists.holder-taken)
 	}
 	if err := c.ResumeSource(testContext(t), "orders", false); err != nil {
 		t.Fatal(err)
@@ -261,18 +261,18 @@ func TestBackedTopicsCanBePaused(t *testing.T) {
 	if _, err := c.Append(testContext(t), client.Append{Topic: "orders", Key: "7", Events: happened("a")}); err != nil {
 		t.Error(err)
 	}
-	checkMatchesUpstream(t, c, there, 1)
+	checkMatchesUpstream(t, c, exists, 1)
 }
 
 // checkMatchesUpstream checks that the topic and the upstream have the same events.
-func checkMatchesUpstream(t *testing.T, c *client.Client, there *fakeKafka, want int) {
+func checkMatchesUpstream(t *testing.T, c *client.Client, exists *fakeKafka, want int) {
 	t.Helper()
 	events, _ := readAll(t, c, "orders", 1, client.ReadOptions{})
 	var here []string
 	for _, e := range events {
 		here = append(here, e.Key+"/"+e.ID)
 	}
-	if all := there.ids(); fmt.Sprint(here) != fmt.Sprint(all) || len(all) != want {
+	if all := exists.ids(); fmt.Sprint(here) != fmt.Sprint(all) || len(all) != want {
 		t.Errorf("the log has %v, the upstream %v", here, all)
 	}
 }
@@ -280,9 +280,9 @@ func checkMatchesUpstream(t *testing.T, c *client.Client, there *fakeKafka, want
 // Writers race through all nodes while the leader changes. Of those that expect the same revision, exactly one must
 // succeed, and the others' events must not reach the upstream.
 func TestBackedTopicSurvivesFailover(t *testing.T) {
-	c, there := newTestCluster(t, "n1", "n2", "n3"), newFakeKafka()
+	c, exists := newTestCluster(t, "n1", "n2", "n3"), newFakeKafka()
 	for name := range c.conf {
-		c.with[name] = there.option()
+		c.with[name] = exists.option()
 	}
 	c.start("n1", "n2", "n3")
 	if err := applyText(t, c.nodes["n1"], backedTopic); err != nil {
@@ -316,7 +316,7 @@ func TestBackedTopicSurvivesFailover(t *testing.T) {
 		}
 	}
 	for _, n := range c.nodes {
-		checkMatchesUpstream(t, clientOf(t, n), there, rounds)
+		checkMatchesUpstream(t, clientOf(t, n), exists, rounds)
 		break
 	}
 	if won != rounds {
@@ -327,9 +327,9 @@ func TestBackedTopicSurvivesFailover(t *testing.T) {
 // TestBackedEntities checks that a duplicate command gets its original reply, even after a restart, and that a decision
 // followed by an interleaved write stores no snapshot.
 func TestBackedEntities(t *testing.T) {
-	conf, there := testConfig(t, t.TempDir()), newFakeKafka()
-	there.topic = "account"
-	n := start(t, conf, there.option())
+	conf, exists := testConfig(t, t.TempDir()), newFakeKafka()
+	exists.topic = "account"
+	n := start(t, conf, exists.option())
 	if err := applyText(t, n, strings.ReplaceAll(backedTopic, "orders", "account")); err != nil {
 		t.Fatal(err)
 	}
@@ -340,7 +340,7 @@ func TestBackedEntities(t *testing.T) {
 	}
 	for i := range 5 {
 		if i == 3 {
-			there.between = func() { there.foreign("ann", "meanwhile") }
+			exists.between = func() { exists.foreign("ann", "meanwhile") }
 		}
 		o, err := send(1, fmt.Sprint("c", i))
 		if want := uint64(i + 1 + i/3); err != nil || o.Revision != want || o.Overtaken != (i == 3) || o.Repeated {
@@ -348,7 +348,7 @@ func TestBackedEntities(t *testing.T) {
 		}
 	}
 	closeNode(t, n)
-	n = start(t, conf, there.option())
+	n = start(t, conf, exists.option())
 	handler(t, n)
 	c = clientOf(t, n)
 	for i := range 5 {
@@ -360,7 +360,7 @@ func TestBackedEntities(t *testing.T) {
 	if _, err := send(2, "c1"); client.CodeOf(err) != client.CodeInvalid {
 		t.Errorf("a different command with the same ID: %v", err)
 	}
-	if all := there.ids(); len(all) != 6 {
+	if all := exists.ids(); len(all) != 6 {
 		t.Errorf("there are %v", all)
 	}
 }

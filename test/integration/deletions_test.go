@@ -31,7 +31,7 @@ func TestDeletedStaysDeleted(t *testing.T) {
 	mortal, reborn := deletableAccounts("mortal", false), deletableAccounts("reborn", true)
 	attachService(t, c.nodes["n1"], client.Service{Name: "accounts", Kinds: []client.Kind{mortal, reborn}})
 	c.awaitServed("mortal", 1)
-	here, there := clientOf(t, c.nodes["n1"]), clientOf(t, c.nodes["n2"])
+	here, exists := clientOf(t, c.nodes["n1"]), clientOf(t, c.nodes["n2"])
 	deletion := client.Event{Type: "gesta.deleted"}
 	event := client.Event{Type: "Deposited", Data: []byte(`{"N":5}`)}
 	add := func(c *client.Client, topic, key string, events ...client.Event) error {
@@ -40,9 +40,9 @@ func TestDeletedStaysDeleted(t *testing.T) {
 	}
 	for _, kind := range []*client.Entity[balance, deposit, deposited]{mortal, reborn} {
 		for i, end := range []func(key string) error{
-			func(key string) error { _, err := kind.Send(testContext(t), there, key, deposit{0}, ""); return err },
+			func(key string) error { _, err := kind.Send(testContext(t), exists, key, deposit{0}, ""); return err },
 			func(key string) error { return add(here, kind.Kind, key, deletion) },
-			func(key string) error { return add(there, kind.Kind, key, event, deletion) },
+			func(key string) error { return add(exists, kind.Kind, key, event, deletion) },
 		} {
 			key := fmt.Sprint("a", i)
 			if _, err := kind.Send(testContext(t), here, key, deposit{1}, ""); err != nil {
@@ -51,7 +51,7 @@ func TestDeletedStaysDeleted(t *testing.T) {
 			if err := end(key); err != nil {
 				t.Fatal(key, err)
 			}
-			for _, from := range []*client.Client{here, there} {
+			for _, from := range []*client.Client{here, exists} {
 				err := add(from, kind.Kind, key, event)
 				_, sent := kind.Send(testContext(t), from, key, deposit{2}, "")
 				if kind == mortal {

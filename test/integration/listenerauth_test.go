@@ -44,8 +44,8 @@ func TestEveryListenerEnforcesAccessControl(t *testing.T) {
 			}
 		}
 		for _, name := range n.Internals().Listeners {
-			ask, there := asks[name]
-			if !there {
+			ask, exists := asks[name]
+			if !exists {
 				t.Errorf("listener %s is not covered; add it to this test", name)
 			}
 			if ask == nil {

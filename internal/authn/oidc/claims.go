@@ -107,7 +107,7 @@ func dropUnverifiedEmail(claims []byte) (_ []byte, unverified bool, err error) {
 	if err := json.Unmarshal(claims, &all); err != nil {
 		return nil, false, err
 	}
-	if _, there := all["email"]; !there {
+	if _, exists := all["email"]; !exists {
 		return claims, false, nil
 	}
 	if v := string(all["email_verified"]); v == "true" || v == `"true"` {

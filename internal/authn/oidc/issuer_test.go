@@ -220,7 +220,7 @@ func TestProviderOutage(t *testing.T) {
 	eventually(t, func() bool { return code(b.Issuers, false) == "" })
 
 	p.set(func() { p.down = true })
-	eventually(t, func() bool { _, there := b.files.Load("corp"); return there })
+	eventually(t, func() bool { _, exists := b.files.Load("corp"); return exists })
 	again := b.open()
 	again.Set(now)
 	for _, c := range []struct {
@@ -235,7 +235,7 @@ func TestProviderOutage(t *testing.T) {
 		}
 	}
 	again.Set(nil)
-	if _, there := b.files.Load("corp"); there {
+	if _, exists := b.files.Load("corp"); exists {
 		t.Error("the keys of a deleted issuer are still stored")
 	}
 	if got := code(again, true); got != errs.Unauthenticated {

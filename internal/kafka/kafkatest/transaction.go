@@ -170,16 +170,16 @@ type Mark struct {
 	In kafka.Partition
 }
 
-// Mark writes a marker.
-func (b *Brokers) Mark(m Mark) {
+// Summary writes a marker.
+func (b *Brokers) Summary(m Mark) {
 	t := b.ids[m.ID]
 	b.partitions[m.In].end(t.producer, t.epoch, t.commit, b.now())
 	b.done(m)
 }
 
-// Settle writes all pending markers.
-func (b *Brokers) Settle() {
+// WaitLoaded writes all pending markers.
+func (b *Brokers) WaitLoaded() {
 	for _, m := range b.Marks() {
-		b.Mark(m)
+		b.Summary(m)
 	}
 }

@@ -225,7 +225,7 @@ func (w *World) Finish() {
 	for w.foreign != nil {
 		w.foreignStep()
 	}
-	w.Settle()
+	w.WaitLoaded()
 }
 
 // mark writes a random pending marker, and reports whether there was one.
@@ -236,7 +236,7 @@ func (w *World) mark() bool {
 	}
 	m := missing[w.Random.IntN(len(missing))]
 	w.logf("the transaction of %s is marked in %v", m.ID, m.In)
-	w.Mark(m)
+	w.Summary(m)
 	return true
 }
 

@@ -177,8 +177,8 @@ func (e *Edit) advice(version uint32, changes []schema.Change) []string {
 	if err != nil || len(old) > maxSnippetBytes {
 		old = []byte("as shown by `gesta get schema " + e.Was.Name + "`")
 	}
-	written, there := e.Written[name]
-	if !there {
+	written, exists := e.Written[name]
+	if !exists {
 		return []string{"keep the existing version:", "  " + name + ": " + string(old)}
 	}
 	next := max(slices.Max(e.Was.Versions()), slices.Max(e.Now.Versions())) + 1

@@ -29,11 +29,11 @@ var errTwice = errors.New("is listed twice, or is nested in another listed field
 
 // insert adds and returns an empty edit for a path. The path must neither contain nor be inside that of another edit.
 func (all *edits) insert(names []string) (*edit, error) {
-	i, there := all.find(names[0])
+	i, exists := all.find(names[0])
 	switch {
-	case there && (len(names) == 1 || (*all)[i].within == nil):
+	case exists && (len(names) == 1 || (*all)[i].within == nil):
 		return nil, errTwice
-	case !there:
+	case !exists:
 		*all = slices.Insert(*all, i, &edit{name: names[0]})
 	}
 	if len(names) == 1 {

@@ -44,8 +44,8 @@ func formatPath(names []string) string {
 func pathAt(doc any, names []string) (any, bool) {
 	for _, name := range names {
 		object, _ := doc.(map[string]any)
-		value, there := object[name]
-		if !there {
+		value, exists := object[name]
+		if !exists {
 			return nil, false
 		}
 		doc = value
@@ -114,7 +114,7 @@ func TestEditsMatchModel(t *testing.T) {
 		b := &Schema{Name: "x", Spec: &resource.EventSchema{Type: "X"}, versions: map[uint32]Form{}, steps: map[uint32]step{0: {1, by}}}
 		want, possible := decoded(t, text), true
 		for _, m := range moves {
-			if value, there := pathAt(decoded(t, text), m.from); m.drop || there {
+			if value, exists := pathAt(decoded(t, text), m.from); m.drop || exists {
 				possible = put(want, m.to, value, m.drop) && possible
 			}
 		}

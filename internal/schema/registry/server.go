@@ -64,11 +64,11 @@ func (s *Server) DescribeEvents(ctx context.Context, q *gestav1.DescribeEventsRe
 		return nil, err
 	}
 	for _, answer := range s.others(ctx, gestav1.Schemas_DescribeEvents_FullMethodName, body) {
-		var there gestav1.DescribeEventsResponse
-		if proto.Unmarshal(answer, &there) != nil {
+		var exists gestav1.DescribeEventsResponse
+		if proto.Unmarshal(answer, &exists) != nil {
 			continue
 		}
-		for _, e := range there.GetEvents() {
+		for _, e := range exists.GetEvents() {
 			if !slices.ContainsFunc(all.GetEvents(), func(known *gestav1.DescribedEvent) bool { return known.GetType() == e.GetType() }) {
 				all.Events = append(all.Events, e)
 			}
@@ -100,9 +100,9 @@ func (s *Server) ListSchemas(ctx context.Context, q *gestav1.ListSchemasRequest)
 	list := &gestav1.ListSchemasResponse{}
 	counted := s.registry.status()
 	for _, body := range s.others(ctx, gestav1.Schemas_ListSchemas_FullMethodName, nil) {
-		var there gestav1.ListSchemasResponse
-		if proto.Unmarshal(body, &there) == nil {
-			counted = append(counted, there.GetSchemas()...)
+		var exists gestav1.ListSchemasResponse
+		if proto.Unmarshal(body, &exists) == nil {
+			counted = append(counted, exists.GetSchemas()...)
 		}
 	}
 	for _, c := range s.registry.Schemas() {

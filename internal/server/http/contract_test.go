@@ -220,7 +220,7 @@ func (c *contract) rule(word string, rules map[string]any, v any) string {
 		return ""
 	case "required":
 		for _, name := range rule.([]any) {
-			if _, there := object[name.(string)]; object != nil && !there {
+			if _, exists := object[name.(string)]; object != nil && !exists {
 				return fmt.Sprintf("%v is missing", name)
 			}
 		}
@@ -246,7 +246,7 @@ func (c *contract) properties(word string, rules map[string]any, object map[stri
 		return ""
 	}
 	for _, name := range sortedNames(properties) {
-		if v, there := object[name]; there {
+		if v, exists := object[name]; exists {
 			if why := c.valid(properties[name], v); why != "" {
 				return name + ": " + why
 			}

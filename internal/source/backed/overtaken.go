@@ -55,7 +55,7 @@ func (o *overtaken) lookUp(ctx context.Context, c *event.Call) {
 	}
 	s := &c.Commit.Streams[0]
 	if !o.checked {
-		all, _, err := o.reader.Streams([]byte(event.Overtakings), []byte(event.OvertakingsOf(s.Topic)), nil, false, 1)
+		all, _, err := o.reader.Streams([]byte(event.InterleavedWrites), []byte(event.InterleavedPrefix(s.Topic)), nil, false, 1)
 		if err != nil {
 			c.Err = err
 			return
@@ -65,7 +65,7 @@ func (o *overtaken) lookUp(ctx context.Context, c *event.Call) {
 	if !o.exist {
 		return // the common case
 	}
-	spec := event.LoadSpec{Topic: []byte(event.Overtakings), Key: []byte(event.OvertakingKey(s)), After: math.MaxInt64, Bytes: 1}
+	spec := event.LoadSpec{Topic: []byte(event.InterleavedWrites), Key: []byte(event.InterleavedKey(s)), After: math.MaxInt64, Bytes: 1}
 	l, err := o.reader.Load(ctx, spec)
 	if err == nil && l.Head.Revision == 0 {
 		return

@@ -26,7 +26,7 @@ func (s *snapshotter) recordStartOffset(ctx context.Context, name string, of *cd
 		s.began = map[string]uint64{}
 	}
 	s.began[name] = end
-	return s.queue.Settle(ctx, checkpointBatch(patch{"began": patch{name: end}}))
+	return s.queue.WaitLoaded(ctx, checkpointBatch(patch{"began": patch{name: end}}))
 }
 
 // finishSnapshot records in the checkpoint that a table's snapshot is complete. It first deletes the rows that are in

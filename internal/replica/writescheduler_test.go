@@ -9,8 +9,8 @@ import (
 // All groups of a node tick at the same times, regardless of when they start.
 func TestTicksAreAligned(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns, period := NewTurns(), 50*time.Millisecond
-		if d := (*Turns)(nil).Until(period); d != period {
+		turns, period := NewWriteScheduler(), 50*time.Millisecond
+		if d := (*WriteScheduler)(nil).Until(period); d != period {
 			t.Errorf("a group alone ticks after %v", d)
 		}
 		<-time.After(120 * time.Millisecond)
@@ -21,7 +21,7 @@ func TestTicksAreAligned(t *testing.T) {
 		if d := turns.Until(period); d != period {
 			t.Errorf("at a tick the next is in %v, want %v", d, period)
 		}
-		other := NewTurns()
+		other := NewWriteScheduler()
 		if other.Shift(period / 3); other.Until(period) != period-period/3 {
 			t.Errorf("the next tick of another node is in %v", other.Until(period))
 		}
@@ -32,7 +32,7 @@ func TestTicksAreAligned(t *testing.T) {
 // writes for a while.
 func TestTurns(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		turns := NewTurns()
+		turns := NewWriteScheduler()
 		n := cap(turns.slots)
 		turns.release(turns.acquire())
 		if turns.Shared() {

@@ -14,9 +14,9 @@ const (
 	sharedFor = 100 * time.Millisecond
 )
 
-// Turns limits the groups of a node that write concurrently to the number of processors. More would only compete for
-// CPU, and a waiting group accumulates a larger batch. A nil *Turns imposes no limit.
-type Turns struct {
+// WriteScheduler limits the groups of a node that write concurrently to the number of processors. More would only compete for
+// CPU, and a waiting group accumulates a larger batch. A nil *WriteScheduler imposes no limit.
+type WriteScheduler struct {
 	slots   chan struct{} // semaphore with one slot per concurrent writer
 	epoch   time.Time     // start of the hour in which the node started; ticks are aligned to it
 	phase   atomic.Int64  // see Shift
@@ -24,19 +24,19 @@ type Turns struct {
 	shared  atomic.Int64  // time since epoch of the last concurrent write; 0 if none
 }
 
-// NewTurns returns the write scheduler for a node.
-func NewTurns() *Turns {
+// NewWriteScheduler returns the write scheduler for a node.
+func NewWriteScheduler() *WriteScheduler {
 	now := time.Now()
-	return &Turns{slots: make(chan struct{}, max(2, runtime.GOMAXPROCS(0))), epoch: now.Add(-time.Duration(now.UnixNano() % int64(time.Hour)))}
+	return &WriteScheduler{slots: make(chan struct{}, max(2, runtime.GOMAXPROCS(0))), epoch: now.Add(-time.Duration(now.UnixNano() % int64(time.Hour)))}
 }
 
 // Shift makes this node tick earlier than the clock's period boundaries by the given duration. Nodes with different
 // shifts and synchronized clocks never tick together. Otherwise two replicas could time out on the same tick and split
 // the vote.
-func (t *Turns) Shift(by time.Duration) { t.phase.Store(int64(by)) }
+func (t *WriteScheduler) Shift(by time.Duration) { t.phase.Store(int64(by)) }
 
 // Shared reports whether several groups have recently written concurrently.
-func (t *Turns) Shared() bool {
+func (t *WriteScheduler) Shared() bool {
 	if t == nil {
 		return false
 	}
@@ -45,8 +45,8 @@ func (t *Turns) Shared() bool {
 }
 
 // Until returns the time until the next tick of the given period. All groups of a node tick together, so that their
-// heartbeats share frames and the process wakes once. For a nil *Turns it returns period.
-func (t *Turns) Until(period time.Duration) time.Duration {
+// heartbeats share frames and the process wakes once. For a nil *WriteScheduler it returns period.
+func (t *WriteScheduler) Until(period time.Duration) time.Duration {
 	if t == nil {
 		return period
 	}
@@ -54,7 +54,7 @@ func (t *Turns) Until(period time.Duration) time.Duration {
 }
 
 // acquire waits for a turn and reports whether it got a slot. The result must be passed to release.
-func (t *Turns) acquire() (taken bool) {
+func (t *WriteScheduler) acquire() (taken bool) {
 	if t == nil {
 		return false
 	}
@@ -77,7 +77,7 @@ func (t *Turns) acquire() (taken bool) {
 }
 
 // release ends a turn.
-func (t *Turns) release(taken bool) {
+func (t *WriteScheduler) release(taken bool) {
 	if t == nil {
 		return
 	}
