@@ -15,7 +15,7 @@ import (
 // tombstone is the type of the event that deletes an entity.
 const tombstone = "gesta.deleted"
 
-// kindWorker executes the tasks of one entity kind. It is a entityWorker with the type parameters erased.
+// kindWorker executes the tasks of one entity kind. It is an entityWorker with the type parameters erased.
 type kindWorker interface {
 	// begin returns the copy of the entity that a task operates on. It returns nil and no error if the task needs a
 	// cached copy that has been evicted.

@@ -66,8 +66,8 @@ func TestHistoryIsAccepted(t *testing.T) {
 
 // TestHistoryIsRejected checks that the error for an invalid imported history names the field.
 func TestHistoryIsRejected(t *testing.T) {
-	exists := past(57, []string{"A"})
-	exists.Expectation = &gestav1.Expectation{Rule: &gestav1.Expectation_Revision{Revision: 56}}
+	history := past(57, []string{"A"})
+	history.Expectation = &gestav1.Expectation{Rule: &gestav1.Expectation_Revision{Revision: 56}}
 	second := past(0, []string{"A"}, sum("1"))
 	second.Key = "b"
 	for name, q := range map[string]struct {
@@ -76,7 +76,7 @@ func TestHistoryIsRejected(t *testing.T) {
 		field   string
 	}{
 		"too high":          {[]*gestav1.StreamAppend{past(MaxFirstRevision+1, []string{"A"})}, errs.Invalid, "streams[0].first_revision"},
-		"with events":       {[]*gestav1.StreamAppend{exists}, errs.Invalid, "streams[0].expectation"},
+		"with events":       {[]*gestav1.StreamAppend{history}, errs.Invalid, "streams[0].expectation"},
 		"too few states":    {[]*gestav1.StreamAppend{past(0, []string{"A", "B", "C"}, sum("1"), sum("2"))}, errs.Invalid, "streams[0].states"},
 		"too many states":   {[]*gestav1.StreamAppend{past(0, []string{"A"}, sum("1"), sum("2"))}, errs.Invalid, "streams[0].states"},
 		"another stream's":  {[]*gestav1.StreamAppend{past(0, []string{"A"}), second}, errs.Invalid, "streams[1].states"},

@@ -147,8 +147,10 @@ func (n *Node) checkExternalAccess(caller gateway.Caller) error {
 	return n.adminAuth.checkExternal(caller)
 }
 
-// isTrusted reports whether the caller is an admin. It repeats the gateway's check, because access control may have
-// been enabled since then.
+// isTrusted reports whether the caller may change access control or apply resources that connect to external systems.
+// If access control is enforced, that requires the Admin permission. In permissive mode, the caller must either be
+// authenticated and have that permission, or pass adminAuth.checkExternal. The permission is checked again here,
+// because access control may have been enabled after the gateway admitted the request.
 func (n *Node) isTrusted(caller gateway.Caller) bool {
 	enforced, identity := n.authorizer.Policy().Closed, identityOf(caller)
 	if (enforced || identity != nil && identity.Subject != "") && n.authorizer.Admits(identity, authz.Admin, nil) {

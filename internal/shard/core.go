@@ -116,7 +116,7 @@ type proposal struct {
 // newCore returns a core for a loaded directory. It has no Raft replica yet; see openCore.
 func newCore(cfg Config, l *loaded) *Core {
 	c := &Core{cfg: cfg, disk: l.disk, log: l.disk.Log, appliedState: appliedState{
-		shard: cfg.Number, ix: l.index, tail: newTail(tailBytes), removed: l.removed,
+		shard: cfg.Number, ix: l.index, tail: newTailCache(tailBytes), removed: l.removed,
 		settings: l.settings, lastOffset: l.lastOffset, lastTime: l.lastTime, segment: l.segment,
 	}}
 	c.confirms.out = &c.out

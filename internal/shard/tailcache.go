@@ -31,8 +31,8 @@ type tailEntry struct {
 	data        []byte
 }
 
-// newTail returns an empty cache that keeps about limit bytes of entries.
-func newTail(limit int) *tailCache {
+// newTailCache returns an empty cache that keeps about limit bytes of entries.
+func newTailCache(limit int) *tailCache {
 	return &tailCache{limit: limit, grown: make(chan struct{}), ended: make(chan struct{}), watch: newWatchers()}
 }
 

@@ -65,13 +65,13 @@ func (s *store) planTrim(segment uint64, forgets func(cursor string) bool) (r ev
 // first segment and offset that the trim retains. It fails if the trim would delete the latest state of a durable
 // system stream, except a cursor for which forgets returns true.
 func (s *store) planTrimSegment(from, segment, firstKept uint64, losses map[string]event.Loss, forgets func(cursor string) bool) (err error) {
-	failed := s.ix.EachStream(from, func(topic, key []byte, exists index.Head) bool {
+	failed := s.ix.EachStream(from, func(topic, key []byte, inSegment index.Head) bool {
 		var head index.Head
 		if head, err = s.removed.load().head(s.ix, topic, key); err != nil {
 			return false
 		}
 		l := losses[string(topic)]
-		l.Topic, l.Offset = string(topic), max(l.Offset, exists.Offset)
+		l.Topic, l.Offset = string(topic), max(l.Offset, inSegment.Offset)
 		if head.Offset < firstKept {
 			l.Floor = max(l.Floor, head.Revision)
 		}

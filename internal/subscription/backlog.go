@@ -100,8 +100,8 @@ func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *subsc
 		return c, err
 	}
 	if s.isTransactional() {
-		if exists, known := m.sinkCheckpoint(ctx, at); known && exists.Position.Offset != c.Position.Offset {
-			return exists, m.copyCheckpoint(ctx, lane, log, exists)
+		if stored, known := m.sinkCheckpoint(ctx, at); known && stored.Position.Offset != c.Position.Offset {
+			return stored, m.copyCheckpoint(ctx, lane, log, stored)
 		}
 	} else if r := m.lanes.Get(at); r != nil && !s.paused {
 		r.flushCheckpoint(ctx)

@@ -95,7 +95,8 @@ func (c *Cursor) canHold(p HoldKey) bool {
 	return len(c.Holds) < maxHolds && bytes <= maxHoldBytes
 }
 
-// nextRestart returns a value for Restart that is higher than the current one.
+// nextRestart returns the value of Restart after a restart or a history change: the current time in Unix milliseconds,
+// but always above the previous value, because sinks compare it to discard stale deliveries.
 func (c *Cursor) nextRestart(now time.Time) int64 { return max(now.UnixMilli(), c.Restart+1) }
 
 // reachedAfter returns the offset of the newest delivered event, assuming that d succeeds.

@@ -36,8 +36,8 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 	var some []Event
 	for i := range events {
 		e := &events[i]
-		if exists := e.View.Offset; waited(*e) && exists < newest {
-			exists, err = firstLocalOffset(ctx, log, event.ReadSpec{
+		if offset := e.View.Offset; waited(*e) && offset < newest {
+			offset, err = firstLocalOffset(ctx, log, event.ReadSpec{
 				Scope: event.ScopeStream, Topic: e.View.Topic, Key: e.View.Key, From: event.Point{Kind: event.Number, Number: e.View.Revision},
 			})
 			if err != nil {

@@ -265,14 +265,14 @@ func TestBackedTopicsCanBePaused(t *testing.T) {
 }
 
 // checkMatchesUpstream checks that the topic and the upstream have the same events.
-func checkMatchesUpstream(t *testing.T, c *client.Client, exists *fakeKafka, want int) {
+func checkMatchesUpstream(t *testing.T, c *client.Client, upstream *fakeKafka, want int) {
 	t.Helper()
 	events, _ := readAll(t, c, "orders", 1, client.ReadOptions{})
 	var here []string
 	for _, e := range events {
 		here = append(here, e.Key+"/"+e.ID)
 	}
-	if all := exists.ids(); fmt.Sprint(here) != fmt.Sprint(all) || len(all) != want {
+	if all := upstream.ids(); fmt.Sprint(here) != fmt.Sprint(all) || len(all) != want {
 		t.Errorf("the log has %v, the upstream %v", here, all)
 	}
 }

@@ -134,9 +134,9 @@ func readIntoLog(b *testing.B, addr, topic string) (took, used time.Duration) {
 	}
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	for exists := uint64(0); exists < uint64(b.N); <-tick.C {
+	for ingested := uint64(0); ingested < uint64(b.N); <-tick.C {
 		if t, err := cl.Topic(b.Context(), "clicks"); err == nil {
-			exists = t.Events
+			ingested = t.Events
 		}
 	}
 	return time.Since(began), processor() - had

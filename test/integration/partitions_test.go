@@ -158,7 +158,7 @@ func checkRefusals(t *testing.T, log *client.Client) {
 }
 
 // checkFollow checks that a following read returns existing and new events, and reports once that it has caught up.
-func checkFollow(t *testing.T, log *client.Client, exists int) {
+func checkFollow(t *testing.T, log *client.Client, stored int) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(testContext(t))
 	defer cancel()
@@ -170,7 +170,7 @@ func checkFollow(t *testing.T, log *client.Client, exists int) {
 		}
 	}})
 	defer r.Close()
-	for range exists + 2 + 8 {
+	for range stored + 2 + 8 {
 		if _, err := r.Next(); err != nil {
 			t.Fatal(err)
 		}

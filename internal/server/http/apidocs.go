@@ -64,7 +64,7 @@ var openAPI = sync.OnceValues(func() (document map[string]any, more bool) {
 	return document, admin.Describe(document)
 })
 
-// openAPIYAML returns the OpenAPI document as YAML. If nothing was added, that is the original file.
+// openAPIYAML returns the OpenAPI document as YAML. If admin.Describe added nothing to it, that is the embedded file.
 var openAPIYAML = sync.OnceValues(func() ([]byte, error) {
 	document, more := openAPI()
 	if !more {

@@ -134,11 +134,11 @@ func (req *appendRequest) nativeOption(m memberSet, value []byte) error {
 		}
 		return req.setCommand("command_id", jsonwalk.Unquote(value))
 	}
-	create, err := strconv.ParseBool(string(value))
+	noCreate, err := strconv.ParseBool(string(value))
 	if err != nil || len(value) < len("true") {
 		return invalidField("no_create", "no_create must be true or false")
 	}
-	req.noCreate = req.noCreate || create
+	req.noCreate = req.noCreate || noCreate
 	return nil
 }
 
