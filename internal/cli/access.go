@@ -15,7 +15,7 @@ type accessCmd struct {
 	Enable  accessEnableCmd  `cmd:"" name:"enable" help:"Enforce access control: deny every request that no rule allows."`
 	Disable accessDisableCmd `cmd:"" name:"disable" help:"Switch to permissive mode: stop enforcing access rules."`
 	Check   accessCheckCmd   `cmd:"" name:"check" help:"Check whether a subject has a permission, and show the rule that grants it."`
-	Block   accessBlockCmd   `cmd:"" name:"block" help:"Block a subject immediately, overriding all rules."`
+	Block   accessBlockCmd   `cmd:"" name:"block" help:"Block a subject immediately, overriding all rules. Has no effect on requests in permissive mode."`
 	Unblock accessUnblockCmd `cmd:"" name:"unblock" help:"Unblock a subject."`
 
 	// The former names of enable and disable. Kong would show its own command aliases in the help.
@@ -74,7 +74,7 @@ type accessCheckCmd struct {
 	output  `embed:""`
 	Group   []string `name:"group" placeholder:"GROUP" help:"Group that the subject belongs to, as group:ISSUER/NAME. Repeatable."`
 	Subject string   `arg:"" name:"subject" help:"Subject to check: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME or anyone."`
-	Action  string   `arg:"" name:"action" help:"Permission to check: read, append, execute, serve, consume, operate, observe or admin."`
+	Action  string   `arg:"" name:"action" help:"Permission to check: read, append, execute (send commands to entities), serve (attach a handler), consume (from a subscription), operate (control nodes, shards, sources and subscriptions), observe (view status) or admin."`
 	Topic   string   `arg:"" name:"topic" optional:"" help:"Name of the topic, entity kind or subscription to check. Omit it to check whether the subject has the permission for every one of them."`
 }
 

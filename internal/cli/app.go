@@ -43,7 +43,7 @@ type commands struct {
 	Cursors cursorsCmd `cmd:"" name:"cursors" group:"events" help:"Manage cursors: named read positions stored on the server."`
 
 	Erase    eraseCmd    `cmd:"" name:"erase" group:"events" help:"Permanently erase streams or events from all replicas (GDPR erasure)."`
-	Erasures erasuresCmd `cmd:"" name:"erasures" group:"events" help:"Show erasure receipts: progress, and where copies may remain."`
+	Erasures erasuresCmd `cmd:"" name:"erasures" group:"events" help:"Show the progress of erasures, and where copies of the erased data may remain."`
 
 	Apply    applyCmd    `cmd:"" name:"apply" group:"resources" help:"Create or update resources from YAML: topics, retention policies, CDC sources and more."`
 	Get      getCmd      `cmd:"" name:"get" group:"resources" help:"List resources, or print one as YAML."`

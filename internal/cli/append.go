@@ -18,7 +18,7 @@ type appendCmd struct {
 	Meta        []string `name:"meta" sep:"none" placeholder:"NAME=VALUE" help:"Metadata to store with the event. Repeatable."`
 	Tag         []string `name:"tag" sep:"none" placeholder:"TAG" help:"Tag that readers can filter by. Repeatable."`
 	ContentType string   `name:"content-type" placeholder:"TYPE" help:"Media type of the data (default: application/json for JSON, text/plain for other text)."`
-	Version     uint32   `name:"schema-version" placeholder:"N" help:"Schema version of the data (default 0)."`
+	Version     uint32   `name:"schema-version" placeholder:"N" help:"Version of the data's format, which selects the version of the event type's schema to validate against (default 0)."`
 	NoCreate    bool     `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
 }
 

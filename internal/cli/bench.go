@@ -56,7 +56,7 @@ type benchExecuteCmd struct {
 	Duration    time.Duration `name:"duration" placeholder:"DURATION" help:"Duration of the measurement (default 10s)."`
 	Warmup      time.Duration `name:"warmup" default:"2s" placeholder:"DURATION" help:"Warm-up time before the measurement (default 2s)."`
 	Once        bool          `name:"once" help:"Send exactly one command to each entity, ignoring --duration."`
-	Cold        int           `name:"cold" placeholder:"EVENTS" help:"Measure cold state loads: create 20 entities with this many events each, then load their states at random past revisions."`
+	Cold        int           `name:"cold" placeholder:"EVENTS" help:"Measure how long it takes to load uncached entity states: create 20 entities with this many events each, then load their states at random past revisions."`
 	NoHandler   bool          `name:"no-handler" help:"Do not attach the built-in handler; use one that runs in another process."`
 	InProcess   string        `name:"in-process" placeholder:"DIR" type:"path" help:"Benchmark an embedded node that uses this data directory."`
 	NoAppends   bool          `name:"no-appends" help:"Skip the comparison with plain appends."`

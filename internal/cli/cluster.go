@@ -49,7 +49,7 @@ type clusterRemoveCmd struct {
 	output   `embed:""`
 	waitFlag `embed:""`
 	Node     string `arg:"" name:"node" help:"Node ID."`
-	Lossy    bool   `name:"accept-data-loss" help:"Remove a permanently lost node even though a shard has no quorum without it. The shard continues from the best remaining replica, and events stored only on lost nodes are lost. Fails if the node is still reachable."`
+	Lossy    bool   `name:"accept-data-loss" help:"Remove a permanently lost node even though a shard has no quorum without it. The shard continues from the most up-to-date remaining replica, and events stored only on lost nodes are lost. Fails if the node is still reachable."`
 }
 
 type clusterDrainCmd struct {

@@ -6,7 +6,7 @@ import (
 )
 
 type bkesCmd struct {
-	ReplyBytes int `name:"reply-bytes" default:"4194304" placeholder:"BYTES" help:"Maximum total size of the records in a Retrieve response. Java clients reject responses over 4 MiB by default (default 4194304)."`
+	ReplyBytes int `name:"reply-bytes" default:"4194304" placeholder:"BYTES" help:"Maximum total size of the records in a response to the BKES Retrieve call. Before raising it, raise the clients' message limit, which is 4 MiB in Java (default 4194304)."`
 
 	serveCmd
 }

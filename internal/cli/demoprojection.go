@@ -119,7 +119,7 @@ func (d *demoRun) queryProjection(db *sql.DB) error {
 		since--
 	}
 	if since == 0 || since == len(years) {
-		return errs.New(errs.Internal, "unexpected projection result: test lines should overtake code lines in some year and stay ahead: %v", years)
+		return errs.New(errs.Internal, "internal error: the demo's projection is wrong: in the sample repository, test lines overtake code lines in one year and stay ahead, but the yearly totals are %v", years)
 	}
 	d.step("Query the projection", "Since when has the project added more test lines than code lines? Since %s:", years[since].name)
 	t := newTable(d.Out, d.screenWidth(), column{title: "    lines of Go added in", min: 12}, column{title: "code", right: true}, column{title: "tests", right: true})

@@ -14,7 +14,7 @@ type eraseCmd struct {
 	remote `embed:""`
 	output `embed:""`
 	File   string   `name:"file" short:"f" placeholder:"FILE" help:"File that lists the streams to erase, one per line; - reads standard input."`
-	Event  []string `name:"event" sep:"none" placeholder:"ID" help:"Erase only the event with this ID. Repeatable. The latest event of a stream cannot be erased this way."`
+	Event  []string `name:"event" sep:"none" placeholder:"ID" help:"Erase only the event with this ID. Repeatable. The latest event of a stream cannot be erased this way, because it records the stream's revision; append another event first."`
 	Now    bool     `name:"now" help:"Rewrite the log files immediately, without waiting for the deduplication window to pass. If a producer then retries the append of an erased event, the event is written again, so make sure that no producer is still retrying."`
 	Yes    bool     `name:"yes" help:"Confirm the deletion. Without this flag, the command only reports what would be deleted."`
 	Stream []string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY, for example customers/ann."`
@@ -23,8 +23,9 @@ type eraseCmd struct {
 // Help returns the detailed help for gesta erase.
 func (eraseCmd) Help() string {
 	return `Permanently deletes the streams' events, replies, snapshots, command IDs and tags, for example to honor a data subject's right to be
-forgotten. The data is unreadable as soon as the command returns. The log files that contain it are rewritten within one day, once
-the event IDs have left the deduplication window, so that a producer's late retry cannot write an erased event again.
+forgotten. The data is unreadable as soon as the command returns. The log files that contain it are rewritten when the event IDs leave
+the deduplication window or after one day, whichever comes first. Until then, the events stay on disk so that a producer's late retry
+is recognized as a duplicate and does not write an erased event again.
 Use "gesta erasures" to track progress and to see where copies may remain.
 
 Stream names are not erased, and neither are copies in other systems. You can append to an erased stream again; the new events follow

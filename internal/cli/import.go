@@ -16,7 +16,7 @@ type importCmd struct {
 	Topic    string `name:"topic" required:"" placeholder:"TOPIC" help:"Topic to import into. It is created if it does not exist."`
 	KeyFrom  string `name:"key-from" default:"subject" placeholder:"NAME" help:"CloudEvents attribute to use as the stream key: subject, source, type, id or the name of an extension attribute. Use data.FIELD for a field of the data, or none to put all events in one stream with an empty key (default subject)."`
 	Type     string `name:"type" placeholder:"TYPE" help:"Treat each line as plain JSON data instead of a CloudEvent, and import it with this event type. Use --key-from data.FIELD to set the key."`
-	OnError  string `name:"on-error" enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop or skip (default stop)."`
+	OnError  string `name:"on-error" enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop the import, or skip the line and continue (default stop)."`
 	NoCreate bool   `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
 }
 

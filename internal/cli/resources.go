@@ -72,6 +72,19 @@ type deleteCmd struct {
 	Name   string  `arg:"" name:"name" help:"Resource name."`
 }
 
+// Help returns the detailed help for gesta delete.
+func (deleteCmd) Help() string {
+	return `This command never deletes events. Its effect depends on the kind of resource:
+
+- topic: deletes the topic itself, and fails if the topic has events. To delete the events too, use "gesta topics delete --with-events".
+
+- source: stops ingestion, and drops the replication slot and publication that Gesta created in PostgreSQL. The ingested events remain.
+
+- subscription: stops delivery. Data that was already delivered remains in the sink.
+
+- schema: stops validating events against it. Fails if its migrations convert stored events on read, unless you pass --force.`
+}
+
 type schemaCmd struct {
 	remote `embed:""`
 	Kind   string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it for a schema that covers all kinds."`

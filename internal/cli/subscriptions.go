@@ -15,7 +15,7 @@ type subscriptionsCmd struct {
 	Describe subscriptionsDescribeCmd `cmd:"" name:"describe" help:"Show a subscription's checkpoint, errors and parked events (dead letters)."`
 	Pause    subscriptionsPauseCmd    `cmd:"" name:"pause" help:"Pause delivery."`
 	Resume   subscriptionsResumeCmd   `cmd:"" name:"resume" help:"Resume a paused subscription, or one that stopped on an error."`
-	Restart  subscriptionsRestartCmd  `cmd:"" name:"restart" help:"Reset offsets: move the checkpoint and redeliver events from there."`
+	Restart  subscriptionsRestartCmd  `cmd:"" name:"restart" help:"Move a subscription's checkpoint (reset its offsets) and deliver events from there."`
 	Rebuild  subscriptionsRebuildCmd  `cmd:"" name:"rebuild" help:"Rebuild a projection (read model) while its table stays in use."`
 	Skip     subscriptionsSkipCmd     `cmd:"" name:"skip" help:"Skip one failing event, identified by its stream and revision or by --lane."`
 	Replay   subscriptionsReplayCmd   `cmd:"" name:"replay" help:"Redeliver parked events from the dead-letter queue."`
@@ -61,7 +61,7 @@ type subscriptionsResumeCmd struct {
 
 type subscriptionsRestartCmd struct {
 	From              string  `name:"from" default:"start" placeholder:"POINT" help:"Position to restart from, in any format that gesta read --from accepts (default start)."`
-	Shard             *uint32 `name:"shard" placeholder:"N" help:"Restart only this shard (default: all of the subscription's shards)."`
+	Shard             *uint32 `name:"shard" placeholder:"N" help:"Move the checkpoint only for this shard (default: all shards that the subscription reads)."`
 	laneFlag          `embed:""`
 	Emptied           bool `name:"emptied" help:"Confirm that you have paused the subscription and then emptied the tables that it writes. Required to rewind a subscription that runs custom SQL (statements), which would otherwise apply events twice."`
 	Yes               bool `name:"yes" help:"Confirm the restart. Without this flag, the command only reports how many events would be redelivered."`

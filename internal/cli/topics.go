@@ -81,7 +81,7 @@ type topicsDeleteCmd struct {
 // Help returns the detailed help for gesta topics delete.
 func (topicsDeleteCmd) Help() string {
 	return `With --with-events, all events in the topic are permanently deleted. Appends, including those from producers that are still running, do
-not recreate the topic; use "gesta topics create". Revisions in a recreated topic start above the deleted ones.`
+not recreate the topic; use "gesta topics create". In a recreated topic, revisions do not restart at 1; they start above the deleted ones.`
 }
 
 // withEvents deletes the topic and its events or, without --yes, reports what would be deleted.
