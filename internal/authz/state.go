@@ -64,7 +64,7 @@ func (s State) Apply(c *Change) (State, error) {
 		return s.block(c.Block)
 	case c.Unblock != nil:
 		if _, known := s.Blocked[*c.Unblock]; !known {
-			return s, errs.New(errs.NotFound, "%s is not blocked", *c.Unblock).With("subject", *c.Unblock)
+			return s, errs.New(errs.NotFound, "cannot unblock %s: it is not blocked", *c.Unblock).With("subject", *c.Unblock)
 		}
 		s.Blocked = maps.Clone(s.Blocked)
 		delete(s.Blocked, *c.Unblock)

@@ -240,7 +240,7 @@ func (h *Host) Drain(ctx context.Context) error {
 		}
 		if pending == 0 {
 			if len(abandoned) > 0 {
-				return errs.New(errs.Unavailable, "no follower of shards %v caught up in time to take over; they will hold an election", abandoned)
+				return errs.New(errs.Unavailable, "cannot transfer the leadership of shards %v: no follower caught up in time to take over; each of these shards will hold an election", abandoned)
 			}
 			return nil
 		}

@@ -97,7 +97,7 @@ func (nr *nodeRemover) checkRemoval(ctx context.Context, member meta.Member) ([]
 	began, groups := nr.o.Clock.Now(), nr.groupsWith(member)
 	err := forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error { return nr.checkGroup(ctx, number, member) })
 	if err == nil && nr.o.Clock.Now().Sub(began) > removalLockTimeout/2 {
-		err = errs.New(errs.Busy, "checking the Raft groups of node %s took too long, and their membership may have changed; retry", member.Node).With("node", member.Node)
+		err = errs.New(errs.Busy, "cannot remove node %s: checking that its Raft groups keep their quorum took too long, and their membership may have changed meanwhile; retry", member.Node).With("node", member.Node)
 	}
 	if err == nil {
 		return groups, nil

@@ -175,7 +175,7 @@ func (cb *commitBuilder) dropInvalidState(e *entity, d *Decision) {
 // checkDecision validates a decision against the limits. The state is checked only if the caller requested it.
 func (cb *commitBuilder) checkDecision(d *Decision, wantsState bool) error {
 	if d.Actions > 0 {
-		return errs.New(errs.Unsupported, "the decision contains actions, which this version does not support; nothing was written; upgrade Gesta, or remove the actions").With("field", "actions")
+		return errs.New(errs.Unsupported, "the handler's decision sets the field actions, which this version does not support; nothing was written; upgrade Gesta, or make the handler omit the field").With("field", "actions")
 	}
 	if d.Reply != nil {
 		if err := event.CheckPayload("reply", d.Reply, "reply_bytes", cb.cfg.Limits.ReplyBytes); err != nil {

@@ -215,7 +215,7 @@ func (fr *foldRunner) processResult(t *activeTask, r *Result) {
 	case r.Failed:
 		fr.end(f, nil, errTaskFailed(r))
 	case r.Missing || r.State == nil:
-		fr.faults.report(t.binding, Fault{TaskID: t.id, Kind: f.kind.name, Key: f.call.Key, Err: errs.New(errs.Invalid, "the result does not include the requested state")})
+		fr.faults.report(t.binding, Fault{TaskID: t.id, Kind: f.kind.name, Key: f.call.Key, Err: errs.New(errs.Invalid, "the task asked for the entity's state, but the handler's result does not include the requested state")})
 		fr.end(f, nil, errs.New(errs.Internal, "the handler's result does not include the requested state; check how the handler answers state queries").With("reason", "handler_fault"))
 	default:
 		fr.breakers.recordSuccess(t.binding)

@@ -128,7 +128,7 @@ func ReadHello(m *gestav1.Hello, lim *limits.Limits) (*Hello, error) {
 	case len(m.Process) > maxTextBytes:
 		return nil, invalidField("hello.process", "is %d bytes; the maximum is %d", len(m.Process), maxTextBytes)
 	case len(m.Descriptors) > maxDescriptorBytes:
-		return nil, errs.New(errs.TooLarge, "hello.descriptors is %d bytes; the maximum is %d", len(m.Descriptors), int(maxDescriptorBytes)).With("field", "hello.descriptors")
+		return nil, errs.New(errs.TooLarge, "hello.descriptors is %d bytes; the maximum is %d, so send only the Protobuf descriptors that the handler uses", len(m.Descriptors), int(maxDescriptorBytes)).With("field", "hello.descriptors")
 	case len(m.Kinds) == 0 || len(m.Kinds) > maxKinds:
 		return nil, invalidField("hello.kinds", "has %d kinds; it must have 1 to %d", len(m.Kinds), maxKinds)
 	}

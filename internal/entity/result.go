@@ -72,7 +72,7 @@ func (x *executor) updateSession(t *activeTask, r *Result, last *event.State, wr
 		x.entities.dropSession(e)
 		x.entities.cacheState(e, nil)
 	case r.Kept && r.Revision != e.revision:
-		x.faults.report(t.binding, Fault{TaskID: t.id, Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the handler cached revision %d, but the task ended at revision %d; reloading the entity", r.Revision, e.revision)})
+		x.faults.report(t.binding, Fault{TaskID: t.id, Kind: e.kind.name, Key: e.key, Err: errs.New(errs.Invalid, "the handler reports that it cached the entity's state at revision %d, but the entity is at revision %d; reloading the entity", r.Revision, e.revision)})
 		x.entities.dropSession(e)
 		x.entities.cacheState(e, nil)
 	case r.Kept:
@@ -115,7 +115,7 @@ func (x *executor) processDecision(b *binding, e *entity, cmd *command, d *Decis
 		x.faults.logFailure(e, cmd.err)
 		e.markDecided(cmd)
 	default:
-		x.commits.rejectDecision(b, e, cmd, errs.New(errs.Internal, "the handler returned an empty decision").With("reason", "handler_fault"))
+		x.commits.rejectDecision(b, e, cmd, errs.New(errs.Internal, "the handler returned an empty decision; it must accept or reject the command, ask for a retry, or report a failure").With("reason", "handler_fault"))
 	}
 	return true
 }

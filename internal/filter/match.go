@@ -200,6 +200,6 @@ func (a *vars) translated(e *eventwire.Event) []byte {
 
 // errOversized returns the error of an expression that reads a payload which is too large to convert to JSON.
 func errOversized(v *eventwire.View) error {
-	return errs.New(errs.TooLarge, "the Protobuf payload of the event at offset %d is too large for expressions to "+
-		"decode, which is a fixed limit; exclude the event by its type or key", v.Offset).With("limit", "decoded_bytes")
+	return errs.New(errs.TooLarge, "the Protobuf payload of the event at offset %d exceeds the fixed limit on what expressions can "+
+		"decode; exclude the event by its type or key", v.Offset).With("limit", "decoded_bytes")
 }

@@ -142,7 +142,7 @@ func (c choice) eval(s *Scope) (Result, error) {
 	case err != nil, r.Kind == None:
 		return Result{}, err
 	case r.Kind != Bool:
-		return Result{}, errs.New(errs.Invalid, "the condition before ? is not a boolean")
+		return Result{}, errs.New(errs.Invalid, "in an expression of the form condition ? a : b, the condition before ? is not a boolean")
 	case r.Text == "true":
 		return c[1].eval(s)
 	}

@@ -55,7 +55,7 @@ type timeRange struct {
 func (t topicsServer) parseTimeRange(q *gestav1.CountsRequest, topic Topic) (s timeRange, err error) {
 	buckets := uint64(cmp.Or(q.GetBuckets(), DefaultBuckets))
 	if buckets > MaxBuckets {
-		return s, errs.New(errs.TooLarge, "%d buckets exceed the maximum of %d", buckets, MaxBuckets).With("field", "buckets")
+		return s, errs.New(errs.TooLarge, "%d buckets exceed the maximum of %d; request fewer buckets", buckets, MaxBuckets).With("field", "buckets")
 	}
 	now := t.clock.Now().UTC()
 	if s.to, err = parseTime("to", q.GetTo(), now, topic, now.Truncate(time.Hour).Add(time.Hour)); err != nil {

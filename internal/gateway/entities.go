@@ -206,7 +206,7 @@ func (es *entityService) checkNames(kind, key string) error {
 		return errs.New(errs.Invalid, "kind: %w", err).With("field", "kind")
 	}
 	if key == "" {
-		return errs.New(errs.Invalid, "key is required").With("field", "key")
+		return errs.New(errs.Invalid, "key is required to identify the entity").With("field", "key")
 	}
 	return event.CheckKey(key, es.limits)
 }

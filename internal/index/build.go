@@ -31,7 +31,7 @@ func (ix *Index) Build(segment uint64, file string) (Built, error) {
 	began := time.Now()
 	t := ix.view.Load().table(segment)
 	if t == nil {
-		return Built{}, errs.New(errs.Internal, "segment %d has no in-memory table to build from", segment)
+		return Built{}, errs.New(errs.Internal, "internal error: cannot build the index file of segment %d: the segment is missing from the in-memory index", segment)
 	}
 	t.freeze()
 	return ix.buildFrom(t, file, began)

@@ -32,7 +32,7 @@ func (s *state) expect(e *Expected) error {
 		return errs.New(errs.Exists, "address %s is already used by node %s; use the new node's address, or remove the existing node first", e.Peer, owner).With("node", owner)
 	}
 	if _, again := s.Expected[e.Node]; !again && len(s.Expected) >= maxExpected {
-		return errs.New(errs.TooLarge, "%d added nodes are waiting to join, which is the fixed limit; start or remove them", len(s.Expected)).With("limit", "expected_nodes")
+		return errs.New(errs.TooLarge, "%d nodes registered with gesta cluster add are waiting to join, which is the fixed limit; start or remove them", len(s.Expected)).With("limit", "expected_nodes")
 	}
 	if s.Expected = maps.Clone(s.Expected); s.Expected == nil {
 		s.Expected = map[string]Expected{}

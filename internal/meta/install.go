@@ -36,7 +36,7 @@ func (n *raftNode) offer() (replica.Snapshot, error) {
 	in := installation{State: &s}
 	var err error
 	if in.Term, err = n.disk.Log.Term(s.Index); err != nil || s.Index == 0 {
-		return replica.Snapshot{}, errs.New(errs.Unavailable, "no entries applied yet: %w", err)
+		return replica.Snapshot{}, errs.New(errs.Unavailable, "cannot create a Raft snapshot of the meta group: no entries applied yet: %w", err)
 	}
 	var ok bool
 	if in.Conf, in.ConfIndex, ok = n.disk.ConfAt(s.Index); !ok {
@@ -64,7 +64,7 @@ func decodeInstallation(name string, b []byte) (*installation, error) {
 func (n *raftNode) install(offer replica.Snapshot) error {
 	in, err := decodeInstallation("the leader's snapshot", offer.Data)
 	if err == nil && (in.State.Index == 0 || in.State.Index != offer.Index || in.Term != offer.Term) {
-		err = errs.New(errs.Invalid, "snapshot ends at entry %d of term %d, which is empty or differs from what the leader announced", in.State.Index, in.Term)
+		err = errs.New(errs.Invalid, "cannot install the leader's meta group snapshot: it ends at entry %d of term %d, so it is empty or is not the snapshot that the leader announced", in.State.Index, in.Term)
 	}
 	if err != nil {
 		n.o.Logger.Error("rejected a meta group snapshot from the leader", "replica", offer.From, "error", err)

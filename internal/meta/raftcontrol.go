@@ -88,6 +88,6 @@ func (n *raftNode) do(f func(*replica.Replica) error) error {
 	case err := <-done:
 		return err
 	case <-n.ended:
-		return errs.New(errs.Unavailable, "meta group is stopped")
+		return errs.New(errs.Unavailable, "meta group is stopped on this node; use another node")
 	}
 }

@@ -249,7 +249,7 @@ func (n *raftNode) start(c *proposal) {
 	data := seglog.AppendRecord(nil, group, n.rep.Next(), kindCommand, c.payload)
 	index, term, err := n.rep.Propose(data)
 	if err != nil {
-		c.end(0, errs.New(errs.NoLeader, "cannot propose the change; nothing was changed: %w", err))
+		c.end(0, errs.New(errs.NoLeader, "cannot submit the change to the meta group; nothing was changed: %w", err))
 		return
 	}
 	c.term = term

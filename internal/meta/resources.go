@@ -226,7 +226,7 @@ func (s *state) checkSameLayout(t *Topic, l *Layout) error {
 	case l.Partitions > 0 && l.Partitions != len(t.shards()),
 		len(l.Shards) > 0 && !slices.Equal(l.Shards, t.shards()),
 		l.Colocate != "" && !(together && slices.Equal(other.shards(), t.shards())):
-		return errs.New(errs.Conflict, "cannot change the layout of topic %s (shard %s) after creation; omit the layout, or copy the events to a new topic", t.Name, joinNumbers(t.shards())).
+		return errs.New(errs.Conflict, "cannot change the layout of topic %s (shard %s) after creation; omit shards, partitions and colocate, or copy the events to a new topic", t.Name, joinNumbers(t.shards())).
 			With("topic", t.Name)
 	}
 	return nil

@@ -28,7 +28,7 @@ func (m *Meta) forwardTarget(err error) (leader uint64, can bool) {
 // the call.
 func (m *Meta) Lend(ctx context.Context) ([]byte, error) {
 	if err := m.Stopped(); err != nil {
-		return nil, errs.New(errs.Unavailable, "meta group is also stopped on this node: %w", err)
+		return nil, errs.New(errs.Unavailable, "cannot send the cluster metadata to a node whose meta group has stopped: the meta group is also stopped on this node: %w", err)
 	}
 	if err := m.Refresh(ctx); err != nil {
 		return nil, err
@@ -40,7 +40,7 @@ func (m *Meta) Lend(ctx context.Context) ([]byte, error) {
 func (m *Meta) fetchFromLeader(ctx context.Context) error {
 	why := m.Stopped()
 	if why == nil || m.o.Borrow == nil {
-		return errs.New(errs.Unavailable, "meta group is stopped")
+		return errs.New(errs.Unavailable, "meta group is stopped on this node")
 	}
 	body, err := m.o.Borrow(ctx)
 	next := newState()

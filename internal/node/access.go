@@ -135,7 +135,7 @@ func (n *Node) checkAccessChange(caller gateway.Caller) error {
 	if n.isTrusted(caller) {
 		return nil
 	}
-	return errs.New(errs.Forbidden, "only an admin may change access control on a node that is exposed to the network; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
+	return errs.New(errs.Forbidden, "this node is exposed to the network, so only an admin may change access control; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
 }
 
 // checkExternalAccess returns an error unless the caller may apply resources that connect to external systems. Without

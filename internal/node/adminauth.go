@@ -116,5 +116,5 @@ func (a *adminAuth) checkExternal(caller gateway.Caller) error {
 	case caller.Token != "":
 		return errs.New(errs.Forbidden, "applying a resource that connects to an external system requires this node's admin token, and the token sent does not match; use the file %s in the data directory, which changes at every start, or set admin_token_file for a permanent token", TokenName)
 	}
-	return errs.New(errs.Forbidden, "only an admin may apply a resource that connects to an external system on a node that is exposed to the network; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
+	return errs.New(errs.Forbidden, "this node is exposed to the network, so only an admin may apply a resource that connects to an external system; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
 }

@@ -43,7 +43,7 @@ type followedShard struct {
 }
 
 func (followedShard) Append(context.Context, *event.Commit) (event.Outcome, error) {
-	return event.Outcome{}, errs.New(errs.Unsupported, "cannot store the subscription's internal event: only the shard's leader can append it")
+	return event.Outcome{}, errs.New(errs.Unsupported, "cannot store the subscription's internal event: this node only follows the shard's log, and only the shard's leader can append")
 }
 
 // Read evaluates the read's filter on this node. A subscription's filter counts its own failures, so it cannot be sent

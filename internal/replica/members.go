@@ -133,7 +133,7 @@ func (r *Replica) ChangeConf(changes ...ConfChange) (err error) {
 	}
 	if err := r.node.ProposeConfChange(cc); err != nil {
 		if errors.Is(err, raft.ErrProposalDropped) {
-			return errs.New(errs.Busy, "membership change was dropped; nothing was changed, retry later")
+			return errs.New(errs.Busy, "Raft did not accept the membership change; nothing was changed, retry later")
 		}
 		return fmt.Errorf("replica: propose membership change: %w", err)
 	}

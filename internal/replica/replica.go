@@ -326,7 +326,7 @@ func (r *Replica) Propose(data []byte) (index, term uint64, err error) {
 			if r.node.BasicStatus().LeadTransferee != raft.None {
 				return 0, 0, errs.New(errs.NoLeader, "leadership transfer is in progress; nothing was written, retry")
 			}
-			return 0, 0, errs.New(errs.Busy, "too many uncommitted proposals; retry later")
+			return 0, 0, errs.New(errs.Busy, "too many writes are waiting to be replicated; retry later")
 		}
 		return 0, 0, fmt.Errorf("replica: propose: %w", err)
 	}

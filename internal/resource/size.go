@@ -14,7 +14,7 @@ const (
 // CheckSize returns an error if the application exceeds a limit.
 func (a *Application) CheckSize() error {
 	if n := len(a.Items); n > MaxApplyResources {
-		return errs.New(errs.TooLarge, "the request has %d resources; at most %d can be applied at once, which is a fixed limit; apply fewer subscriptions at a time", n, MaxApplyResources).
+		return errs.New(errs.TooLarge, "the request has %d resources; at most %d can be applied at once, which is a fixed limit; apply them in parts", n, MaxApplyResources).
 			With("limit", "apply_resources")
 	}
 	size, places := 0, 0

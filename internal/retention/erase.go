@@ -246,7 +246,7 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 		return e, 0, nil
 	}
 	if w.eraseJob.full() {
-		return e, 0, errs.New(errs.Busy, "%d erasures are pending on shard %d; nothing was deleted, retry later", maxPending, w.Number)
+		return e, 0, errs.New(errs.Busy, "%d erasures are pending on shard %d, which is the limit; nothing was deleted, retry later", maxPending, w.Number)
 	}
 	if commit == nil {
 		commit = event.NewErasure(newID(), &e)

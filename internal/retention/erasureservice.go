@@ -153,11 +153,11 @@ func parseEraseRequest(q *gestav1.EraseRequest) (all []eraseRequest, err error) 
 	keys, ids := q.GetKeys(), q.GetEventIds()
 	switch {
 	case len(keys) == 0:
-		return nil, errs.New(errs.Invalid, "at least one key is required").With("field", "keys")
+		return nil, errs.New(errs.Invalid, "at least one key is required to identify the streams to erase").With("field", "keys")
 	case len(ids) > 0 && len(keys) > 1:
 		return nil, errs.New(errs.Invalid, "erasing individual events requires exactly one key, got %d", len(keys)).With("field", "event_ids")
 	case max(len(keys), len(ids)) > maxErasuresPerCall:
-		return nil, errs.New(errs.TooLarge, "%d erasures exceed the limit of %d per request", max(len(keys), len(ids)), maxErasuresPerCall)
+		return nil, errs.New(errs.TooLarge, "%d erasures exceed the limit of %d per request; split the request", max(len(keys), len(ids)), maxErasuresPerCall)
 	}
 	one := eraseRequest{Topic: q.GetTopic(), Erase: true, Now: q.GetNow(), Dry: q.GetDryRun(), ID: q.GetId()}
 	for _, id := range slices.Compact(slices.Sorted(slices.Values(ids))) {

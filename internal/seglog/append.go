@@ -50,17 +50,17 @@ func (l *Log) validate(entries []Entry) error {
 		e := &entries[i]
 		switch {
 		case e.Index != last+1:
-			return errs.New(errs.Invalid, "seglog: entry %d does not follow entry %d", e.Index, last)
+			return errs.New(errs.Invalid, "seglog: internal error: cannot append to the log: entry %d does not follow entry %d", e.Index, last)
 		case e.Term < term:
-			return errs.New(errs.Invalid, "seglog: entry %d has term %d after term %d", e.Index, e.Term, term)
+			return errs.New(errs.Invalid, "seglog: internal error: cannot append to the log: entry %d has term %d after term %d, but terms must not decrease", e.Index, e.Term, term)
 		case e.Type > maxType:
-			return errs.New(errs.Unsupported, "seglog: entry %d has unknown type %d", e.Index, e.Type)
+			return errs.New(errs.Unsupported, "seglog: cannot append to the log: entry %d has unknown type %d", e.Index, e.Type)
 		case int64(e.storedBytes()) > l.tail.head.segmentBytes:
-			return errs.New(errs.TooLarge, "seglog: entry %d has %d bytes, exceeding the segment size of %d", e.Index, e.storedBytes(), l.tail.head.segmentBytes)
+			return errs.New(errs.TooLarge, "seglog: cannot append to the log: entry %d has %d bytes, exceeding the segment size of %d", e.Index, e.storedBytes(), l.tail.head.segmentBytes)
 		}
 		digest, err := e.digest(l.o.Shard)
 		if err != nil {
-			return errs.New(errs.Invalid, "seglog: entry %d has invalid framing: %w", e.Index, err)
+			return errs.New(errs.Invalid, "seglog: cannot append to the log: entry %d has invalid framing: %w", e.Index, err)
 		}
 		l.digests = append(l.digests, digest)
 		last, term = e.Index, e.Term

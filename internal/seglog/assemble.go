@@ -118,12 +118,12 @@ func emptyTailHeader(o *Options, a Assembly) (header, error) {
 		if i == 0 {
 			h.kept = first
 		} else if first != h.first {
-			return h, errs.New(errs.Invalid, "seglog: entries %d to %d are missing from the segments to assemble", h.first, first-1)
+			return h, errs.New(errs.Invalid, "seglog: cannot assemble a log from segment files: entries %d to %d are missing", h.first, first-1)
 		}
 		h.first, h.prevFirst, h.prevEnd, h.prevTerm, h.segmentBytes = s.last+1, first, s.end, s.lastTerm(), s.head.segmentBytes
 	}
 	if h.first != a.Index+1 || h.prevTerm != a.Term {
-		return h, errs.New(errs.Invalid, "seglog: the segments to assemble end at entry %d of term %d, expected entry %d of term %d",
+		return h, errs.New(errs.Invalid, "seglog: cannot assemble a log from segment files: they end at entry %d of term %d, expected entry %d of term %d",
 			h.first-1, h.prevTerm, a.Index, a.Term)
 	}
 	return h, nil

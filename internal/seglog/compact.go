@@ -30,7 +30,7 @@ func (l *Log) Compact(c Compaction) (Segment, error) {
 		return Segment{}, err
 	}
 	if c.Generation <= old.head.generation {
-		return Segment{}, errs.New(errs.Invalid, "seglog: %s is already at compaction generation %d and cannot be compacted to generation %d", old.name, old.head.generation, c.Generation)
+		return Segment{}, errs.New(errs.Invalid, "seglog: internal error: cannot compact %s: its compaction generation must increase, but is %d and would become %d", old.name, old.head.generation, c.Generation)
 	}
 	sp, err := makeSpare(l.o.FS, filepath.Join(c.To, old.name))
 	if err != nil {

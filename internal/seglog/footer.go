@@ -147,7 +147,7 @@ func (f *footer) decodeBlockList(b []byte) (ok bool) {
 func loadFooter(f *file, h *header, s seal) (*footer, error) {
 	size, err := f.f.Size()
 	if err != nil {
-		return nil, errs.New(errs.Unavailable, "seglog: size of %s: %w", f.path, err)
+		return nil, errs.New(errs.Unavailable, "seglog: cannot get the size of %s: %w", f.path, err)
 	}
 	if size != s.size || s.size-s.footer < trailerBytes {
 		return nil, corrupt(f.path, min(size, s.size), "file has %d bytes, but was sealed with %d", size, s.size)

@@ -88,7 +88,7 @@ func Fill(o Options, g Gap, from string) error {
 		return err
 	}
 	if s.Last != g.Last || s.Term != g.Term {
-		return errs.New(errs.Invalid, "seglog: %s ends at entry %d of term %d, but the missing range that it must fill ends at entry %d of term %d", s.Name, s.Last, s.Term, g.Last, g.Term)
+		return errs.New(errs.Invalid, "seglog: cannot replace a missing segment with %s: the file ends at entry %d of term %d, but the gap in the log ends at entry %d of term %d", s.Name, s.Last, s.Term, g.Last, g.Term)
 	}
 	path := filepath.Join(o.Dir, s.Name)
 	if err := o.FS.Rename(filepath.Join(from, s.Name), path); err != nil {

@@ -105,7 +105,7 @@ func highestIn(o *Options, name string) (uint64, error) {
 		first, _ := parseName(name)
 		size, err := f.file.f.Size()
 		if err != nil {
-			return 0, errs.New(errs.Unavailable, "seglog: size of %s: %w", filepath.Join(o.Dir, name), err)
+			return 0, errs.New(errs.Unavailable, "seglog: cannot get the size of %s: %w", filepath.Join(o.Dir, name), err)
 		}
 		return first + uint64(size)/EntryHeader, nil
 	}

@@ -54,7 +54,7 @@ func newScan(f *file, name string, h header, w *readBuffer) *scan {
 	s := &scan{w: w, tail: newTail(f, name, h), recordedSize: h.size, kept: h.kept, doubt: h.doubt}
 	s.newest.before = *s.tail
 	if s.length, s.failed = f.f.Size(); s.failed != nil {
-		s.failed = errs.New(errs.Unavailable, "seglog: size of %s: %w", f.path, s.failed)
+		s.failed = errs.New(errs.Unavailable, "seglog: cannot get the size of %s: %w", f.path, s.failed)
 	}
 	return s
 }

@@ -20,7 +20,7 @@ func (l *Log) Seal(first uint64) error {
 	i := slices.IndexFunc(s.full, func(seg *segment) bool { return seg.head.first == first })
 	switch {
 	case i < 0:
-		return errs.New(errs.Invalid, "seglog: no full, inactive segment starts at entry %d", first)
+		return errs.New(errs.Invalid, "seglog: cannot seal a segment: no full, inactive segment starts at entry %d", first)
 	case s.full[i].foot != nil:
 		return nil
 	}

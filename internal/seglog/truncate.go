@@ -28,7 +28,7 @@ func (l *Log) Truncate(from uint64) error {
 	defer l.preparing.Unlock()
 	s := l.state.Load()
 	if from < s.first() || from <= l.tail.commit || s.find(from).foot != nil {
-		return errs.New(errs.Internal, "seglog: cannot truncate entry %d: it is committed or sealed (commit index %d)",
+		return errs.New(errs.Internal, "seglog: internal error: cannot truncate entry %d: it is committed or sealed (commit index %d)",
 			from, l.tail.commit)
 	}
 	if err := l.truncate(s, from); err != nil {

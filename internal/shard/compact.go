@@ -129,7 +129,7 @@ const backupDir = "before"
 // error why, typically for lack of space. It returns why, or errs.Corrupt if the file cannot be restored.
 func (c *compactor) undoSwap(made seglog.Segment, before string, why error) error {
 	if err := c.log.Replace(made.First, before); err != nil {
-		return errs.New(errs.Corrupt, "index no longer matches segment %s: %w (%v)", made.Name, why, err).With("file", IndexFile(c.dir, made.First)).With("offset", "0")
+		return errs.New(errs.Corrupt, "index no longer matches segment %s: updating the index after compaction failed (%w), and so did restoring the old segment file (%v)", made.Name, why, err).With("file", IndexFile(c.dir, made.First)).With("offset", "0")
 	}
 	return why
 }

@@ -33,7 +33,7 @@ const intentName = "install"
 // nothing after the point of divergence was or can ever be committed; see package replica.
 func Install(cfg Config, fsys vfs.FS, dir string, m Manifest) (bool, error) {
 	if len(m.Segments) == 0 {
-		return false, errs.New(errs.Invalid, "manifest for shard %d lists no segments", m.Shard)
+		return false, errs.New(errs.Invalid, "cannot install segments from another replica: the manifest for shard %d lists no segments", m.Shard)
 	}
 	if err := finishInstall(cfg, fsys, dir); err != nil {
 		return false, err

@@ -20,7 +20,7 @@ func (c *Core) checkTenure(t *task) error {
 	if t.call.Tenure == nil || t.call.Tenure.Lasts(c.leaderTerm()) {
 		return nil
 	}
-	return errs.New(errs.NoLeader, "this node's leadership in term %d of shard %d has ended; nothing was written",
+	return errs.New(errs.NoLeader, "the write was started in Raft term %d, but this node has since lost the leadership of shard %d or stopped the worker that made the write; nothing was written",
 		t.call.Tenure.Term, c.cfg.Number)
 }
 

@@ -134,7 +134,7 @@ func (k *maintainer) applyBackpressure() {
 	waiting := len(unsealed(k.s.disk.Log, k.s.ix)) - 1 // exclude the active segment
 	var e *errs.Error
 	if waiting >= maxUnsealed {
-		e = errs.New(errs.Busy, "%d full segments of shard %d are waiting to be sealed; nothing was written, retry later", waiting, k.s.o.Number).With("reason", "sealing")
+		e = errs.New(errs.Busy, "writes are throttled because %d full segments of shard %d are waiting to be sealed; nothing was written, retry later", waiting, k.s.o.Number).With("reason", "sealing")
 	}
 	k.admission.refuse("sealing", e)
 }

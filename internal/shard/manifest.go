@@ -238,11 +238,11 @@ func (c *Core) handleOffer(s replica.Snapshot) {
 	switch {
 	case err != nil:
 	case m.Shard != c.cfg.Number || m.Index != s.Index || m.Term != s.Term:
-		err = errs.New(errs.Invalid, "manifest is for shard %d, entry %d of term %d", m.Shard, m.Index, m.Term)
+		err = errs.New(errs.Invalid, "the leader's segment manifest is for shard %d, entry %d of term %d, which does not match the Raft snapshot that contains it", m.Shard, m.Index, m.Term)
 	case m.Cluster != c.cfg.Cluster:
-		err = errs.New(errs.Invalid, "manifest is from cluster %s", m.Cluster)
+		err = errs.New(errs.Invalid, "the leader's segment manifest is from cluster %s, which is not this node's cluster", m.Cluster)
 	case c.settings.History != 0 && m.History != c.settings.History:
-		err = errs.New(errs.Invalid, "manifest is from another history (the shard's log diverged in a forced recovery or restore)")
+		err = errs.New(errs.Invalid, "the leader's segment manifest is from another history (the shard's log diverged in a forced recovery or restore)")
 	}
 	if err != nil {
 		c.cfg.Logger.Error("rejected a segment manifest from the leader", "replica", s.From, "error", err)

@@ -117,7 +117,7 @@ func lastSealed(log seglog.Options, g seglog.Gap) uint64 {
 // takes everything that one replica has sealed, which includes all dependencies.
 func repairFromManifest(ctx context.Context, cfg Config, o ScrubOptions, g seglog.Gap) error {
 	if o.Peers == nil {
-		return errs.New(errs.Unavailable, "no other replica exists")
+		return errs.New(errs.Unavailable, "cannot repair the segment: no other replica exists")
 	}
 	offers, err := o.Peers.Offers(ctx, o.Number)
 	if err == nil {

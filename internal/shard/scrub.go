@@ -218,13 +218,13 @@ func (b *Scrubber) repair(ctx context.Context, s seglog.Segment) error {
 // the last entry that is sealed locally; a copy that was compacted for a later removal record is not accepted.
 func fetchOne(ctx context.Context, o ScrubOptions, p Piece, sealed uint64, same func(Piece) bool) error {
 	if o.Peers == nil {
-		return errs.New(errs.Unavailable, "no other replica exists")
+		return errs.New(errs.Unavailable, "cannot repair the segment: no other replica exists")
 	}
 	theirs, err := o.Peers.Digests(ctx, o.Number)
 	if err != nil {
 		return err
 	}
-	failed := errs.New(errs.Unavailable, "no reachable replica has sealed this segment")
+	failed := errs.New(errs.Unavailable, "cannot fetch an intact copy: no reachable replica has sealed this segment")
 	beyond := false
 	for _, id := range slices.Sorted(maps.Keys(theirs)) {
 		beyond = beyond || removedOnPeer(theirs[id], p, sealed)

@@ -81,7 +81,7 @@ func (c *Core) checkDeadline(t *task) error {
 	if !c.serving {
 		return errs.New(errs.NoLeader, "deadline exceeded while shard %d had no leader: quorum is lost or an election is in progress; nothing was written, retry", c.cfg.Number)
 	}
-	return errs.New(errs.Busy, "deadline exceeded before the append was proposed; nothing was written, retry later")
+	return errs.New(errs.Busy, "deadline exceeded before the append was submitted for replication; nothing was written, retry later")
 }
 
 // checkSize rejects a commit that does not fit in this log's segments. The segment size is fixed when the shard is

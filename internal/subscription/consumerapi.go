@@ -103,7 +103,7 @@ func readVerdicts(all []*gestav1.Verdict) ([]verdict, error) {
 	for i, v := range all {
 		after := v.GetAfter().AsDuration()
 		refuse := func(field, text string) error {
-			return errs.New(errs.Invalid, "invalid verdict: %s", text).With("field", "verdicts."+field)
+			return errs.New(errs.Invalid, "invalid verdict (the consumer's response to a delivered event): %s", text).With("field", "verdicts."+field)
 		}
 		switch {
 		case v.GetAttempt() == "":

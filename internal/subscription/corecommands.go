@@ -74,7 +74,7 @@ func (c *Core) Skip(now time.Time, p HoldKey, revision uint64) error {
 		c.counts.Skipped++
 		c.skipHeld(p)
 	case held:
-		return errs.New(errs.Conflict, "%s is blocked at revision %d, not %d; see `gesta subscriptions describe`",
+		return errs.New(errs.Conflict, "cannot skip the event: stream %s is blocked at revision %d, not %d; see `gesta subscriptions describe`",
 			p.Stream(), h.Revision, revision)
 	case !c.skipWaiting(p.Stream(), revision):
 		return errs.New(errs.NotFound, "no failing event at revision %d of %s; see `gesta subscriptions describe`",

@@ -158,7 +158,7 @@ func (s *Status) handled(upTo uint64) (bool, error) {
 			continue
 		}
 		if h.Parked() {
-			return false, errs.New(errs.Rejected, "%s is parked at revision %d (%s): replay it, or skip the event", h.HoldKey, h.Revision, h.Reason)
+			return false, errs.New(errs.Rejected, "stream %s is parked at revision %d (%s): replay it, or skip the event", h.HoldKey, h.Revision, h.Reason)
 		}
 		waits = true
 	}

@@ -69,7 +69,7 @@ func (s *Server) lanesOf(ctx context.Context, name string, lane *uint32) (int, e
 		}
 		return 0, errs.New(errs.Invalid, "subscription %s has no lane %d; the highest lane is %d", name, *lane, sub.lanes()-1).With("field", "lane")
 	}
-	return 0, errs.New(errs.Invalid, "lane requires a subscription name").With("field", "name")
+	return 0, errs.New(errs.Invalid, "a lane was specified without a subscription; specify the subscription's name too").With("field", "name")
 }
 
 // hasLane returns an error if lane is not nil and the subscription has no such lane.

@@ -135,7 +135,7 @@ func (c *Core) SkipFailing(now time.Time) error {
 	case len(c.cursor.Holds) > 1 && !c.set.Strict:
 		return errs.New(errs.Invalid, "%d events or streams are failing; specify which one to skip (see `gesta subscriptions describe`)", len(c.cursor.Holds))
 	default:
-		return errs.New(errs.NotFound, "no failing event to skip")
+		return errs.New(errs.NotFound, "no failing event to skip; see `gesta subscriptions describe`")
 	}
 	c.health.resume()
 	c.writes.must = true

@@ -42,7 +42,7 @@ func (g *Group[K, D, M]) All() []M {
 
 // ErrWorkerStopped is returned by the function passed to Do if the worker stopped during the call and the call can be
 // repeated safely.
-var ErrWorkerStopped = errs.New(errs.Unavailable, "the worker stopped, probably because the shard's leader changed; retry")
+var ErrWorkerStopped = errs.New(errs.Unavailable, "the worker that runs the source or subscription stopped, probably because the shard's leader changed; retry")
 
 // ErrRemoved is returned by Do if the group has no task with the key.
 var ErrRemoved = errs.New(errs.Unavailable, "the shard's leader changed or the resource was modified during the call; retry")
@@ -69,7 +69,7 @@ func (g *Group[K, D, M]) Do(ctx context.Context, key K, f func(M) error) error {
 		select {
 		case <-changed:
 		case <-ctx.Done():
-			return errs.New(errs.Unavailable, "timed out waiting for the worker to start or stop (%w); retry", ctx.Err())
+			return errs.New(errs.Unavailable, "timed out waiting for the source's or subscription's worker to start or stop (%w); retry", ctx.Err())
 		}
 	}
 }

@@ -192,11 +192,11 @@ func (s server) Fetch(q *peerv1.FetchRequest, stream grpc.ServerStreamingServer[
 func checkFetchRequest(q *peerv1.FetchRequest, src Source) error {
 	switch {
 	case q.GetOffset() > uint64(src.Size()):
-		return errs.New(errs.Invalid, "%s has %d bytes, so offset %d is out of range", q.GetName(), src.Size(), q.GetOffset()).With("field", "offset")
+		return errs.New(errs.Invalid, "cannot transfer %s: the file has %d bytes, so offset %d is out of range", q.GetName(), src.Size(), q.GetOffset()).With("field", "offset")
 	case len(src.Identity()) > maxIdentityBytes:
-		return errs.New(errs.Internal, "cannot transfer %s: its content identifier has %d bytes, exceeding the limit of %d", q.GetName(), len(src.Identity()), maxIdentityBytes)
+		return errs.New(errs.Internal, "internal error: cannot transfer %s: its content identifier has %d bytes, exceeding the limit of %d", q.GetName(), len(src.Identity()), maxIdentityBytes)
 	case len(q.GetIdentity()) > 0 && !bytes.Equal(q.GetIdentity(), src.Identity()):
-		return errs.New(errs.Gone, "%s has changed; restart the transfer", q.GetName()).With("file", q.GetName())
+		return errs.New(errs.Gone, "file %s has changed since its transfer to another node began; restart the transfer", q.GetName()).With("file", q.GetName())
 	}
 	return nil
 }
@@ -213,7 +213,7 @@ func (t *Transport) sendChunk(stream grpc.ServerStream, src Source, offset int64
 		if err == nil || errors.Is(err, io.EOF) {
 			err = io.ErrUnexpectedEOF
 		}
-		return errs.New(errs.Corrupt, "cannot read at byte %d: %w", offset, err).With("offset", strconv.FormatInt(offset, 10))
+		return errs.New(errs.Corrupt, "cannot read the file to transfer at byte %d: %w", offset, err).With("offset", strconv.FormatInt(offset, 10))
 	}
 	*b = protowire.AppendFixed32(append(*b, 5<<3|5), crc32.Checksum((*b)[at:at+n], castagnoli))
 	if err := stream.SendMsg(encoded(b)); err != nil {

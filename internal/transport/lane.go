@@ -266,7 +266,7 @@ func (n *lane) nextFrame(first bool) (frame *[]byte, messages int, err error) {
 	}
 	for _, e := range batch {
 		if b, err = appendEnvelope(b, e); err != nil {
-			return nil, 0, errs.New(errs.Internal, "cannot encode message for group %d: %w", e.group, err)
+			return nil, 0, errs.New(errs.Internal, "internal error: cannot encode a message for Raft group %d: %w", e.group, err)
 		}
 	}
 	*frame = b

@@ -90,12 +90,12 @@ func (l *link) address() (addr string, ok bool) {
 func (l *link) conn(class Class) (*grpc.ClientConn, error) {
 	addr, ok := l.address()
 	if !ok {
-		return nil, errs.New(errs.Unavailable, "cannot connect to the node with incarnation %s (its data directory ID): %w", hex(l.to), errUnknownPeer)
+		return nil, errs.New(errs.Unavailable, "cannot connect to the node with data directory ID %s: %w", hex(l.to), errUnknownPeer)
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.ctx.Err() != nil {
-		return nil, errs.New(errs.Unavailable, "cannot connect to the node with incarnation %s (its data directory ID): %w", hex(l.to), errClosed)
+		return nil, errs.New(errs.Unavailable, "cannot connect to the node with data directory ID %s: %w", hex(l.to), errClosed)
 	}
 	if c, ok := l.conns[class]; ok {
 		return c.ClientConn, nil

@@ -45,7 +45,7 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 			q.Where = text.String()
 		}
 		if q.Where == "" {
-			return nil, errs.New(errs.Unsupported, "this filter cannot be forwarded to another node").With("field", "where")
+			return nil, errs.New(errs.Unsupported, "internal error: cannot forward the read to another node: its where filter has no source text").With("field", "where")
 		}
 	}
 	return q, nil

@@ -65,7 +65,7 @@ type peerState struct {
 // New returns a Transport with no connections. It returns an Invalid error if a required option is missing.
 func New(o Options) (*Transport, error) {
 	if o.Self.Incarnation == 0 || o.Resolver == nil || o.Handler == nil || o.Limits == nil {
-		return nil, errs.New(errs.Invalid, "transport requires an incarnation, a resolver, a handler and limits")
+		return nil, errs.New(errs.Invalid, "internal error: cannot create the peer transport: the options Self.Incarnation, Resolver, Handler and Limits are required")
 	}
 	if o.Listener == nil {
 		o.Listener = &Listener{}
@@ -180,7 +180,7 @@ func (t *Transport) requireLink(to uint64) (*link, error) {
 	if l := t.link(to); l != nil {
 		return l, nil
 	}
-	return nil, errs.New(errs.Unavailable, "cannot connect to the node with incarnation %s (its data directory ID): %w", hex(to), errUnknownPeer)
+	return nil, errs.New(errs.Unavailable, "cannot connect to the node with data directory ID %s: %w", hex(to), errUnknownPeer)
 }
 
 // Send sends Raft messages to their addressees and never blocks. Like a network, it drops messages if a queue is full

@@ -53,7 +53,7 @@ func newProviderClient(spec *resource.Issuer) (*providerClient, error) {
 	}
 	var err error
 	if w.origin, err = url.Parse(at); err != nil {
-		return nil, errs.New(errs.Invalid, "invalid URL for the issuer's keys")
+		return nil, errs.New(errs.Invalid, "invalid URL for the issuer's keys; check keys.url and issuer in the issuer resource")
 	}
 	trust := &tls.Config{MinVersion: tls.VersionTLS12}
 	if spec.Keys.CA != "" {
@@ -143,7 +143,7 @@ func (w *providerClient) discover(ctx context.Context, name string) (string, err
 func (w *providerClient) get(ctx context.Context, at string) ([]byte, error) {
 	q, err := http.NewRequestWithContext(ctx, http.MethodGet, at, nil)
 	if err != nil {
-		return nil, errs.New(errs.Unavailable, "invalid URL %s", at)
+		return nil, errs.New(errs.Unavailable, "cannot fetch the issuer's keys: invalid URL %s", at)
 	}
 	q.Header.Set("Accept", "application/json")
 	if w.token != "" && q.URL.Scheme == w.origin.Scheme && q.URL.Host == w.origin.Host {

@@ -137,7 +137,7 @@ func (e *edit) applyNested(value []byte, s *filter.Scope) ([]byte, error) {
 	case object == nil:
 		return value, nil
 	case value[0] != 'n':
-		return nil, errs.New(errs.Invalid, "cannot set fields on %.80s: it is not an object", e.name)
+		return nil, errs.New(errs.Invalid, "the migration cannot set fields on %.80s: it is not an object", e.name)
 	}
 	return object, nil
 }

@@ -82,7 +82,7 @@ func (m *migration) apply(s *filter.Scope) (doc []byte, err error) {
 		return s.Payload().AppendJSON(nil), nil
 	default:
 		if r = s.Payload(); !r.IsObject() {
-			return nil, errs.New(errs.Invalid, "cannot set or drop fields: the data is not a JSON object")
+			return nil, errs.New(errs.Invalid, "the migration cannot set or drop fields: the data is not a JSON object")
 		}
 		doc, err = m.edits.apply([]byte(r.Text), s)
 	}

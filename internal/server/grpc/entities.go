@@ -58,7 +58,7 @@ func (e entitiesServer) State(ctx context.Context, q *gestav1.StateRequest) (*ge
 	switch m := q.GetMoment().(type) {
 	case *gestav1.StateRequest_Revision:
 		if query.Revision = m.Revision; query.Revision == 0 {
-			return nil, errs.New(errs.Invalid, "revision must be at least 1").With("field", "revision")
+			return nil, errs.New(errs.Invalid, "cannot get the entity's state: revision must be at least 1").With("field", "revision")
 		}
 	case *gestav1.StateRequest_At:
 		var err error

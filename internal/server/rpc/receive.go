@@ -86,7 +86,7 @@ func (srv *Server) admitClientStream(ctx context.Context) (leave func(), err err
 	leave = func() { c.clientStreams.Add(-1) }
 	if c.clientStreams.Add(1) > srv.opts.MaxClientStreams {
 		leave()
-		return nil, errs.New(errs.Busy, "connection has reached the limit of %d client streams; use another connection", srv.opts.MaxClientStreams)
+		return nil, errs.New(errs.Busy, "connection has reached the limit of %d client streams (concurrent gRPC streaming calls); use another connection", srv.opts.MaxClientStreams)
 	}
 	return leave, nil
 }

@@ -36,7 +36,7 @@ type mapping struct {
 func newMapping(at source.Environment, s *resource.Source) (*mapping, error) {
 	m, err := compile(at, s)
 	if err != nil && s.Events.Split == "" && strings.Contains(err.Error(), "'item'") {
-		err = errs.New(errs.Invalid, "%w; item is defined only when events.split is set", err)
+		err = errs.New(errs.Invalid, "%w; the variable item is defined only when events.split is set", err)
 	}
 	return m, err
 }

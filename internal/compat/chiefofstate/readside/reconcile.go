@@ -170,7 +170,7 @@ func (c *reconciler) minCheckpoint(ctx context.Context, name string) (from strin
 		// the lane has reached neither a pending event nor the end
 		reads := l.GetState() != "paused" && l.GetLag() > 0 && l.GetWaitingSince() == nil
 		if l.GetPosition() == "" || reads {
-			return "", errs.New(errs.Unavailable, "COS_NUM_SHARDS changed, but the checkpoint of read side %s for tag %d is not known yet: %s", name, l.GetLane(), l.GetReason())
+			return "", errs.New(errs.Unavailable, "COS_NUM_SHARDS changed, but the checkpoint of read side %s for tag %d (one of the old entity partitions) is not known yet: %s", name, l.GetLane(), l.GetReason())
 		}
 		if first == nil || l.GetOffset() < first.GetOffset() {
 			first = l

@@ -266,7 +266,7 @@ func (h *hook) post(t *entity.Task, q *request) *entity.Result {
 		h.log.Warn("the webhook response was truncated", "kind", t.Kind, "error", err)
 		return &entity.Result{TaskID: t.ID, Failed: true, Lost: true, Failure: "the webhook response was truncated"}
 	case len(text) > maxResponseBytes:
-		return failedResult(t.ID, errs.New(errs.TooLarge, "the webhook response exceeds %d bytes", int(maxResponseBytes)))
+		return failedResult(t.ID, errs.New(errs.TooLarge, "the webhook response exceeds %d bytes, which is a fixed limit; make the webhook return less data", int(maxResponseBytes)))
 	}
 	r := parseResponse(t, response, text)
 	if r.Failed { // log the body, but do not expose an internal service's output to callers
