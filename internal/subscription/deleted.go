@@ -43,7 +43,7 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 			if err != nil {
 				return nil, existenceUnknown(err)
 			}
-			if exists != e.View.Offset {
+			if offset != e.View.Offset {
 				if err := checkEventTrimmed(ctx, log, e, table); err != nil {
 					return nil, err
 				}
