@@ -7,9 +7,9 @@ import "github.com/gesta-db/gesta/api/eventwire"
 type Reading interface {
 	// Change returns the newest resource version that it reflects.
 	Change() uint64
-	// Summary returns a fingerprint that differs between two Readings if they may read events of the selected topics
+	// Mark returns a fingerprint that differs between two Readings if they may read events of the selected topics
 	// differently. It is 0 if those events are read as stored.
-	Summary(topics func(topic string) bool) uint64
+	Mark(topics func(topic string) bool) uint64
 	// Since reports whether events of the selected topics may be read differently since a resource version.
 	Since(topics func(topic string) bool, change uint64) bool
 	// Names adds to types their other names in a topic, or in any topic if topic is empty.

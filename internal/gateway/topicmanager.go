@@ -130,7 +130,7 @@ func (m *topicManager) awaitAppends(ctx context.Context, t *Topic) error {
 		return errs.New(errs.Unavailable, "cannot delete topic %s: appends are still in flight; retry later: %w", t.Name, err)
 	}
 	m.dropEpoch(before)
-	return m.log.WaitLoaded(ctx, t)
+	return m.log.Settle(ctx, t)
 }
 
 // startEpoch starts a new append epoch and returns the previous one.

@@ -381,7 +381,7 @@ func TestAppliedIndexSurvivesRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if err := errors.Join(s.Summary(), s.Close()); err != nil {
+	if err := errors.Join(s.Mark(), s.Close()); err != nil {
 		t.Fatal(err)
 	}
 	if s = stepped(); s.m.disk.Loadable() == 0 || s.m.applied != s.m.disk.Loadable() {

@@ -80,8 +80,8 @@ func (s *Stepped) Store(n int) error {
 	return err
 }
 
-// Summary writes a durable mark.
-func (s *Stepped) Summary() error { return s.m.disk.Summary(s.m.rep.Status().Commit) }
+// Mark writes a durable mark.
+func (s *Stepped) Mark() error { return s.m.disk.Mark(s.m.rep.Status().Commit) }
 
 // Status returns the replica's current status.
 func (s *Stepped) Status() Status { return s.m.Status() }

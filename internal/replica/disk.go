@@ -261,9 +261,9 @@ func (d *Disk) saveHard(w *Write) error {
 	return nil
 }
 
-// Summary writes a durable mark, which proves to the next open that all earlier batches were synced, and records the
+// Mark writes a durable mark, which proves to the next open that all earlier batches were synced, and records the
 // commit index. The owner calls it when the log is idle.
-func (d *Disk) Summary(commit uint64) error { return d.Log.Summary(min(commit, d.Log.Last())) }
+func (d *Disk) Mark(commit uint64) error { return d.Log.Mark(min(commit, d.Log.Last())) }
 
 // applyConf applies a committed configuration change to Raft and saves the result in the hard state.
 func (r *Replica) applyConf(e *pb.Entry) {

@@ -90,7 +90,7 @@ func (p *Pump) Run() {
 			}
 			idle.Reset(idleMarkDelay)
 		case <-idle.C:
-			err := p.disk.Summary(p.commit)
+			err := p.disk.Mark(p.commit)
 			if err != nil && !p.disk.isRetryable(err) {
 				p.wrote(nil, err)
 				return

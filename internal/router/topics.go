@@ -118,8 +118,8 @@ func (r *Router) Counts(ctx context.Context, t *Topic, from, to time.Time, bucke
 	return sums, err
 }
 
-// WaitLoaded waits until everything that was proposed to a topic's shards before the call is applied.
-func (r *Router) WaitLoaded(ctx context.Context, t *Topic) error {
+// Settle waits until everything that was proposed to a topic's shards before the call is applied.
+func (r *Router) Settle(ctx context.Context, t *Topic) error {
 	return r.eachShard(t, func(s *Shard) error {
 		_, _, err := s.Head(ctx, []byte(t.Name), nil)
 		return err

@@ -248,9 +248,9 @@ func (l *Log) adopt(t *tail) {
 	l.state.Store(&next)
 }
 
-// Summary writes a durable mark, which proves that all earlier batches were written completely. It does nothing if the log
+// Mark writes a durable mark, which proves that all earlier batches were written completely. It does nothing if the log
 // already ends with a mark that has this commit index.
-func (l *Log) Summary(commit uint64) error {
+func (l *Log) Mark(commit uint64) error {
 	l.writing.Lock()
 	defer l.writing.Unlock()
 	if err := l.usable(); err != nil {

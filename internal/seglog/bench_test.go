@@ -129,7 +129,7 @@ func BenchmarkMark(b *testing.B) {
 	commit := uint64(0)
 	for b.Loop() {
 		commit++
-		if err := l.Summary(commit); err != nil {
+		if err := l.Mark(commit); err != nil {
 			b.Fatal(err)
 		}
 	}

@@ -74,7 +74,7 @@ func writeAtRandom(t *testing.T, l *Log, n int) {
 				err = l.Truncate(last - rng.Uint64N(20))
 			}
 		case 1:
-			err = l.Summary(0)
+			err = l.Mark(0)
 		case 2:
 			if last > 300 {
 				err = l.Trim(last - 300)

@@ -180,7 +180,7 @@ func TestGrownFileCutAtEveryLength(t *testing.T) {
 	for len(l.Segments()) < 2 || l.tail.used < 3*minSegmentBytes/4 {
 		mustAppend(t, l, 1, 1)
 		for range 8 { // marks grow the file beyond its preallocated size
-			if err := l.Summary(l.tail.commit + 1); err != nil {
+			if err := l.Mark(l.tail.commit + 1); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -327,7 +327,7 @@ func TestCorruptionBeforeAMarkIsAnError(t *testing.T) {
 	mustAppend(t, l, 3, 1)
 	path, end := l.tail.file.path, l.tail.end
 	mustAppend(t, l, 2, 1)
-	if err := l.Summary(0); err != nil {
+	if err := l.Mark(0); err != nil {
 		t.Fatal(err)
 	}
 	for _, at := range []int64{end + 5, end + batchHeader + 5} {
@@ -383,7 +383,7 @@ func TestMissingMarkIsCorrupt(t *testing.T) {
 		mustAppend(t, l, 1, 1)
 	}
 	f, end := l.tail.file.f, l.tail.end
-	if err := l.Summary(0); err != nil {
+	if err := l.Mark(0); err != nil {
 		t.Fatal(err)
 	}
 	mustAppend(t, l, 1, 1)

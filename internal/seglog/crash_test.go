@@ -37,7 +37,7 @@ func script() []step {
 	}
 	mark := func() {
 		at := commit
-		do("mark", func(l *Log) error { return l.Summary(at) })
+		do("mark", func(l *Log) error { return l.Mark(at) })
 	}
 	truncate := func(from uint64) {
 		have = have[:from-1]
@@ -246,7 +246,7 @@ func failsWell(t *testing.T, l *Log, o Options, x *expectation, at step, failed 
 	}
 	if poison := l.usable(); poison != nil && at.name != "close" {
 		for _, call := range []func() error{
-			func() error { return l.Append(entriesFor(l.Last(), 1, 60), 0) }, func() error { return l.Summary(0) },
+			func() error { return l.Append(entriesFor(l.Last(), 1, 60), 0) }, func() error { return l.Mark(0) },
 			func() error { return l.Truncate(1) }, func() error { return l.Trim(60) }, l.Prepare,
 			func() error { return l.Seal(1) },
 		} {

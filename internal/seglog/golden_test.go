@@ -29,7 +29,7 @@ func goldenLog(t *testing.T) (*crashfs.FS, *Log, []Entry) {
 	if err := l.Seal(1); err != nil {
 		t.Fatal(err)
 	}
-	if err := l.Summary(l.Last()); err != nil {
+	if err := l.Mark(l.Last()); err != nil {
 		t.Fatal(err)
 	}
 	end := l.tail.end

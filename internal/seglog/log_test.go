@@ -208,7 +208,7 @@ func TestSegmentsAreAFunctionOfTheEntries(t *testing.T) {
 				t.Fatal(err)
 			}
 			if step%2 == 0 {
-				_ = l.Summary(uint64(len(all) - len(rest)))
+				_ = l.Mark(uint64(len(all) - len(rest)))
 			}
 		}
 		for _, s := range l.Segments() {
@@ -234,25 +234,25 @@ func TestSegmentsAreAFunctionOfTheEntries(t *testing.T) {
 func TestRedundantMarksAreSkipped(t *testing.T) {
 	fs := crashfs.New(1)
 	l, _ := mustOpen(t, testOptions(fs))
-	if err := l.Summary(0); err != nil {
+	if err := l.Mark(0); err != nil {
 		t.Fatal(err)
 	}
 	mustAppend(t, l, 3, 1)
 	for range 3 {
-		if err := l.Summary(2); err != nil {
+		if err := l.Mark(2); err != nil {
 			t.Fatal(err)
 		}
 	}
 	before := fs.Counts()
 	for range 3 {
-		if err := l.Summary(2); err != nil {
+		if err := l.Mark(2); err != nil {
 			t.Fatal(err)
 		}
 	}
 	if fs.Counts() != before {
 		t.Fatal("a mark after a mark did something")
 	}
-	if err := l.Summary(3); err != nil {
+	if err := l.Mark(3); err != nil {
 		t.Fatal(err)
 	}
 	if after := fs.Counts(); after.Writes != before.Writes+1 || after.Syncs != before.Syncs+1 || after.WrittenBytes > before.WrittenBytes+batchHeader+pageBytes {
@@ -290,7 +290,7 @@ func errOf[T any](_ T, err error) error { return err }
 func TestTruncateRejectsCommittedEntries(t *testing.T) {
 	l, _ := mustOpen(t, testOptions(crashfs.New(1)))
 	mustAppend(t, l, 200, 1)
-	if err := l.Summary(150); err != nil {
+	if err := l.Mark(150); err != nil {
 		t.Fatal(err)
 	}
 	wantCode(t, l.Truncate(150), errs.Internal)

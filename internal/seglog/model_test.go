@@ -69,7 +69,7 @@ func (m *model) append(t *rapid.T) {
 
 func (m *model) mark(t *rapid.T) {
 	m.commit = rapid.Uint64Range(m.commit, m.last()).Draw(t, "commit")
-	m.ok(t, m.l.Summary(m.commit))
+	m.ok(t, m.l.Mark(m.commit))
 }
 
 func (m *model) truncate(t *rapid.T) {

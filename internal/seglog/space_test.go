@@ -84,7 +84,7 @@ func TestSyncThatFailsWithNoSpacePoisons(t *testing.T) {
 	faulty.Fail(faultfs.Rule{Op: faultfs.SyncData, Times: 1, Err: syscall.ENOSPC})
 	err := l.Append(entriesFor(2, 1, 1), 0)
 	wantCode(t, err, errs.NoSpace)
-	if poisoned == nil || l.Summary(0) != poisoned || l.Append(entriesFor(2, 1, 1), 0) != poisoned {
+	if poisoned == nil || l.Mark(0) != poisoned || l.Append(entriesFor(2, 1, 1), 0) != poisoned {
 		t.Fatal("a failed sync does not poison:", poisoned)
 	}
 	if l.Last() != 2 {

@@ -183,7 +183,7 @@ func TestAnIdleGroupStoresNothing(t *testing.T) {
 	g.until("all replicas are in sync", g.inSync)
 	leader := g.mustLead()
 	for _, m := range g.members {
-		if err := m.s.Summary(); err != nil {
+		if err := m.s.Mark(); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -195,7 +195,7 @@ func TestAnIdleGroupStoresNothing(t *testing.T) {
 	for range 200 {
 		g.round(true)
 		for _, m := range g.members {
-			if err := m.s.Summary(); err != nil { // as the pump does when it is idle
+			if err := m.s.Mark(); err != nil { // as the pump does when it is idle
 				t.Fatal(err)
 			}
 		}

@@ -25,7 +25,7 @@ type gate struct {
 // holdSyncs blocks all later syncs. It first lets background work finish, so that a blocked sync belongs to an append.
 func (r *rig) holdSyncs() *gate {
 	r.t.Helper()
-	if err := errors.Join(r.s.disk.Log.Prepare(), r.s.disk.Summary(r.s.disk.Log.Last())); err != nil {
+	if err := errors.Join(r.s.disk.Log.Prepare(), r.s.disk.Mark(r.s.disk.Log.Last())); err != nil {
 		r.t.Fatal(err)
 	}
 	g := &gate{held: make(chan struct{}, 100), opened: make(chan struct{})}

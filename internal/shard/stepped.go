@@ -106,9 +106,9 @@ func (s *Stepped) Wrote(ws []*replica.Write) {
 	}
 }
 
-// Summary appends a sync mark to the log, which proves after a crash that all earlier writes were complete. A running
+// Mark appends a sync mark to the log, which proves after a crash that all earlier writes were complete. A running
 // Shard does this when it is idle.
-func (s *Stepped) Summary() error { return s.disk.Summary(s.core.rep.Status().Commit) }
+func (s *Stepped) Mark() error { return s.disk.Mark(s.core.rep.Status().Commit) }
 
 // Prepare preallocates the next segment.
 func (s *Stepped) Prepare() error { return s.disk.Log.Prepare() }

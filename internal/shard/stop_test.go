@@ -200,7 +200,7 @@ func TestFailedSyncStops(t *testing.T) {
 		r.o.Listener.Stopped = func(err error) { reported <- err }
 		r.open().mustServe()
 		r.mustAppend(one("a", "1", event.Expect{}, "acked"))
-		if err := errors.Join(r.s.disk.Log.Prepare(), r.s.disk.Summary(r.s.disk.Log.Last())); err != nil {
+		if err := errors.Join(r.s.disk.Log.Prepare(), r.s.disk.Mark(r.s.disk.Log.Last())); err != nil {
 			t.Fatal(err)
 		}
 		hold := make(chan struct{})

@@ -131,7 +131,7 @@ func (c *metaWorld) mark(s *metaNode) error {
 	if s.meta == nil || s.meta.Waiting() > 0 {
 		return nil
 	}
-	return s.meta.Summary()
+	return s.meta.Mark()
 }
 
 // crash stops a node, sometimes in the middle of a write.

@@ -188,7 +188,7 @@ func (w *world) mark(n *node) error {
 	if n.shard == nil || len(n.pending) > 0 {
 		return nil
 	}
-	return n.shard.Summary()
+	return n.shard.Mark()
 }
 
 func (w *world) seal(n *node) error {

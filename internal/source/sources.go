@@ -174,7 +174,7 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 				spread: r.Shard == 0 && backing == nil, spec: spec, backing: backing,
 			}
 			if by != nil && spec.Events != nil {
-				s.reading, s.fingerprint = by, by.Summary(spec.Events.Reads)
+				s.reading, s.fingerprint = by, by.Mark(spec.Events.Reads)
 			}
 			all[sourceKey{r.ID, shard}] = s
 		}

@@ -73,8 +73,8 @@ func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.Pul
 	}
 }
 
-// WaitLoaded applies a consumer's verdicts: acknowledge, retry or park.
-func (s *Server) WaitLoaded(ctx context.Context, q *gestav1.SettleRequest) (*gestav1.SettleResponse, error) {
+// Settle applies a consumer's verdicts: acknowledge, retry or park.
+func (s *Server) Settle(ctx context.Context, q *gestav1.SettleRequest) (*gestav1.SettleResponse, error) {
 	id, _, err := s.consumerGroup(q.GetName())
 	if err != nil {
 		return nil, err

@@ -326,7 +326,7 @@ type fakeReading struct {
 }
 
 func (r *fakeReading) Change() uint64                                         { return r.change() }
-func (r *fakeReading) Summary(func(string) bool) uint64                       { return r.since.Load() }
+func (r *fakeReading) Mark(func(string) bool) uint64                          { return r.since.Load() }
 func (r *fakeReading) Since(_ func(string) bool, change uint64) bool          { return r.since.Load() > change }
 func (r *fakeReading) Names(_ []byte, types [][]byte) [][]byte                { return types }
 func (r *fakeReading) Is(*eventwire.View, [][]byte) bool                      { return true }

@@ -114,7 +114,7 @@ type Failure struct {
 	Code, Table, Column string
 	// Message is the sink's own error message. It may quote user data, so it is shown while the worker runs but is never
 	// stored.
-	Message string
+	Message string `json:"Words"` // peers know it by this name
 	// Lost means that the connection to the sink or consumer was lost and nothing else is known. The first such failure
 	// is retried immediately. With FaultTransient, all of them are.
 	Lost bool

@@ -127,7 +127,7 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 			all = slices.DeleteFunc(m.subscriptions(declared), func(s subscription) bool { return !which(&s) })
 			for i := range all {
 				if s := &all[i]; reading != nil {
-					s.reading, s.schemaMark = reading, reading.Summary(s.spec.Reads)
+					s.reading, s.schemaMark = reading, reading.Mark(s.spec.Reads)
 				}
 			}
 			known, version = changed, change

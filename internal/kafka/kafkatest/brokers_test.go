@@ -55,7 +55,7 @@ func expire(t *testing.T, r *realBroker, name string, old bool) {
 	_, other = r.produce(there, p, 0, "")
 	same(t, "produce", err, other)
 	b.Expire(name)
-	b.WaitLoaded()
+	b.Settle()
 	r.settle(name)
 	_, err = b.Produce(here, p, 1, []Record{{}})
 	_, other = r.produce(there, p, 1, "")
@@ -81,7 +81,7 @@ func compare(t *testing.T, r *realBroker, name string, random *rand.Rand) {
 		id := fmt.Sprint(name, "-", random.IntN(2))
 		here, err := b.Acquire(id)
 		for errors.Is(err, kerr.ConcurrentTransactions) {
-			b.WaitLoaded()
+			b.Settle()
 			here, err = b.Acquire(id)
 		}
 		there, other := r.take(id, time.Minute)
@@ -131,7 +131,7 @@ func compare(t *testing.T, r *realBroker, name string, random *rand.Rand) {
 				clear(h.next)
 			}
 		}
-		b.WaitLoaded()
+		b.Settle()
 	}
 	for i := range 2 { // aborts open transactions
 		holders = holders[:0]

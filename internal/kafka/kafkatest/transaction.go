@@ -170,16 +170,16 @@ type Mark struct {
 	In kafka.Partition
 }
 
-// Summary writes a marker.
-func (b *Brokers) Summary(m Mark) {
+// Mark writes a marker.
+func (b *Brokers) Mark(m Mark) {
 	t := b.ids[m.ID]
 	b.partitions[m.In].end(t.producer, t.epoch, t.commit, b.now())
 	b.done(m)
 }
 
-// WaitLoaded writes all pending markers.
-func (b *Brokers) WaitLoaded() {
+// Settle writes all pending markers.
+func (b *Brokers) Settle() {
 	for _, m := range b.Marks() {
-		b.Summary(m)
+		b.Mark(m)
 	}
 }

@@ -225,7 +225,7 @@ func (w *World) Finish() {
 	for w.foreign != nil {
 		w.foreignStep()
 	}
-	w.WaitLoaded()
+	w.Settle()
 }
 
 // mark writes a random pending marker, and reports whether there was one.
@@ -236,7 +236,7 @@ func (w *World) mark() bool {
 	}
 	m := missing[w.Random.IntN(len(missing))]
 	w.logf("the transaction of %s is marked in %v", m.ID, m.In)
-	w.Summary(m)
+	w.Mark(m)
 	return true
 }
 

@@ -95,9 +95,9 @@ func Named(ctx context.Context, log Events, topic, typ string) (place string, er
 // Change returns the resource version that the reading is based on.
 func (r Reading) Change() uint64 { return r.snapshot.change }
 
-// Summary returns a fingerprint of the schemas that transform the events of the selected topics on read. It is 0 if the
+// Mark returns a fingerprint of the schemas that transform the events of the selected topics on read. It is 0 if the
 // events are read as stored.
-func (r Reading) Summary(topics func(topic string) bool) (mark uint64) {
+func (r Reading) Mark(topics func(topic string) bool) (mark uint64) {
 	for c := range r.snapshot.transforming(topics) {
 		h := fnv.New64a()
 		_, _ = h.Write(strconv.AppendUint([]byte(c.id+" "), c.change, 10))

@@ -44,7 +44,7 @@ func TestTypeAliases(t *testing.T) {
 		}
 	}
 	only := func(name string) func(string) bool { return func(topic string) bool { return topic == name } }
-	if now.Summary(only("plain")) != 0 || now.Summary(only("orders")) == 0 {
+	if now.Mark(only("plain")) != 0 || now.Mark(only("orders")) == 0 {
 		t.Error("only events of topic orders should be transformed on read")
 	}
 	k.declare(t, "kind: schema\nname: other\ntopic: plain\ntype: Other\naliases: [Another]\nversions: {0: {json: {}}}\n")
@@ -52,7 +52,7 @@ func TestTypeAliases(t *testing.T) {
 	if now := now.Change(); next.Since(only("orders"), now) || !next.Since(only("plain"), now) || next.Since(only("plain"), now+1) {
 		t.Error("since that change, only topic plain should be read differently")
 	}
-	if next.Summary(only("orders")) != now.Summary(only("orders")) || next.Summary(only("plain")) == 0 || next.Change() != now.Change()+1 {
+	if next.Mark(only("orders")) != now.Mark(only("orders")) || next.Mark(only("plain")) == 0 || next.Change() != now.Change()+1 {
 		t.Error("a schema of one topic must not affect how another is read")
 	}
 }
