@@ -14,8 +14,9 @@ const maxLines = 1000
 
 // sleepers lists the test files that may sleep, with the reason. Other tests wait for a condition or use a fake clock.
 var sleepers = map[string]string{
-	"internal/router/workers_test.go": "runs in virtual time",
-	"internal/router/submit_test.go":  "runs in virtual time",
+	"internal/router/workers_test.go":     "runs in virtual time",
+	"internal/router/submit_test.go":      "runs in virtual time",
+	"internal/cluster/leadership_test.go": "runs in virtual time",
 }
 
 func TestNoFileIsTooLong(t *testing.T) {
