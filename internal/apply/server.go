@@ -2,6 +2,7 @@ package apply
 
 import (
 	"context"
+	"fmt"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
 
@@ -181,6 +182,10 @@ func (s *Server) DeleteResource(ctx context.Context, q *gestav1.DeleteResourceRe
 		return nil, err
 	}
 	if q.GetKind() == resource.KindTopic { // deleting the topic also deletes its resource
+		if _, version, _ := s.store.Declared(r.Kind); q.Expect != nil && q.GetExpect() != version {
+			return nil, errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry",
+				version, q.GetExpect()).With("actual", fmt.Sprint(version))
+		}
 		return &gestav1.DeleteResourceResponse{}, s.log.DeleteTopic(ctx, admin.CallerOf(ctx), q.GetName())
 	}
 	if err := s.checkAdminLockout(ctx, q); err != nil {
