@@ -54,7 +54,7 @@ type accessStatusCmd struct {
 type accessEnableCmd struct {
 	remote    `embed:""`
 	sinceFlag `embed:""`
-	Force     bool `name:"force" help:"Enable enforcement even if current clients would be denied or another safety check fails."`
+	Force     bool `name:"force" help:"Enable enforcement even if current clients would be denied or another safety check fails. A cluster still needs mutual TLS between its nodes."`
 }
 
 // Help returns the detailed help for gesta access enable.

@@ -254,7 +254,7 @@ func fetchOne(ctx context.Context, o ScrubOptions, p Piece, sealed uint64, same 
 // errRemovedOnPeers means that no replica can provide the segment on its own, because they have trimmed it, or
 // compacted it for a removal record that is not sealed locally. An open replica catches up and can then be repaired.
 // For a closed one, see Repair.
-var errRemovedOnPeers = errs.New(errs.Unavailable, "other replicas have deleted all or part of the segment; it will be repaired once this node has sealed the segment that records that deletion")
+var errRemovedOnPeers = errs.New(errs.Unavailable, "cannot repair this segment yet, because the other replicas have already deleted some or all of its events; the repair continues after this node has sealed the later segment that records the deletion")
 
 // removedOnPeer reports whether a replica with the given segments has trimmed a segment, or compacted it beyond the
 // generation that this replica may accept.
