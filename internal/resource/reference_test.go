@@ -29,14 +29,15 @@ Every resource has these fields:
 | ~was~ | string | – | %s |
 
 In the tables below, ~NAME~ in a path stands for a key that you choose, and a nested field is required only if its
-parent is present. These types have a special syntax:
+parent is present. Some strings can contain expressions in braces, as in ~shop.{data.region}~; each expression is
+replaced by its value for the event. These types have a special syntax:
 
 | Type | Syntax |
 |---|---|
 | duration | A number with a unit (~ms~, ~s~, ~m~, ~h~ or ~d~), such as ~30s~, ~1h30m~ or ~7d~. |
 | size | An integer with a unit (~KiB~, ~MiB~, ~GiB~ or ~TiB~), such as ~512MiB~. |
 | expression | A [CEL expression](../guides/managing-resources.md#expressions), such as ~data.total > 100~. |
-| secret | ~{secret: NAME}~, a reference to a [secret](../guides/managing-resources.md#secrets). %s |
+| secret | ~{secret: NAME}~, a reference to a [secret](../guides/managing-resources.md#secrets). Each node reads the value from the file ~NAME~ in its secrets directory, or from an environment variable: ~GESTA_SECRET_ORDERS_DB~ for the name ~orders-db~. |
 `
 
 // referenceExamples holds a minimal example of each kind, without the kind line. TestPagesDeclare validates them.
@@ -94,7 +95,7 @@ func referencePage(t *testing.T) string {
 		links = append(links, fmt.Sprintf("[`%s`](#%[1]s)", name))
 	}
 	fmt.Fprintf(&page, strings.ReplaceAll(referenceIntro, "~", "`"),
-		strings.Join(links, ", "), nameDescription, wasDescription, markdown(comments()["secret.Secret"]))
+		strings.Join(links, ", "), nameDescription, wasDescription)
 	for i := range kinds {
 		k := &kinds[i]
 		about, example := comments()[k.body.Name()], referenceExamples[k.name]

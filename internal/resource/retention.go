@@ -23,11 +23,11 @@ type Keep struct {
 	// State enables compaction by snapshot: each entity's events before a snapshot of this TYPE/VERSION, such as
 	// order/3, are deleted.
 	State string `json:"state,omitempty"`
-	// States is the number of newer snapshots that must exist before the events that precede a snapshot are deleted.
-	// Default: 1.
+	// States is a safety margin for compaction by snapshot. The events before a snapshot are deleted only once the
+	// entity has this many later snapshots. Default: 1.
 	States int `json:"states,omitempty" min:"1"`
-	// After is the minimum age of an event or snapshot before compaction deletes the events that it supersedes.
-	// Default: 7d.
+	// After is the compaction delay. An event is deleted only once the newer event or snapshot that supersedes it is
+	// this old. Default: 7d.
 	After *Duration `json:"after,omitempty"`
 }
 

@@ -47,8 +47,8 @@ type Subscription struct {
 	StartPaused bool `json:"start_paused,omitempty"`
 	// Disabled stops all delivery, even if the subscription is resumed. The checkpoint is kept.
 	Disabled bool `json:"disabled,omitempty"`
-	// Hold is the retention hold: the maximum time for which retention delays the deletion of events that this
-	// subscription has not received.
+	// Hold is the retention hold: the maximum time for which expired events are kept because this subscription has not
+	// received them yet.
 	Hold Duration `json:"hold,omitempty" default:"7d"`
 
 	// To is the destination. Set exactly one of its fields. Default: a consumer group.
