@@ -18,7 +18,10 @@ type benchKeepCmd struct {
 
 // Help returns the detailed help for gesta bench keep.
 func (benchKeepCmd) Help() string {
-	return `With --dir, the server runs in this process, in a temporary directory that is removed afterward. The command then measures
+	return `By default, the command measures retention on the server at --addr. It sets a size limit (--mib) on the topic bench-keep,
+appends events to it, and reports the append rate and the peak size of the log.
+
+With --dir, it measures compaction and erasure instead, on an embedded server whose temporary directory is removed afterward. It reports
 segment rewrite throughput compared with a file copy, the effect of rewrites on concurrent appends, the number of segments rewritten
 to erase a stream that is stored in one segment, and the log size after compacting ("keep: newest") many updates to 10,000 keys.`
 }
