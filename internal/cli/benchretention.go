@@ -21,9 +21,10 @@ func (benchKeepCmd) Help() string {
 	return `By default, the command measures retention on the server at --addr. It sets a size limit (--mib) on the topic bench-keep,
 appends events to it, and reports the append rate and the peak size of the log.
 
-With --dir, it measures compaction and erasure instead, on an embedded server whose temporary directory is removed afterward. It reports
-segment rewrite throughput compared with a file copy, the effect of rewrites on concurrent appends, the number of segments rewritten
-to erase a stream that is stored in one segment, and the log size after compacting ("keep: newest") many updates to 10,000 keys.`
+With --dir, it measures compaction and erasure instead, on an embedded server whose temporary directory is removed afterward. Both
+work by rewriting log segments. The command reports how fast segments are rewritten compared with a plain file copy, and how much this
+slows concurrent appends. It also erases a stream that is stored in a single segment, and reports how many segments were rewritten.
+Finally, it updates 10,000 keys many times, compacts them ("keep: newest"), and reports the size of the log.`
 }
 
 func (c *benchKeepCmd) Run(a *app) error {

@@ -319,7 +319,7 @@ func (d *demoRun) check() error {
 	for _, f := range found {
 		d.note("mismatch: %s", f)
 	}
-	return errs.New(errs.Internal, "the replayed state of %s (of %d) differs from the files in the Git repository", count(uint64(len(found)), "stream"), len(want))
+	return errs.New(errs.Internal, "demo verification failed: the replayed state differs from the Git repository for %d of %d streams", len(found), len(want))
 }
 
 // printNextSteps suggests commands to try against the running server.
