@@ -10,16 +10,17 @@ import (
 // Access is an access control (RBAC) rule that grants actions to subjects. There are no deny rules: in enforced
 // mode, every request that no rule allows is denied.
 type Access struct {
-	// Subjects lists the subjects that are granted access: token:NAME, cert:NAME, user:ISSUER/NAME, group:ISSUER/NAME,
-	// or anyone, which includes anonymous callers.
+	// Subjects lists the subjects that are granted access. Each is token:NAME, cert:NAME, user:ISSUER/NAME,
+	// group:ISSUER/NAME or `anyone`. The subject `anyone` includes anonymous callers.
 	Subjects []string `json:"subjects"`
-	// Actions lists the granted actions. The actions operate, observe and admin always apply to the whole cluster, and
-	// admin includes all others.
+	// Actions lists the granted actions. `operate`, `observe` and `admin` always apply to the whole cluster. `admin`
+	// includes all other actions.
 	Actions []string `json:"actions" enum:"read,append,execute,serve,consume,operate,observe,admin"`
-	// Topics lists the topics and entity kinds for read, append, execute and serve, and is required with those actions.
-	// Use * as a wildcard.
+	// Topics lists the topics and entity kinds to which the actions `read`, `append`, `execute` and `serve` apply. It
+	// is required if the rule grants any of these actions. Use * as a wildcard.
 	Topics []string `json:"topics,omitempty"`
-	// Subscriptions lists the subscriptions for consume, and is required with that action. Use * as a wildcard.
+	// Subscriptions lists the subscriptions to which the action `consume` applies. It is required if the rule grants
+	// that action. Use * as a wildcard.
 	Subscriptions []string `json:"subscriptions,omitempty"`
 }
 

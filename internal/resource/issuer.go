@@ -18,10 +18,11 @@ type Issuer struct {
 	Audiences []string `json:"audiences"`
 	// Keys configures how the signing keys are fetched. Default: OIDC discovery.
 	Keys *IssuerKeys `json:"keys,omitempty"`
-	// User is a CEL expression over claims that returns the user name. The email claim is available only with
-	// email_verified: true.
+	// User is a CEL expression that computes the user name from the token's claims. It can use claims.email only if the
+	// token also has the claim `email_verified: true`.
 	User Expression `json:"user,omitempty" default:"claims.sub"`
-	// Groups is a CEL expression over claims that returns the user's groups, such as claims.groups. Default: no groups.
+	// Groups is a CEL expression that computes the user's groups from the token's claims, such as claims.groups.
+	// Default: no groups.
 	Groups Expression `json:"groups,omitempty"`
 }
 
@@ -31,8 +32,8 @@ type IssuerKeys struct {
 	URL string `json:"url,omitempty"`
 	// CA is the absolute path, on each node, of the CA certificates for the key server. Default: the system roots.
 	CA string `json:"ca,omitempty"`
-	// TokenFile is the absolute path, on each node, of a JSON Web Token to send to the key server only. It is read
-	// again for every fetch.
+	// TokenFile is the absolute path, on each node, of a file that contains a JSON Web Token. The node uses this token
+	// to authenticate to the key server and sends it nowhere else. The file is read again for every fetch.
 	TokenFile string `json:"token_file,omitempty"`
 }
 

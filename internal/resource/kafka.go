@@ -35,8 +35,8 @@ type KafkaSASL struct {
 	Mechanism string `json:"mechanism" enum:"PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER"`
 	// User is the user name. It is required except with OAUTHBEARER.
 	User string `json:"user,omitempty"`
-	// Password is the password, preferably as a secret. It is read on every login and is required except with
-	// OAUTHBEARER.
+	// Password is the password, preferably given as a secret. It is required except with OAUTHBEARER. Gesta reads it
+	// again on every login.
 	Password Text `json:"password,omitzero"`
 	// Token is the token, required with OAUTHBEARER. It is read on every login, so a secret file can be rotated.
 	Token Text `json:"token,omitzero"`
@@ -49,8 +49,8 @@ type Kafka struct {
 	Topic string `json:"topic" template:"true"`
 	// Key is an expression that computes the record key. Default: the stream's key.
 	Key Expression `json:"key,omitempty"`
-	// Data is an expression that computes the record value. A null result deletes the key in a compacted topic.
-	// Default: the event's payload.
+	// Data is an expression that computes the record value. A null result produces a Kafka tombstone, which deletes the
+	// key if the Kafka topic is compacted. Default: the event's payload.
 	Data Expression `json:"data,omitempty"`
 	// Timestamp is an expression that computes the record timestamp, which Kafka uses for retention. Default: the time
 	// of sending.
@@ -104,8 +104,8 @@ type KafkaSource struct {
 	KafkaCluster
 	// Topic is the Kafka topic to read.
 	Topic string `json:"topic"`
-	// OnGap is the action if unread records were lost: stop the source, or append an event that describes the gap and
-	// continue.
+	// OnGap is the action to take if Kafka no longer has records that the source has not read. `stop` stops the source.
+	// `continue` appends an event that describes the gap and then continues reading.
 	OnGap string `json:"on_gap,omitempty" enum:"stop,continue" default:"stop"`
 }
 
@@ -119,8 +119,9 @@ type KafkaTopic struct {
 	// Partitioner is the algorithm that the topic's other producers use to map keys to partitions. Default: detected
 	// from existing records.
 	Partitioner string `json:"partitioner,omitempty" enum:"java,librdkafka,sarama"`
-	// TransactionalID is the Kafka transactional ID. Gesta clusters that share one cannot write at the same time: the
-	// cluster that receives an append fences the other and catches up before it writes. Default: unique per cluster.
+	// TransactionalID is the Kafka transactional ID. Set the same ID in two Gesta clusters so that only one of them
+	// writes at a time. When the standby cluster receives an append, it fences the other cluster. It then reads
+	// everything that the other cluster wrote before it writes the append. Default: unique per cluster.
 	TransactionalID string `json:"transactional_id,omitempty"`
 }
 

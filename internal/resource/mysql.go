@@ -17,23 +17,25 @@ func (m *MySQL) check(s *Subscription, report reportFunc) {
 
 // MySQLSource configures change data capture from MySQL or MariaDB.
 type MySQLSource struct {
-	// URL is the connection URL of the server itself, not of a proxy: mysql://user:password@host:3306/name. Use a
-	// secret if it contains a password.
+	// URL is the connection URL: mysql://user:password@host:3306/name. It must point directly to the server, not to a
+	// proxy. Use a secret if it contains a password.
 	URL Text `json:"url"`
-	// Tables lists the tables to capture, as database.table, or as table for the URL's database. Either tables or
-	// outbox is required.
+	// Tables lists the tables to capture, as database.table. A name without a database refers to the database in the
+	// URL. Either tables or outbox is required.
 	Tables []string `json:"tables,omitempty"`
-	// ExcludeColumns lists columns to omit, as database.table.column. Write the table as it appears in tables. A new
-	// entry must name an existing column.
+	// ExcludeColumns lists the columns to omit from events. Each entry is the table's name as written in `tables`, a
+	// dot and the column's name. When you add an entry, `gesta apply` checks that the column exists.
 	ExcludeColumns []string `json:"exclude_columns,omitempty"`
 	// Outbox is the outbox table. Each inserted row becomes an event.
 	Outbox string `json:"outbox,omitempty"`
-	// OrderBy is the column that orders the outbox's rows. If it is set, existing rows are read first.
+	// OrderBy is the column that defines the order of the outbox's rows, such as a sequence number. If it is set, the
+	// source first reads the rows that already exist. Otherwise, it captures only rows that are inserted later.
 	OrderBy string `json:"order_by,omitempty"`
-	// CascadesEvery is the resync interval for tables changed by cascading foreign keys, which the binlog omits before
-	// MySQL 9.6. Default: none; tables with cascading foreign keys are rejected.
+	// CascadesEvery is the interval between resyncs of tables that a cascading foreign key can change. Before MySQL
+	// 9.6, the binlog omits cascaded changes, so only a resync captures them. On those versions, the source rejects
+	// such tables unless this field is set.
 	CascadesEvery Duration `json:"cascades_every,omitempty"`
-	// OnGap is the action if upstream changes were lost: stop the source, or resync the tables. An outbox cannot be
-	// resynced.
+	// OnGap is the action to take if the database no longer has changes that the source has not read. `stop` stops the
+	// source. `resync` takes a new snapshot of the tables, which is not possible for an outbox.
 	OnGap string `json:"on_gap,omitempty" enum:"stop,resync" default:"stop"`
 }

@@ -12,22 +12,24 @@ type Keep struct {
 	// Age is how long events are retained, measured from their recorded time, such as 30d. The minimum is 1m. Default:
 	// no limit.
 	Age Duration `json:"age,omitempty"`
-	// Bytes is the size limit, such as 10GiB, divided among the partitions. Older events are deleted once the topic
-	// exceeds it, and at least this much is retained. The minimum is 1MiB. Default: no limit.
+	// Bytes is the topic's size limit, such as 10GiB. The minimum is 1MiB. The limit is divided among the partitions.
+	// When it is exceeded, the oldest events are deleted, but at least this much data is retained. Default: no limit.
 	Bytes Size `json:"bytes,omitempty"`
-	// Events is the limit on the number of events, divided among the partitions. Older events are deleted once the
-	// topic exceeds it, and at least this many are retained. Default: no limit.
+	// Events is the limit on the number of events in the topic. The limit is divided among the partitions. When it is
+	// exceeded, the oldest events are deleted, but at least this many are retained. Default: no limit.
 	Events int `json:"events,omitempty" min:"1"`
 	// Newest enables compaction by key: only the newest event of each key is retained.
 	Newest bool `json:"newest,omitempty"`
-	// State enables compaction by snapshot: each entity's events before a snapshot of this TYPE/VERSION, such as
-	// order/3, are deleted.
+	// State enables compaction by snapshot. The value is a state type and version, such as order/3. When an entity has
+	// a snapshot of that type and version, the events before the snapshot can be deleted. The fields `states` and
+	// `after` delay the deletion.
 	State string `json:"state,omitempty"`
-	// States is a safety margin for compaction by snapshot. The events before a snapshot are deleted only once the
-	// entity has this many later snapshots. Default: 1.
+	// States is a safety margin for compaction by snapshot: the number of newer snapshots that an entity must have
+	// before the events that precede a snapshot are deleted. With 1, the events before the second-newest snapshot can
+	// be deleted. Default: 1.
 	States int `json:"states,omitempty" min:"1"`
-	// After is the compaction delay. An event is deleted only once the newer event or snapshot that supersedes it is
-	// this old. Default: 7d.
+	// After is the compaction delay. When a newer event or snapshot supersedes an event, the superseded event is kept
+	// for this long before it is deleted. Default: 7d.
 	After *Duration `json:"after,omitempty"`
 }
 

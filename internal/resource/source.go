@@ -3,12 +3,13 @@ package resource
 // Source ingests database changes (change data capture, CDC) or Kafka records as events, or derives a topic from
 // other topics. Set exactly one of postgres, mysql, kafka and events.
 type Source struct {
-	// Topic is the destination topic. A database source can use the placeholders {schema} and {table}, or
-	// {aggregatetype} for an outbox.
+	// Topic is the destination topic. For a source that captures tables, the name can contain the placeholders {schema}
+	// and {table}. For an outbox, it can contain {aggregatetype}, which stands for the value of that column.
 	Topic string `json:"topic"`
-	// From is the starting point: start includes existing data, and end ingests only new changes. A derived topic
-	// accepts the same values as a subscription. A Kafka source also accepts time:2026-12-24, -2h, or an offset per
-	// partition, such as 0:1200,1:990. Default: start, or end for an outbox without order_by.
+	// From is the starting point. `start` includes existing data, and `end` ingests only new changes. A Kafka source
+	// also accepts a time (time:2026-12-24), a relative time (-2h) or a list of partition:offset pairs (0:1200,1:990).
+	// A derived topic accepts the same values as a subscription's `from` field. Default: start, or end for an outbox
+	// without order_by.
 	From string `json:"from,omitempty"`
 
 	// Postgres captures PostgreSQL tables or a transactional outbox.
@@ -23,24 +24,26 @@ type Source struct {
 
 // PostgresSource configures change data capture from PostgreSQL.
 type PostgresSource struct {
-	// URL is the connection URL of the database itself, not of a pooler: postgres://user:password@host:5432/name. Use a
-	// secret if it contains a password.
+	// URL is the connection URL: postgres://user:password@host:5432/name. It must point directly to the database, not
+	// to a connection pooler. Use a secret if it contains a password.
 	URL Text `json:"url"`
 	// Tables lists the tables to capture, as schema.table. Either tables or outbox is required.
 	Tables []string `json:"tables,omitempty"`
-	// ExcludeColumns lists columns to omit, as schema.table.column. A new entry must name an existing column.
+	// ExcludeColumns lists the columns to omit from events, as schema.table.column. When you add an entry, `gesta
+	// apply` checks that the column exists.
 	ExcludeColumns []string `json:"exclude_columns,omitempty"`
 	// Outbox is the outbox table. Each inserted row becomes an event.
 	Outbox string `json:"outbox,omitempty"`
-	// OrderBy is the column that orders the outbox's rows. If it is set, existing rows are read first.
+	// OrderBy is the column that defines the order of the outbox's rows, such as a sequence number. If it is set, the
+	// source first reads the rows that already exist. Otherwise, it captures only rows that are inserted later.
 	OrderBy string `json:"order_by,omitempty"`
 	// Publication is the name of an existing publication to use. Default: Gesta creates one.
 	Publication string `json:"publication,omitempty"`
-	// WALLimit is the maximum WAL that the database may retain for the source. Above it, the source drops its
-	// replication slot and needs a resync. Default: no limit.
+	// WALLimit is the maximum amount of write-ahead log (WAL) that the database may retain for this source. If the
+	// limit is exceeded, the source drops its replication slot and then needs a resync. Default: no limit.
 	WALLimit Size `json:"wal_limit,omitempty"`
-	// OnGap is the action if upstream changes were lost: stop the source, or resync the tables. An outbox cannot be
-	// resynced.
+	// OnGap is the action to take if the database no longer has changes that the source has not read. `stop` stops the
+	// source. `resync` takes a new snapshot of the tables, which is not possible for an outbox.
 	OnGap string `json:"on_gap,omitempty" enum:"stop,resync" default:"stop"`
 }
 
@@ -57,12 +60,13 @@ type EventsSource struct {
 	// Split is an expression that returns a list. Each element becomes an event and is available to the other
 	// expressions as item.
 	Split Expression `json:"split,omitempty"`
-	// Where is a condition that events, or the items of split, must match.
+	// Where is a condition that input events must match. If split is set, the condition applies to each item instead.
 	Where Expression `json:"where,omitempty"`
 	// Key is an expression that computes the output event's key. Default: the input event's key.
 	Key Expression `json:"key,omitempty"`
 	// Type is the output event's type. It can contain expressions in braces. Default: the input event's type.
 	Type string `json:"type,omitempty" template:"true"`
-	// Data is an expression that computes the output payload. Default: the input payload, or the item with split.
+	// Data is an expression that computes the output payload. If it is omitted and split is set, the payload is the
+	// item. Default: the input payload.
 	Data Expression `json:"data,omitempty"`
 }

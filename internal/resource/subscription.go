@@ -8,13 +8,14 @@ type Subscription struct {
 	Topic string `json:"topic,omitempty"`
 	// Topics lists several topic names or patterns to read.
 	Topics []string `json:"topics,omitempty"`
-	// From is the starting point: start, end, pos:TOKEN, a time, or a relative time such as -2h. Default: start for SQL
-	// and Kafka sinks, or if with_state is set; otherwise end.
+	// From is the starting point: `start`, `end`, a position (pos:TOKEN), a time such as time:2026-01-31, or a relative
+	// time such as -2h. SQL sinks, Kafka sinks and subscriptions that set with_state default to `start`. All other
+	// subscriptions default to `end`, so they receive only new events. Default: start or end.
 	From string `json:"from,omitempty"`
 
 	// Types lists the event types to deliver. Default: all types.
 	Types []string `json:"types,omitempty"`
-	// Tags lists tags that an event must all have to be delivered.
+	// Tags restricts delivery to events that have all of these tags.
 	Tags []string `json:"tags,omitempty"`
 	// KeyPrefix restricts delivery to streams whose key starts with this prefix.
 	KeyPrefix string `json:"key_prefix,omitempty"`
@@ -26,29 +27,32 @@ type Subscription struct {
 	// Lanes is the number of lanes (units of parallel delivery) per shard. Streams are assigned to lanes by key, and
 	// each lane has its own checkpoint, order and failures.
 	Lanes int `json:"lanes,omitempty" min:"1" max:"10000" default:"1"`
-	// Order is the ordering guarantee. With stream, each stream is delivered in order and streams are delivered in
-	// parallel. With strict, each lane delivers one event at a time in log order.
+	// Order is the ordering guarantee. With `stream`, the events of each stream are delivered in order, and different
+	// streams are delivered in parallel. With `strict`, each lane delivers one event at a time, in log order.
 	Order string `json:"order,omitempty" enum:"stream,strict" default:"stream"`
-	// Concurrency is the maximum number of in-flight deliveries. For a sink, it applies per lane and can be at most
-	// 256. For a consumer group, it applies to the unacknowledged events of all consumers together and can be at most
-	// 4096. Default: 8 for a sink, 1000 for a consumer group, 1 with strict order.
+	// Concurrency is the maximum number of in-flight deliveries. For a sink, the limit applies to each lane and can be
+	// at most 256. For a consumer group, it limits the total number of unacknowledged events across all consumers and
+	// can be at most 4096. Default: 8 for a sink, 1000 for a consumer group, 1 with strict order.
 	Concurrency int `json:"concurrency,omitempty" min:"1" max:"4096"`
-	// Retry controls how long a failing event is retried before on_error applies. It does not apply to an outage of the
-	// sink.
+	// Retry controls how long a failing event is retried. Its retries are exhausted once both retry.attempts and
+	// retry.at_least are reached, and on_error then applies. These limits do not apply while the whole sink is
+	// unavailable: the subscription then waits for the sink.
 	Retry *Retry `json:"retry,omitempty" default:"{}"`
-	// OnError is the action for an event whose retries are exhausted: move it and the later events of its stream to the
-	// dead-letter queue (park), move only the event there (park_event), skip it (skip), stop the subscription (stop),
-	// or keep retrying (wait). The value park cannot be used with order: strict, and wait requires it. Default: park,
-	// or wait with strict order.
+	// OnError is the action to take when an event's retries are exhausted. `park` moves the event and the later events
+	// of its stream to the dead-letter queue. `park_event` moves only that event there. `skip` skips the event. `stop`
+	// stops the subscription. `wait` keeps retrying. With `order: strict`, `park` is not allowed. With `order: stream`,
+	// `wait` is not allowed. Default: park, or wait with strict order.
 	OnError string `json:"on_error,omitempty" enum:"park,park_event,skip,stop,wait"`
-	// WithState includes the entity's state after each event.
+	// WithState delivers each event together with the entity's state after that event.
 	WithState bool `json:"with_state,omitempty"`
 	// StartPaused creates the subscription in the paused state. It has no effect on an existing subscription.
 	StartPaused bool `json:"start_paused,omitempty"`
-	// Disabled stops all delivery, even if the subscription is resumed. The checkpoint is kept.
+	// Disabled stops all delivery and keeps the checkpoint. Unlike a pause, it cannot be lifted by resuming the
+	// subscription.
 	Disabled bool `json:"disabled,omitempty"`
-	// Hold is the retention hold: the maximum time for which expired events are kept because this subscription has not
-	// received them yet.
+	// Hold is the retention hold. If an event expires before this subscription has received it, the hold delays its
+	// deletion. The hold is measured from the event's recorded time. If the subscription was created or restarted after
+	// that time, it is measured from then instead.
 	Hold Duration `json:"hold,omitempty" default:"7d"`
 
 	// To is the destination. Set exactly one of its fields. Default: a consumer group.
@@ -61,7 +65,7 @@ type Retry struct {
 	Attempts int `json:"attempts,omitempty" min:"1" max:"1000" default:"5"`
 	// AtLeast is the minimum time for which the event is retried.
 	AtLeast Duration `json:"at_least,omitempty" default:"1m"`
-	// Every is a fixed interval between attempts. If it is set, at_least is ignored. Default: increasing backoff.
+	// Every is a fixed interval between attempts. If it is set, at_least is ignored. Default: exponential backoff.
 	Every Duration `json:"every,omitempty"`
 }
 
@@ -73,7 +77,7 @@ type To struct {
 	MySQL *MySQL `json:"mysql,omitempty"`
 	// SQLite writes to a SQLite file on a node, with exactly-once delivery. SQLite is built in.
 	SQLite *SQLite `json:"sqlite,omitempty"`
-	// Kafka writes records to a Kafka topic, exactly once for read_committed consumers.
+	// Kafka writes records to a Kafka topic. By default, consumers that use read_committed see each event exactly once.
 	Kafka *Kafka `json:"kafka,omitempty"`
 	// HTTP sends events to a webhook.
 	HTTP *HTTP `json:"http,omitempty"`
@@ -94,7 +98,7 @@ type Postgres struct {
 
 // SQLite configures a SQLite sink.
 type SQLite struct {
-	// File is the name of the database file, in the directory given by the sqlite setting.
+	// File is the name of the database file. The file is in the directory that the node's `sqlite` setting specifies.
 	File string `json:"file"`
 	// NodeID is the ID of the node that stores the file. It is optional in a single-node cluster.
 	NodeID string `json:"node_id,omitempty"`
@@ -104,27 +108,29 @@ type SQLite struct {
 // Table maps events to rows in one of three ways: one row per event (Table alone), one row per key (Upsert), or
 // custom statements.
 type Table struct {
-	// Table is the table name, optionally qualified. Without upsert, each event becomes one row. Either table or
-	// statements is required.
+	// Table is the table name, optionally qualified, as in schema.table. Either table or statements is required. Unless
+	// upsert is set, each event becomes one row.
 	Table string `json:"table,omitempty"`
-	// NoCreate requires the table to exist instead of creating it.
+	// NoCreate prevents Gesta from creating the table. If the table does not exist, the subscription waits until you
+	// create it.
 	NoCreate bool `json:"no_create,omitempty"`
-	// Upsert maps the key columns to expressions, such as {id: key}. Each event inserts or updates the row with that
-	// key.
+	// Upsert maps each key column of the table to an expression. For example, {id: key} fills the column id with the
+	// event's stream key. Each event inserts or updates the row that these columns identify.
 	Upsert map[string]Column `json:"upsert,omitempty"`
-	// Columns maps the other columns to expressions, or is one expression that returns an object whose fields are the
-	// columns. It requires upsert.
+	// Columns defines the columns that are not listed in upsert, and requires upsert. It is usually a map from column
+	// names to expressions. It can also be a single expression that returns an object, in which case each field of the
+	// object is a column.
 	Columns Columns `json:"columns,omitzero"`
 	// Delete is a condition. If it is true for an event, the row is deleted. It requires upsert.
 	Delete Expression `json:"delete,omitempty"`
-	// Version names a column whose value only increases. It keeps older events from overwriting a row that several
-	// streams update. It requires upsert.
+	// Version names a column whose value only increases. Use it when several streams update the same row: it prevents
+	// an older event from overwriting the data of a newer one. It requires upsert.
 	Version string `json:"version,omitempty"`
-	// OnLoss is the action if the table is dropped or replaced: stop the subscription, or refill the table. Refilling
-	// requires upsert.
+	// OnLoss is the action to take if the table is dropped or replaced. `stop` stops the subscription. `refill` fills
+	// the table again and requires upsert.
 	OnLoss string `json:"on_loss,omitempty" enum:"stop,refill" default:"stop"`
-	// Statements maps event types to custom SQL: one statement, or a list that runs in order. It cannot be combined
-	// with table.
+	// Statements maps event types to custom SQL. Each value is one statement or a list of statements that run in order.
+	// This field cannot be combined with table.
 	Statements map[string]Statements `json:"statements,omitempty"`
 }
 
@@ -201,6 +207,7 @@ type ChiefOfState struct {
 
 // Consumers configures a consumer group.
 type Consumers struct {
-	// AckTimeout is how long a consumer has to acknowledge an event pulled over HTTP before it is redelivered.
+	// AckTimeout is how long a consumer has to acknowledge an event that it pulled over HTTP. After that time, the
+	// event is redelivered.
 	AckTimeout Duration `json:"ack_timeout,omitempty" default:"30s"`
 }

@@ -8,18 +8,20 @@ type Topic struct {
 	Partitions int `json:"partitions,omitempty" min:"1" max:"64"`
 	// Shards lists the numbers of the shards that store the topic. Default: chosen by the cluster.
 	Shards []uint32 `json:"shards,omitempty" min:"1"`
-	// Colocate names a topic whose shards this topic also uses, so that streams with the same key share a shard.
+	// Colocate names another topic whose shards this topic uses. Streams that have the same key in both topics are then
+	// stored on the same shard.
 	Colocate string `json:"colocate,omitempty"`
-	// Writers controls who can append: any client, or only the handler of the topic's entities.
+	// Writers controls who can append. With `any`, any client can. With `handler`, only the handler of the topic's
+	// entities can.
 	Writers string `json:"writers,omitempty" enum:"any,handler" default:"any"`
-	// Schemas controls whether every event type needs a schema. With required, events of a type without a schema are
-	// rejected.
+	// Schemas controls whether every event type needs a schema. With `required`, an event is rejected if its type has
+	// no schema.
 	Schemas string `json:"schemas,omitempty" enum:"optional,required" default:"optional"`
 	// Kafka makes this a Kafka-backed topic. Every record in the Kafka topic becomes an event, and appends are written
-	// to Kafka first. The topic has one shard, and each append has one event.
+	// to Kafka first. Such a topic is limited to one shard and to one event per append.
 	Kafka *KafkaTopic `json:"kafka,omitempty"`
-	// Keep is the retention and compaction policy. The string newest is short for {newest: true}. Default: retain all
-	// events.
+	// Keep is the retention and compaction policy. `keep: newest` is short for `keep: {newest: true}`. Default: retain
+	// all events.
 	Keep *Keep `json:"keep,omitempty"`
 }
 

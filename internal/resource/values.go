@@ -31,8 +31,9 @@ type Size int64
 
 // secret refers to a secret by name.
 type secret struct {
-	// Secret is the name of a secret that each node reads from the file NAME in its secrets directory, or from the
-	// environment variable GESTA_SECRET_NAME (with NAME in uppercase).
+	// Each node reads the secret from the file NAME in its secrets directory. If there is no such file, it reads the
+	// environment variable `GESTA_SECRET_<NAME>`. In the variable, the name is in uppercase and dashes become
+	// underscores: the secret orders-db is read from `GESTA_SECRET_ORDERS_DB`.
 	Secret string `json:"secret"`
 }
 
