@@ -53,6 +53,7 @@ func (f *feed) onUnseenXA(name string) patch {
 		now.Unread, now.After = true, nil
 		f.at.Tables[name], states[name] = &now, &now
 	}
+	f.merger.unfinished = true
 	f.wakeSnapshotter()
 	return patch{"tables": states}
 }

@@ -23,6 +23,7 @@ type table struct {
 	rows    uint64 // estimated row count
 	columns []catalogColumn
 	key     []string // primary key columns, in index order
+	primary bool     // the table has a PRIMARY KEY
 	problem error    // why the table can never be captured, if so
 }
 
@@ -76,7 +77,7 @@ func findTables(ctx context.Context, db querier, names []tableName) (map[tableNa
 		" order by seq_in_index", args...)
 	for _, row := range all {
 		if t := found[tableName{row[0], row[1]}]; t != nil {
-			t.key = append(t.key, row[2])
+			t.key, t.primary = append(t.key, row[2]), true
 		}
 	}
 	return found, err
@@ -110,6 +111,11 @@ func (t *table) mariadbTypes() map[string]string {
 type tableState struct {
 	// Columns holds one string per column: its type, character set and name, separated by spaces.
 	Columns []string `json:"columns"`
+	// Nullable lists the columns that allow NULL.
+	Nullable []string `json:"nullable"`
+	// Dropped lists, in lower case, the names that columns have lost by a drop or a rename. Events and their copies
+	// still have values under these names.
+	Dropped []string `json:"dropped"`
 	// Key lists the primary key columns.
 	Key []string `json:"key"`
 	// To is the target topic and key prefix. Excluded lists the excluded columns.
@@ -128,6 +134,9 @@ func (cn *Connector) stateOf(t *table) *tableState {
 	m := &tableState{Key: t.key}
 	for _, c := range t.columns {
 		m.Columns = append(m.Columns, strings.ReplaceAll(c.typ, " ", "_")+" "+c.charset+" "+c.name)
+		if c.nullable {
+			m.Nullable = append(m.Nullable, c.name)
+		}
 	}
 	if cn.declared != nil {
 		rows, rel := databaseOf(cn.declared.MySQL, cn.address.Database), &cdc.Relation{Schema: t.schema, Table: t.name}
@@ -139,6 +148,24 @@ func (cn *Connector) stateOf(t *table) *tableState {
 		}
 	}
 	return m
+}
+
+// inherit copies the history of a table from its previous state. dropped lists the names that a statement has removed,
+// which the catalog may already show again.
+func (s *tableState) inherit(was *tableState, dropped []string) {
+	names := s.columnNames()
+	gone := slices.DeleteFunc(was.columnNames(), func(name string) bool { return slices.Contains(names, name) })
+	s.Dropped = slices.Concat(was.Dropped, dropped, gone)
+	slices.Sort(s.Dropped)
+	s.Dropped, s.Read = slices.Compact(s.Dropped), was.Read
+}
+
+// columnNames returns the names of the columns in lower case.
+func (s *tableState) columnNames() (names []string) {
+	for _, text := range s.Columns {
+		names = append(names, strings.ToLower(strings.SplitN(text, " ", 3)[2]))
+	}
+	return names
 }
 
 // changed returns why a table needs a new snapshot, or "".
@@ -163,10 +190,13 @@ func (s *tableState) changed(now *tableState, t *table) string {
 	}
 	for i, c := range t.columns {
 		switch before, now := was[c.name], strings.SplitN(now.Columns[i], " ", 3); {
-		case before == nil && (c.backfilled || gone > 0): // it may be a renamed column
+		case before == nil && (c.backfilled || gone > 0 || slices.Contains(s.Dropped, strings.ToLower(c.name))):
+			// if another column is gone, this one may be its new name
 			return "has a new column " + c.name + " that may contain values"
-		case before != nil && !slices.Equal(before, now) && !widened(before[0], now[0]):
+		case before != nil && (before[1] != now[1] || before[0] != now[0] && !widened(before[0], now[0])):
 			return "has a modified column " + c.name
+		case !c.nullable && slices.Contains(s.Nullable, c.name):
+			return "has a column " + c.name + " that no longer allows NULL"
 		}
 	}
 	return ""
@@ -187,7 +217,8 @@ func widened(was, now string) bool {
 
 // same reports whether the stored state already matches the current one.
 func (s *tableState) same(now *tableState) bool {
-	return s.To == now.To && slices.Equal(s.Columns, now.Columns) && slices.Equal(s.Key, now.Key) && slices.Equal(s.Excluded, now.Excluded)
+	return s.To == now.To && slices.Equal(s.Columns, now.Columns) && slices.Equal(s.Key, now.Key) &&
+		slices.Equal(s.Excluded, now.Excluded) && slices.Equal(s.Nullable, now.Nullable) && slices.Equal(s.Dropped, now.Dropped)
 }
 
 // splitTableName parses a table name from the source's configuration, database.table or just table. A name without a

@@ -79,6 +79,9 @@ func (f *feed) stillCurrent(name string, m *tableState) bool {
 
 // read takes a snapshot of a table. It stops early if another snapshot of the table is scheduled.
 func (s *snapshotter) read(ctx context.Context, name string, m *tableState) error {
+	if err := s.await(ctx, s.merger.finished); err != nil {
+		return err
+	}
 	q, err := s.queryOf(ctx, name)
 	if err != nil {
 		return err
@@ -113,7 +116,7 @@ func (s *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 			}
 			continue
 		}
-		if err = s.awaitEmitted(ctx, found.high); err != nil {
+		if err = s.await(ctx, func() bool { return s.merger.hasEmitted(found.high) }); err != nil {
 			return err
 		}
 		count := len(found.rows)
@@ -136,9 +139,9 @@ func (s *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 	return nil
 }
 
-// awaitEmitted waits until the stream has emitted the given transactions.
-func (s *snapshotter) awaitEmitted(ctx context.Context, high gtids) error {
-	for !s.merger.hasEmitted(high) {
+// await waits until a condition on the stream's progress holds.
+func (s *snapshotter) await(ctx context.Context, done func() bool) error {
+	for !done() {
 		select {
 		case <-s.merger.progressed:
 		case <-ctx.Done():

@@ -216,10 +216,11 @@ func (f *feed) compare(catalog map[string]*table) {
 		case was == nil:
 			now.Unread = !f.connector.fromEnd || f.resync
 		case f.resync:
+			now.inherit(was, nil)
 			now.Unread = true
 		default:
 			why := was.changed(now, t)
-			now.Read = was.Read
+			now.inherit(was, nil)
 			if now.Unread = was.Unread || why != "" && !f.accepted && !f.connector.outbox; why == "" {
 				now.After = was.After
 			}

@@ -1,8 +1,10 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -15,7 +17,7 @@ import (
 // applyStatement determines the effect of a statement on the captured tables. It returns the truncated tables and the
 // checkpoint changes. The catalog can be ahead of the statement; in that case, a table that has changed since gets a
 // snapshot, which sees the later change.
-func (f *feed) applyStatement(ctx context.Context, schema, text string) (emptied []*cdc.Relation, changes patch, err error) {
+func (f *feed) applyStatement(ctx context.Context, g gtid, schema, text string) (emptied []*cdc.Relation, changes patch, err error) {
 	var all []effect
 	for _, e := range effects(schema, text) {
 		for _, t := range f.connector.tables {
@@ -27,6 +29,9 @@ func (f *feed) applyStatement(ctx context.Context, schema, text string) (emptied
 	}
 	if len(all) == 0 {
 		return nil, nil, nil
+	}
+	if err = f.awaitCatalog(ctx, g); err != nil {
+		return nil, nil, err
 	}
 	catalog, err := f.catalog(ctx)
 	if err != nil {
@@ -61,6 +66,21 @@ func (f *feed) applyStatement(ctx context.Context, schema, text string) (emptied
 	return emptied, changes, nil
 }
 
+// awaitCatalog waits until the catalog reflects transaction g. MySQL writes DDL to the binlog before it commits it to
+// the data dictionary, whereas MariaDB's catalog queries wait for the statement's lock.
+func (f *feed) awaitCatalog(ctx context.Context, g gtid) error {
+	for !f.server.mariadb {
+		executed, err := f.server.executed(ctx, f.sql)
+		if err != nil || executed.has(g) {
+			return err
+		}
+		if err = retry.Sleep(ctx, visibilityInterval); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // missingTableTimeout is how long a table may be missing. Restoring a backup drops tables and recreates them right
 // away.
 const missingTableTimeout = 30 * time.Second
@@ -86,24 +106,16 @@ func (f *feed) redefine(name string, t *table, e effect) *tableState {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
 	was, now := f.at.Tables[name], f.connector.stateOf(t)
-	why := e.reason
-	if e.kind == tableDefined {
-		why = was.changed(now, t)
-	}
-	for _, to := range e.renames {
-		if to != "" { // columns that swap names leave the catalog as it was
-			why = "has a renamed column"
-		}
-	}
+	now.inherit(was, slices.Collect(maps.Keys(e.renames)))
+	why := cmp.Or(e.reason, e.alter.changesRows(now.Dropped, t), was.changed(now, t))
 	switch {
 	case why != "" && !f.connector.outbox:
-		now.Unread = true
+		now.Unread, f.merger.unfinished = true, true
 	case was.same(now):
 		return nil
 	default:
 		now.Unread, now.After = was.Unread, was.After
 	}
-	now.Read = was.Read
 	f.at.Tables[name] = now
 	return now
 }

@@ -38,9 +38,8 @@
 //	rows are rolled back to a savepoint              they produce no events
 //	a session uses statement-based logging           a new snapshot; a gap for an outbox
 //	a session logs partial rows                      the missing values are read from the table
-//	a column's values, type or name change           a new snapshot
-//	gh-ost or pt-osc swaps in its shadow table       the source continues
-//	any other table is renamed to a captured name    a new snapshot
+//	a table is altered                               a new snapshot, unless alter.go knows that rows are unchanged
+//	a table is swapped in, as gh-ost and pt-osc do   a new snapshot
 //	an excluded column is renamed                    it stays excluded; the source stops if it cannot identify it
 //	a partition is dropped or exchanged              a new snapshot
 //	a key changes or a table is truncated            deletions are generated for the rows that no longer exist

@@ -55,10 +55,7 @@ func newLineage(m *tableState, entries, columns []string) *lineage {
 	if m == nil {
 		return l
 	}
-	l.Columns = nil
-	for _, text := range m.Columns {
-		l.Columns = append(l.Columns, strings.ToLower(strings.SplitN(text, " ", 3)[2]))
-	}
+	l.Columns = m.columnNames()
 	if m.To != "" { // sources that start from the end do not record Excluded
 		l.Entries = nil
 		for _, name := range m.Excluded {

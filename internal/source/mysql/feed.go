@@ -98,8 +98,10 @@ func (f *feed) run(ctx context.Context) error {
 			defer f.merger.mu.Unlock()
 			return f.flagExcluded(name, of)
 		},
-		complete:    func(c *cdc.Change, lacks omitted, at *changePos) error { return f.complete(ctx, c, lacks, at) },
-		onStatement: func(schema, text string) ([]*cdc.Relation, patch, error) { return f.applyStatement(ctx, schema, text) },
+		complete: func(c *cdc.Change, lacks omitted, at *changePos) error { return f.complete(ctx, c, lacks, at) },
+		onStatement: func(g gtid, schema, text string) ([]*cdc.Relation, patch, error) {
+			return f.applyStatement(ctx, g, schema, text)
+		},
 		truncated: func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error {
 			return streams.DeleteTruncated(ctx, of, pending, add)
 		},

@@ -152,7 +152,7 @@ func (n *newRows) transactions(from gtids) *transactions {
 		flagExcluded: func(_ string, of *cdc.Relation) (*cdc.Relation, *lineage, error) { return of, nil, nil },
 		complete:     func(*cdc.Change, omitted, *changePos) error { return nil },
 		truncated:    func(*cdc.Relation, []source.Event, func(*cdc.Change) error) error { return nil },
-		onStatement:  func(string, string) ([]*cdc.Relation, patch, error) { return nil, nil, nil },
+		onStatement:  func(gtid, string, string) ([]*cdc.Relation, patch, error) { return nil, nil, nil },
 	}
 }
 

@@ -5,21 +5,11 @@ import "strings"
 // columnRenames parses the clauses of an ALTER TABLE statement. It maps the lower-case name of each renamed column to
 // its new name, and that of each dropped column to "". All clauses refer to the names before the statement.
 func (s *statement) columnRenames() map[string]string {
-	renames, depth := map[string]string{}, 0
-	s.skip("wait", "nowait")
-	for i, start := 0, true; i < len(s.words); i++ {
-		if start {
-			if from, to := (&statement{words: s.words[i:]}).columnClause(); from != "" && from != to {
-				renames[from] = to
-			}
+	renames := map[string]string{}
+	for _, clause := range s.clauses() {
+		if from, to := clause.columnClause(); from != "" && from != to {
+			renames[from] = to
 		}
-		switch s.words[i] {
-		case "(":
-			depth++
-		case ")":
-			depth--
-		}
-		start = depth == 0 && s.words[i] == ","
 	}
 	return renames
 }

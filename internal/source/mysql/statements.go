@@ -6,24 +6,26 @@ import (
 
 // The effects that a statement can have on a table without producing row events.
 const (
-	tableDefined     = 'd' // its columns or keys may have changed
+	tableDefined     = 'd' // its definition may have changed
 	tableRowsChanged = 'a' // its rows may have changed
 	tableTruncated   = 'e'
 )
 
 // effect is the effect of a statement on one table.
 type effect struct {
-	table  tableName
-	kind   byte
+	table tableName
+	kind  byte
+	// reason explains why the table needs a new snapshot. It is empty if the text of the statement shows no such need.
 	reason string
+	alter  alteration
 	// renames is the result of columnRenames. It is nil unless the statement alters the table in place.
 	renames map[string]string
 	// from is the previous name of a renamed table.
 	from tableName
 }
 
-// tokenize splits a statement into identifiers, keywords and punctuation. A quoted identifier keeps a leading
-// backquote. Strings, numbers and comments are dropped, but the contents of executable comments are kept.
+// tokenize splits a statement into identifiers, keywords, numbers and punctuation. A quoted identifier keeps a leading
+// backquote, and a string becomes a single quote. Comments are dropped, except for the contents of executable ones.
 func tokenize(text string) (all []string) {
 	for i := 0; i < len(text); {
 		rest := text[i:]
@@ -40,20 +42,18 @@ func tokenize(text string) (all []string) {
 		case c == '#' || len(rest) > 2 && rest[:2] == "--" && rest[2] <= ' ':
 			i += indexAfter(rest, "\n", 1)
 		case c == '\'':
+			all = append(all, "'")
 			i += skipQuoted(rest)
 		case c == '`' || c == '"':
 			n := skipQuoted(rest)
 			all = append(all, "`"+strings.ReplaceAll(strings.Trim(rest[:n], rest[:1]), rest[:1]+rest[:1], rest[:1]))
 			i += n
-		case letter(c) || digit(c): // an identifier may start with digits, but a number has only digits
-			n, named := 1, letter(c)
+		case letter(c) || digit(c):
+			n := 1
 			for n < len(rest) && (letter(rest[n]) || digit(rest[n])) {
-				named = named || letter(rest[n])
 				n++
 			}
-			if named {
-				all = append(all, rest[:n])
-			}
+			all = append(all, rest[:n])
 			i += n
 		default:
 			if c > ' ' {
@@ -125,6 +125,13 @@ func (s *statement) skip(words ...string) {
 	}
 }
 
+// skipWait consumes MariaDB's WAIT n or NOWAIT.
+func (s *statement) skipWait() {
+	if s.accept("nowait"); s.accept("wait") {
+		s.next()
+	}
+}
+
 // table consumes a table name.
 func (s *statement) table() (t tableName) {
 	if len(s.words) == 0 {
@@ -167,7 +174,8 @@ func effects(schema, text string) []effect {
 		s.skip("table", "tables")
 		return s.renamed()
 	case s.accept("alter"):
-		return s.altered()
+		// Whether a backslash escapes a quote depends on the session's sql_mode.
+		return s.altered(!strings.Contains(text, `\'`) && !strings.Contains(text, `\"`))
 	case s.accept("create"):
 		return s.created()
 	case s.accept("drop"):
@@ -182,7 +190,7 @@ func (s *statement) renamed() (all []effect) {
 	s.accept("if", "exists")
 	for len(s.words) > 0 {
 		old := s.table()
-		s.skip("wait", "nowait")
+		s.skipWait()
 		if !s.accept("to") {
 			return all
 		}
@@ -201,29 +209,42 @@ func (s *statement) renamed() (all []effect) {
 		if to != origin {
 			all = append(all, renamedFrom(origin, to))
 		}
+		if _, replaced := from[origin]; !replaced {
+			all = append(all, renamedAway(origin, to))
+		}
 	}
 	return all
 }
 
-// renamedFrom returns the effect of renaming a table. The shadow table of an online schema change tool, such as gh-ost
-// or pt-online-schema-change, is assumed to have the same rows.
+// renamedAway returns the effect of a rename on the old name.
+func renamedAway(from, to tableName) effect {
+	return effect{table: from, kind: tableDefined, reason: "was renamed to " + to.String()}
+}
+
+// renamedFrom returns the effect of a rename on the new name. The shadow table of an online schema change tool, such as
+// gh-ost or pt-online-schema-change, has no new rows, so it is not a gap in an outbox. Its values can still differ,
+// because these tools copy with INSERT IGNORE.
 func renamedFrom(from, to tableName) effect {
 	for _, suffix := range []string{"_gho", "_new"} {
 		if strings.HasPrefix(from.name, "_") && strings.TrimLeft(from.name, "_") == strings.TrimLeft(to.name, "_")+suffix {
-			return effect{table: to, kind: tableDefined, from: from}
+			return effect{table: to, kind: tableDefined, reason: "was replaced by " + from.String(), from: from}
 		}
 	}
 	return effect{table: to, kind: tableRowsChanged, reason: "was renamed from " + from.String(), from: from}
 }
 
-// altered returns the effects of an ALTER statement, whose first word has been consumed.
-func (s *statement) altered() []effect {
-	s.skip("online", "ignore")
+// altered returns the effects of an ALTER statement, whose first word has been consumed. reliable reports
+// whether its tokens are unambiguous.
+func (s *statement) altered(reliable bool) []effect {
+	s.accept("online")
+	ignore := s.accept("ignore") // deletes the rows that violate the new definition
+	s.accept("online")
 	if !s.accept("table") {
 		return nil
 	}
 	s.accept("if", "exists")
 	t := s.table()
+	s.skipWait()
 	for i := range s.words {
 		rest := &statement{s.words[i:], s.schema}
 		if !rest.accept("rename") || rest.accept("column") || rest.accept("index") || rest.accept("key") || rest.accept("constraint") {
@@ -231,7 +252,7 @@ func (s *statement) altered() []effect {
 		}
 		rest.skip("to", "as", "=")
 		if to := rest.table(); to != t {
-			return []effect{renamedFrom(t, to)}
+			return []effect{renamedAway(t, to), renamedFrom(t, to)}
 		}
 	}
 	const why = "gained or lost rows through a partition operation"
@@ -241,12 +262,29 @@ func (s *statement) altered() []effect {
 	if s.after("partition", "drop", "truncate", "import", "discard") != nil || s.after("tablespace", "import", "discard") != nil {
 		return []effect{{table: t, kind: tableRowsChanged, reason: why}}
 	}
-	return []effect{{table: t, kind: tableDefined, renames: s.columnRenames()}}
+	e := effect{table: t, kind: tableDefined, renames: s.columnRenames()}
+	for _, clause := range s.clauses() {
+		if !e.alter.parse(clause) || ignore || !reliable {
+			e.reason = "was altered in a way that can change existing rows"
+		}
+	}
+	return []effect{e}
+}
+
+// indexed returns the effect of CREATE INDEX or DROP INDEX, which can change the key of a table.
+func (s *statement) indexed(unique bool) []effect {
+	for len(s.words) > 0 && !s.accept("on") {
+		s.next()
+	}
+	return []effect{{table: s.table(), kind: tableDefined, renames: map[string]string{}, alter: alteration{unique: unique}}}
 }
 
 // created returns the effects of a CREATE statement, whose first word has been consumed.
 func (s *statement) created() []effect {
 	replaces := s.accept("or", "replace")
+	if s.accept("unique") {
+		return s.indexed(true)
+	}
 	if !s.accept("table") {
 		return nil
 	}
@@ -262,6 +300,9 @@ func (s *statement) dropped() (all []effect) {
 	if s.accept("database") || s.accept("schema") {
 		s.accept("if", "exists")
 		return []effect{{table: tableName{schema: s.table().name}, kind: tableRowsChanged, reason: "was dropped with its database"}}
+	}
+	if s.accept("index") {
+		return s.indexed(false)
 	}
 	if !s.accept("table") && !s.accept("tables") {
 		return nil

@@ -188,13 +188,13 @@ func TestDDL(t *testing.T) {
 		j.expect("I items >1,1,1", "-")
 		d.run("alter table items add column b int default 5")
 		j.until("R items >1,1,1,5")
+		j.read("items")
 		j.expect("R items >0,n,n,5", "R items >1,1,1,5", "-")
 
 		// gh-ost and pt-osc fill a copy, and rename it into place.
 		d.run("create table _items_gho like items", "alter table _items_gho add column c int", "insert into _items_gho select *, null from items",
-			"rename table items to _items_del, _items_gho to items", "insert into items values (2, 2, 2, 2, 2)")
-		j.until("I items >2,2,2,2,2")
-		j.expect("I items >2,2,2,2,2", "-")
+			"rename table items to _items_del, _items_gho to items")
+		j.until("R items >1,1,1,5,n")
 
 		d.run("create table others like items", "insert into others values (9, 9, 9, 9, 9)", "rename table items to gone, others to items")
 		j.until("R items >9,9,9,9,9")

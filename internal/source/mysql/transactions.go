@@ -38,7 +38,7 @@ type transactions struct {
 	truncated func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error
 	// onStatement returns the effect of a statement on the captured tables: the truncated tables and the checkpoint
 	// changes.
-	onStatement func(schema, text string) (emptied []*cdc.Relation, changes patch, err error)
+	onStatement func(g gtid, schema, text string) (emptied []*cdc.Relation, changes patch, err error)
 	// onXACommit receives the notes of an XA transaction when it commits.
 	onXACommit func([]note, gtid)
 	// onPrepared receives the current set of unresolved XA transactions.
@@ -246,7 +246,7 @@ func (t *transactions) define(schema, text string) error {
 	if t.covered {
 		return nil
 	}
-	emptied, changes, err := t.onStatement(schema, text)
+	emptied, changes, err := t.onStatement(t.pos.gtid, schema, text)
 	if err != nil {
 		return err
 	}

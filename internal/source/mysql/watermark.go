@@ -24,6 +24,9 @@ type merger struct {
 	notes      []note
 	discarded  bool // notes were discarded: the current query is repeated, and the next low must cover emitted
 	progressed chan struct{}
+	// unfinished reports that the transaction being streamed has scheduled a snapshot. The snapshot waits until that
+	// transaction is emitted, so that its first low watermark includes it.
+	unfinished bool
 
 	newest   time.Time              // commit time of the latest transaction
 	prepared map[string]preparedTxn // prepared XA transactions that are not resolved yet
@@ -105,7 +108,7 @@ func (m *merger) forget() {
 func (m *merger) markEmitted(g gtid, at time.Time) {
 	m.mu.Lock()
 	m.emitted.add(g)
-	m.newest = at
+	m.newest, m.unfinished = at, false
 	m.mu.Unlock()
 	select {
 	case m.progressed <- struct{}{}:
@@ -140,6 +143,13 @@ func (m *merger) hasEmitted(high gtids) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return high.within(m.emitted)
+}
+
+// finished reports whether every transaction that scheduled a snapshot has been emitted.
+func (m *merger) finished() bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return !m.unfinished
 }
 
 // merge removes from a chunk the rows that the stream supersedes. It returns false if the query must be repeated. The
