@@ -123,6 +123,8 @@ type tableState struct {
 	Excluded []string `json:"excluded"`
 	// Unread is set until the table's snapshot is complete.
 	Unread bool `json:"unread"`
+	// Again requests another snapshot after the current one, whose earlier rows may be out of date.
+	Again bool `json:"again"`
 	// After is the key of the last row that the snapshot has read.
 	After []string `json:"after"`
 	// Read is when the last snapshot completed, in Unix seconds.

@@ -45,8 +45,14 @@ func (s *snapshotter) run(ctx context.Context) error {
 		if m == nil {
 			s.merger.end()
 			s.state.Phase("streaming")
+			var poll <-chan time.Time
+			if s.anyUnread() { // a snapshot is deferred
+				poll = time.After(minQuiet / 4)
+			}
 			select {
 			case <-s.snapshotWake:
+				continue
+			case <-poll:
 				continue
 			case <-ctx.Done():
 				return ctx.Err()
@@ -58,16 +64,30 @@ func (s *snapshotter) run(ctx context.Context) error {
 	}
 }
 
-// unread returns the next table that needs a snapshot, with its current state.
+// unread selects the next table whose snapshot is due, and returns it with its current state.
 func (f *feed) unread() (name string, m *tableState) {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
 	for _, t := range f.connector.tables {
-		if m := f.at.Tables[t.String()]; m != nil && m.Unread {
+		if m := f.at.Tables[t.String()]; m != nil && m.Unread && f.deferred.due(t.String(), time.Now()) {
+			delete(f.deferred.since, t.String())
+			f.reading = m
 			return t.String(), m
 		}
 	}
 	return "", nil
+}
+
+// anyUnread reports whether a snapshot of any table is running or pending.
+func (f *feed) anyUnread() bool {
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	for _, m := range f.at.Tables {
+		if m.Unread {
+			return true
+		}
+	}
+	return false
 }
 
 // stillCurrent reports whether m is still the table's state, which means that its snapshot has not been rescheduled.

@@ -221,10 +221,10 @@ func (f *feed) compare(catalog map[string]*table) {
 		default:
 			why := was.changed(now, t)
 			now.inherit(was, nil)
-			if now.Unread = was.Unread || why != "" && !f.accepted && !f.connector.outbox; why == "" {
-				now.After = was.After
+			if now.Unread = was.Unread || was.Again || why != "" && !f.accepted && !f.connector.outbox; why == "" {
+				now.After, now.Again = was.After, was.Again
 			}
-			if why == "" && was.same(now) {
+			if why == "" && was.same(now) && was.Unread == now.Unread {
 				states[name] = now
 				continue
 			}

@@ -18,30 +18,46 @@ import (
 // checkpoint changes. The catalog can be ahead of the statement; in that case, a table that has changed since gets a
 // snapshot, which sees the later change.
 func (f *feed) applyStatement(ctx context.Context, g gtid, schema, text string) (emptied []*cdc.Relation, changes patch, err error) {
-	var all []effect
-	for _, e := range effects(schema, text) {
+	var named []effect
+	all := effects(schema, text)
+	for _, e := range all {
 		for _, t := range f.connector.tables {
 			if e.table == t || e.table == (tableName{schema: t.schema}) || f.server.caseInsensitive && strings.EqualFold(e.table.String(), t.String()) {
 				e.table = t
-				all = append(all, e)
+				named = append(named, e)
 			}
 		}
 	}
-	if len(all) == 0 {
-		return nil, nil, nil
+	changes, states := patch{}, patch{}
+	if len(named) > 0 {
+		if emptied, err = f.applyEffects(ctx, g, named, changes, states); err != nil {
+			return nil, nil, err
+		}
 	}
+	if slices.ContainsFunc(all, func(e effect) bool { return e.kind == anyRowsChanged }) {
+		f.deferSnapshots(states)
+	}
+	if len(states) > 0 {
+		changes["tables"] = states
+		f.wakeSnapshotter()
+	}
+	return emptied, changes, nil
+}
+
+// applyEffects applies the effects of transaction g on captured tables, and returns the truncated tables. It adds the
+// changed lineages to changes, and the changed table states to states.
+func (f *feed) applyEffects(ctx context.Context, g gtid, all []effect, changes, states patch) (emptied []*cdc.Relation, err error) {
 	if err = f.awaitCatalog(ctx, g); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	catalog, err := f.catalog(ctx)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	lineages, err := f.followDDL(all)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	changes, states := patch{}, patch{}
 	if len(lineages) > 0 {
 		changes["lineages"] = lineages
 	}
@@ -53,17 +69,13 @@ func (f *feed) applyStatement(ctx context.Context, g gtid, schema, text string) 
 			continue
 		}
 		if f.connector.outbox && e.kind == tableRowsChanged {
-			return nil, nil, gap("%s %s, so events may be missing", name, e.reason)
+			return nil, gap("%s %s, so events may be missing", name, e.reason)
 		}
 		if now := f.redefine(name, t, e); now != nil {
-			states[name] = now
+			states[name] = *now
 		}
 	}
-	if len(states) > 0 {
-		changes["tables"] = states
-		f.wakeSnapshotter()
-	}
-	return emptied, changes, nil
+	return emptied, nil
 }
 
 // awaitCatalog waits until the catalog reflects transaction g. MySQL writes DDL to the binlog before it commits it to
@@ -111,10 +123,11 @@ func (f *feed) redefine(name string, t *table, e effect) *tableState {
 	switch {
 	case why != "" && !f.connector.outbox:
 		now.Unread, f.merger.unfinished = true, true
+		delete(f.deferred.since, name)
 	case was.same(now):
 		return nil
 	default:
-		now.Unread, now.After = was.Unread, was.After
+		now.Unread, now.After, now.Again = was.Unread, was.After, was.Again
 	}
 	f.at.Tables[name] = now
 	return now

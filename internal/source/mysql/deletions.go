@@ -50,10 +50,14 @@ func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableS
 		return nil
 	}
 	done := *m
-	done.Unread, done.After, done.Read = false, nil, time.Now().Unix()
+	done.Unread, done.Again, done.After, done.Read = m.Again, false, nil, time.Now().Unix()
+	if done.Unread {
+		s.deferred.add(name, time.Now())
+	}
 	s.at.Tables[name] = &done
 	delete(s.began, name)
-	_, err := s.queue.Put(ctx, checkpointBatch(patch{"tables": patch{name: patch{"after": nil, "unread": false, "read": done.Read}}, "began": patch{name: nil}}), 0)
+	state := patch{"after": nil, "unread": done.Unread, "again": nil, "read": done.Read}
+	_, err := s.queue.Put(ctx, checkpointBatch(patch{"tables": patch{name: state}, "began": patch{name: nil}}), 0)
 	return err
 }
 

@@ -36,7 +36,7 @@
 //	a transaction is compressed                      it is decompressed incrementally
 //	an XA transaction is prepared                    its rows are captured when it commits, even after a crash
 //	rows are rolled back to a savepoint              they produce no events
-//	a session uses statement-based logging           a new snapshot; a gap for an outbox
+//	a session uses statement-based logging           a new snapshot of every table; a gap for an outbox
 //	a session logs partial rows                      the missing values are read from the table
 //	a table is altered                               a new snapshot, unless alter.go knows that rows are unchanged
 //	a table is swapped in, as gh-ost and pt-osc do   a new snapshot

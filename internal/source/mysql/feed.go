@@ -29,16 +29,19 @@ type feed struct {
 	skipped   bool              // the feed starts at the server's position, not at a checkpoint
 	ddlCount  uint64            // counts the statements that changed a lineage; guarded by merger.mu
 	cascades  map[string]string // tables with cascading foreign keys, each with a description
+	deferred  deferrals
+	reading   *tableState // the state of the table whose snapshot started last; guarded by merger.mu
 
 	merger       *merger
 	snapshotWake chan struct{} // signaled when a snapshot is scheduled
 	queue        *cdc.Queue
 	state        cdc.State
 
-	draining  atomic.Int32           // number of Drain calls; while positive, every heartbeat writes the checkpoint
-	warnings  []string               // warnings found while opening, which apply for the lifetime of the feed
-	xaWarning atomic.Pointer[string] // warning about an XA transaction that was not captured
-	drained   atomic.Pointer[gtids]  // the checkpoint's position at the latest heartbeat while draining
+	draining         atomic.Int32           // number of Drain calls; while positive, every heartbeat writes the checkpoint
+	warnings         []string               // warnings found while opening, which apply for the lifetime of the feed
+	xaWarning        atomic.Pointer[string] // warning about an XA transaction that was not captured
+	statementWarning atomic.Pointer[string] // warning about statements that may have inserted into an outbox
+	drained          atomic.Pointer[gtids]  // the checkpoint's position at the latest heartbeat while draining
 
 	cancel context.CancelCauseFunc
 	ended  sync.WaitGroup
@@ -188,7 +191,8 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	defer f.draining.Add(-1)
 	for {
 		at := f.drained.Load()
-		passed := f.state.Status().Phase == "streaming" && at != nil && end.within(*at)
+		passed := f.state.Status().Phase == "streaming" && at != nil && end.within(*at) &&
+			(f.connector.outbox || !f.anyUnread())
 		if number, err = f.queue.Newest(); err != nil || passed { // read after passed, so it covers every earlier batch
 			return number, err
 		}

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"slices"
 	"strings"
 )
 
@@ -9,6 +10,7 @@ const (
 	tableDefined     = 'd' // its definition may have changed
 	tableRowsChanged = 'a' // its rows may have changed
 	tableTruncated   = 'e'
+	anyRowsChanged   = '*' // the rows of any table may have changed; the effect names no table
 )
 
 // effect is the effect of a statement on one table.
@@ -180,8 +182,19 @@ func effects(schema, text string) []effect {
 		return s.created()
 	case s.accept("drop"):
 		return s.dropped()
+	case len(s.words) == 0, s.acceptAny("grant", "revoke", "set", "flush", "optimize", "repair", "install", "uninstall"):
+		return nil
+	case s.accept("analyze"):
+		if s.acceptAny("table", "tables") { // MariaDB's ANALYZE can also execute a statement
+			return nil
+		}
 	}
-	return s.written()
+	all := s.written()
+	// System tables cannot have triggers. Amazon RDS logs its heartbeat as a statement on one.
+	if len(all) > 0 && !slices.ContainsFunc(all, func(e effect) bool { return e.table.schema != "mysql" }) {
+		return all
+	}
+	return append(all, effect{kind: anyRowsChanged})
 }
 
 // renamed parses the pairs of RENAME TABLE, which are applied in order.
@@ -280,19 +293,26 @@ func (s *statement) indexed(unique bool) []effect {
 }
 
 // created returns the effects of a CREATE statement, whose first word has been consumed.
-func (s *statement) created() []effect {
+func (s *statement) created() (all []effect) {
 	replaces := s.accept("or", "replace")
 	if s.accept("unique") {
 		return s.indexed(true)
 	}
+	temporary := s.accept("temporary")
 	if !s.accept("table") {
 		return nil
 	}
-	if s.accept("if", "not", "exists") && !replaces {
-		// no effect if the table exists; otherwise its drop was already seen
-		return []effect{{table: s.table(), kind: tableDefined}}
+	if s.contains("select") { // row-based logging omits the query, which can call stored functions
+		all = append(all, effect{kind: anyRowsChanged})
 	}
-	return []effect{{table: s.table(), kind: tableRowsChanged, reason: "was recreated"}}
+	switch {
+	case temporary:
+		return all
+	case s.accept("if", "not", "exists") && !replaces:
+		// no effect if the table exists; otherwise its drop was already seen
+		return append(all, effect{table: s.table(), kind: tableDefined})
+	}
+	return append(all, effect{table: s.table(), kind: tableRowsChanged, reason: "was recreated"})
 }
 
 // dropped returns the effects of a DROP statement, whose first word has been consumed.
@@ -338,8 +358,9 @@ func (s *statement) written() (all []effect) {
 	default:
 		return nil
 	}
+	s.skip(append(modifiers, "from")...)
 	for len(s.words) > 0 && (until == "" || !s.accept(until)) {
-		if w := s.words[0]; w[0] != '`' && !letter(w[0]) {
+		if w := s.words[0]; w[0] != '`' && !letter(w[0]) && !digit(w[0]) {
 			s.words = s.words[1:]
 			continue
 		}

@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"time"
 
@@ -44,15 +45,17 @@ func (f *feed) updateStatus(executed gtids, warnings []string) {
 				name, since.Round(time.Minute))
 		}
 	}
-	warnings = append(warnings, f.renameWarnings()...)
+	warnings = slices.Concat(warnings, f.renameWarnings(), f.deferred.warnings())
 	f.merger.mu.Unlock()
 	if keeps := f.server.binlogRetention(); keeps > 0 && lag > keeps/2 {
 		warnings = append(warnings, fmt.Sprintf("source lag is %s and binlog retention is %s; changes will be lost if the lag exceeds the retention",
 			lag.Round(time.Minute), keeps))
 	}
 	warnings = append(warnings, f.warnings...)
-	if advice := f.xaWarning.Load(); advice != nil {
-		warnings = append(warnings, *advice)
+	for _, advice := range []*string{f.xaWarning.Load(), f.statementWarning.Load()} {
+		if advice != nil {
+			warnings = append(warnings, *advice)
+		}
 	}
 	if oldest != "" {
 		warnings = append(warnings, oldest)

@@ -66,7 +66,8 @@ type transactions struct {
 	events           []source.Event
 	bytes            int
 	saved            []savepoint
-	changes          patch // checkpoint changes other than the position
+	statements       map[loggedStatement]bool // statements of an unresolved XA transaction
+	changes          patch                    // checkpoint changes other than the position
 
 	dirty   map[string]bool // source IDs that have advanced since the checkpoint was written
 	size    uint64          // binlog bytes read since then
@@ -244,6 +245,10 @@ func (t *transactions) loadData(body []byte) error {
 // define applies the effects of a statement on the captured tables.
 func (t *transactions) define(schema, text string) error {
 	if t.covered {
+		return nil
+	}
+	if t.pos.notes != nil { // takes effect when the XA transaction commits
+		t.statements[loggedStatement{schema, text}] = true
 		return nil
 	}
 	emptied, changes, err := t.onStatement(t.pos.gtid, schema, text)

@@ -25,6 +25,23 @@ type bufferedXA struct {
 	notes  []note
 	bytes  int
 	large  bool
+	// statements holds the changes that were logged as statements instead of rows.
+	statements map[loggedStatement]bool
+}
+
+// loggedStatement is the text of a statement and its default database.
+type loggedStatement struct{ schema, text string }
+
+// release moves the changes of an XA transaction into the transaction that commits it.
+func (u *bufferedXA) release(t *transactions) error {
+	t.events, t.bytes, t.pos.notes = u.events, u.bytes, nil
+	t.onXACommit(u.notes, t.pos.gtid)
+	for s := range u.statements {
+		if err := t.define(s.schema, s.text); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // maxBufferedXABytes limits the memory for the rows of prepared transactions.
@@ -36,7 +53,7 @@ func (x *xaStates) begin(t *transactions) {
 	if commit, decided := x.decided[t.pos.gtid.String()]; decided {
 		t.pos.seen = commit
 	} else if !t.covered && !t.inParts() {
-		t.pos.notes = &[]note{}
+		t.pos.notes, t.statements = &[]note{}, map[loggedStatement]bool{}
 	}
 }
 
@@ -84,7 +101,7 @@ func (t *transactions) prepared(decided bool) error {
 	}
 	u := x.waiting[g]
 	if delete(x.waiting, g); u == nil {
-		u = &bufferedXA{events: t.events, notes: *t.pos.notes, bytes: t.bytes}
+		u = &bufferedXA{events: t.events, notes: *t.pos.notes, bytes: t.bytes, statements: t.statements}
 	}
 	t.events, t.bytes = nil, 0
 	if u.large && decided {
@@ -92,8 +109,9 @@ func (t *transactions) prepared(decided bool) error {
 		return errRewind
 	}
 	if decided {
-		t.events, t.bytes = u.events, u.bytes
-		t.onXACommit(u.notes, t.pos.gtid)
+		if err := u.release(t); err != nil {
+			return err
+		}
 		return t.finish()
 	}
 	if x.bytes += u.bytes; x.bytes > maxBufferedXABytes {
@@ -124,11 +142,12 @@ func (x *xaStates) commit(t *transactions, name string) error {
 		x.decided[h.GTID] = t.pos.gtid
 		return errRewind
 	}
-	t.events, t.bytes = u.events, u.bytes
+	if err := u.release(t); err != nil {
+		return err
+	}
 	for i := range t.events {
 		t.events[i].Time = t.pos.time
 	}
-	t.onXACommit(u.notes, t.pos.gtid)
 	x.forget(t, name)
 	return t.finish()
 }
