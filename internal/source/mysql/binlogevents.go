@@ -105,6 +105,7 @@ func callRecovering(call func() error) (err error) {
 
 // follow streams the binlog until an error occurs.
 func (l *listener) follow(ctx context.Context, known gtids) error {
+	l.into.restart(known)
 	d, err := startDump(ctx, l.feed.connector.address, l.feed.connector.serverID, known)
 	if err != nil {
 		return err

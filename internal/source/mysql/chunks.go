@@ -130,7 +130,7 @@ func (s *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 		if err != nil {
 			return err
 		}
-		if !before.within(found.low) {
+		if !s.merger.visible(before, found.low) {
 			if err = retry.Sleep(ctx, visibilityInterval); err != nil {
 				return err
 			}

@@ -165,7 +165,7 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *c
 		if err != nil {
 			return err
 		}
-		if !found.low.has(at.seen) {
+		if !f.sees(found.low, at.seen) {
 			if err = retry.Sleep(ctx, visibilityInterval); err != nil {
 				return err
 			}
@@ -183,6 +183,14 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *c
 		fill(c, missing, q.rel, found.rows[0])
 		return nil
 	}
+}
+
+// sees reports whether a query with the given low watermark sees g, the transaction that is being streamed.
+func (f *feed) sees(low gtids, g gtid) bool {
+	if !low.mariadb || len(low.bySource[g.sourceID].spans) == 0 || low.last(g.sourceID).server == g.server {
+		return low.has(g)
+	}
+	return !f.merger.position().has(low.last(g.sourceID)) // a transaction that is not emitted yet follows g
 }
 
 // fill copies the missing columns from a queried row into a change.

@@ -32,6 +32,7 @@
 //	a required binlog file was purged                a gap that lists the transactions
 //	the server was reset or restored from a backup   a gap, even if it reuses the same GTIDs
 //	a replica is promoted                            the source continues; a gap if captured changes were lost
+//	a MariaDB replica reuses sequence numbers        no effect; the order of the binlog decides
 //	a transaction is larger than a commit            it is split into ordered parts, with bounded memory
 //	a transaction is compressed                      it is decompressed incrementally
 //	an XA transaction is prepared                    its rows are captured when it commits, even after a crash

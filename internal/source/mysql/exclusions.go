@@ -87,7 +87,8 @@ func (f *feed) finishEdit(l *lineage, passed gtids) {
 // passedEdit reports whether the stream has passed the position of a lineage's pending edit.
 func (f *feed) passedEdit(l *lineage, passed gtids) bool {
 	at, err := readGTIDs(l.EditedAt, f.server.mariadb)
-	return err == nil && at.within(passed)
+	// After a restart, passed no longer knows the earlier servers of a MariaDB domain, so numbers have to decide.
+	return err == nil && (at.within(passed) || len(at.minus(passed).bySource) == 0)
 }
 
 // columnNames returns a relation's column names in lower case.

@@ -89,28 +89,39 @@ func (f *feed) checkDomains(ctx context.Context) error {
 // captured transaction, so that it is sent again and its commit time can be compared.
 func (f *feed) skippable(recheck bool) gtids {
 	known := f.position.clone()
-	back := func(name, behind string) {
+	rewound := map[string]bool{}
+	// back moves known before a transaction. In MariaDB, the first held transaction of a domain is certain to precede
+	// the position. Among several, the sequence numbers decide. The latest transaction follows all of them.
+	back := func(name, behind string, held bool) {
 		all, err := readGTIDs(name, known.mariadb)
 		if err != nil {
 			return
 		}
-		for sourceID := range all.bySource {
-			if !known.mariadb {
-				known = known.minus(all)
-			} else if earlier, err := readGTIDs(sourceID+"-"+behind, true); err == nil && earlier.last(sourceID).number < known.last(sourceID).number {
+		if !known.mariadb {
+			known = known.minus(all)
+			return
+		}
+		for domain := range all.bySource {
+			earlier, err := readGTIDs(domain+"-"+behind, true)
+			if err != nil {
+				continue
+			}
+			lower := earlier.last(domain).number < known.last(domain).number
+			if held && (lower || !rewound[domain]) || lower && !rewound[domain] {
 				maps.Copy(known.bySource, earlier.bySource)
+				rewound[domain] = true
 			}
 		}
 	}
 	for _, h := range f.at.Held {
 		if !h.Emitted {
-			back(h.GTID, h.Behind)
+			back(h.GTID, h.Behind, true)
 		}
 	}
 	if recheck && f.at.Newest != nil {
 		newest, err := readGTIDs(f.at.Newest.GTID, known.mariadb)
 		if err == nil && len(newest.minus(f.purged).bySource) > 0 {
-			back(f.at.Newest.GTID, f.at.Newest.Behind)
+			back(f.at.Newest.GTID, f.at.Newest.Behind, false)
 		}
 	}
 	return known

@@ -27,11 +27,11 @@ func (g gtid) String() string {
 	return g.sourceID + ":" + strconv.FormatUint(g.number, 10)
 }
 
-// gtids is a GTID set. In MySQL, it can hold any transactions. In MariaDB, it holds all transactions of each domain up
-// to a sequence number.
+// gtids is a GTID set. In MySQL, it can hold any transactions. In MariaDB, it is a position: the last transaction of
+// each domain in binlog order. Without gtid_strict_mode, that need not have the highest sequence number, because a
+// statement on a replica takes a number that the primary uses too. Only the numbers of one server can be compared.
 //
-// go-mysql parses the text, but its set types are not used. They have no difference operation, and its MariaDB set
-// moves backward on an out-of-order GTID (0-1-7 plus 0-2-5 is 0-2-5), which would rewind the checkpoint.
+// go-mysql parses the text, but its set types are not used, because they have no difference operation.
 type gtids struct {
 	mariadb  bool
 	bySource map[string]numbers
@@ -41,6 +41,8 @@ type gtids struct {
 type numbers struct {
 	spans  []span
 	server uint32 // MariaDB only: server ID of the last transaction
+	// earlier holds, for MariaDB, the last sequence number of each other server that add has seen. It is not stored.
+	earlier map[uint32]uint64
 }
 
 // span is an inclusive range of sequence numbers.
@@ -61,7 +63,7 @@ func (s gtids) parse(text string) error {
 	if s.mariadb {
 		all, err := parseMariaDBGTIDs(text)
 		for _, g := range all {
-			s.bySource[g.sourceID] = numbers{[]span{{1, g.number}}, g.server}
+			s.bySource[g.sourceID] = numbers{spans: []span{{1, g.number}}, server: g.server}
 		}
 		return err
 	}
@@ -154,7 +156,7 @@ func (s gtids) read(all map[string]string) error {
 func (s gtids) clone() gtids {
 	c := gtids{s.mariadb, maps.Clone(s.bySource)}
 	for sourceID, n := range c.bySource {
-		n.spans = slices.Clone(n.spans)
+		n.spans, n.earlier = slices.Clone(n.spans), maps.Clone(n.earlier)
 		c.bySource[sourceID] = n
 	}
 	return c
@@ -166,9 +168,12 @@ func (s gtids) last(domain string) gtid {
 	return gtid{sourceID: domain, server: n.server, number: n.spans[0].to}
 }
 
-// has reports whether the set contains g.
+// has reports whether the set is known to contain g.
 func (s gtids) has(g gtid) bool {
 	n := s.bySource[g.sourceID]
+	if s.mariadb && g.server != n.server {
+		return g.number <= n.earlier[g.server]
+	}
 	for i := len(n.spans) - 1; i >= 0; i-- {
 		if g.number >= n.spans[i].from {
 			return g.number <= n.spans[i].to
@@ -177,17 +182,20 @@ func (s gtids) has(g gtid) bool {
 	return false
 }
 
-// add inserts g. In MariaDB, that also adds all earlier transactions of its domain.
+// add inserts g. In MariaDB, g must be the next transaction of its domain in the binlog.
 func (s gtids) add(g gtid) {
 	n := s.bySource[g.sourceID]
 	switch last := len(n.spans) - 1; {
 	case s.mariadb:
 		if last < 0 {
 			n.spans = []span{{1, 0}}
+		} else if g.server != n.server {
+			if n.earlier == nil {
+				n.earlier = map[uint32]uint64{}
+			}
+			n.earlier[n.server] = n.spans[0].to
 		}
-		if g.number > n.spans[0].to {
-			n.server, n.spans[0].to = g.server, g.number
-		}
+		n.server, n.spans[0].to = g.server, g.number
 	case last >= 0 && n.spans[last].to+1 == g.number:
 		n.spans[last].to++
 	default:
@@ -214,7 +222,7 @@ func join(all []span) (joined []span) {
 	return joined
 }
 
-// minus returns the transactions of s that are not in others.
+// minus returns the transactions of s that are not in others. For MariaDB, it compares only sequence numbers.
 func (s gtids) minus(others gtids) gtids {
 	left := gtids{s.mariadb, map[string]numbers{}}
 	for sourceID, n := range s.bySource {
@@ -232,15 +240,21 @@ func (s gtids) minus(others gtids) gtids {
 			rest = kept
 		}
 		if len(rest) > 0 {
-			left.bySource[sourceID] = numbers{rest, n.server}
+			left.bySource[sourceID] = numbers{spans: rest, server: n.server}
 		}
 	}
 	return left
 }
 
-// within reports whether s is a subset of others.
+// within reports whether s is known to be a subset of others.
 func (s gtids) within(others gtids) bool {
 	for sourceID, n := range s.bySource {
+		if s.mariadb {
+			if !others.has(s.last(sourceID)) {
+				return false
+			}
+			continue
+		}
 		o := others.bySource[sourceID]
 		if len(n.spans) == 1 && len(o.spans) == 1 {
 			if n.spans[0].from < o.spans[0].from || n.spans[0].to > o.spans[0].to {

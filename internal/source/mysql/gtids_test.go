@@ -52,6 +52,13 @@ func TestGTIDsAreAdded(t *testing.T) {
 	if got := m.String(); got != "0-2-272" || !m.has(gtid{sourceID: "0", server: 1, number: 270}) {
 		t.Error(got)
 	}
+	next := gtid{sourceID: "0", server: 1, number: 271} // the primary reuses a number that its replica has taken
+	if m.has(next) {
+		t.Errorf("%s has %s", m, next)
+	}
+	if m.add(next); m.String() != "0-1-271" || !set(t, "0-2-272", true).within(m) {
+		t.Error(m)
+	}
 }
 
 func TestGTIDsAreCompared(t *testing.T) {

@@ -51,7 +51,7 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 		if err != nil {
 			return err
 		}
-		if !f.position.within(found.low) { // the starting position is not visible yet
+		if !newer.merger.visible(f.position, found.low) { // the starting position is not visible yet
 			if err = retry.Sleep(ctx, visibilityInterval); err != nil {
 				return err
 			}

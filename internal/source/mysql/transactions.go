@@ -56,9 +56,12 @@ type transactions struct {
 	part   *part // progress within a transaction that is split
 	held   map[string]preparedTxn
 	xa     xaStates
+	// replaying holds the MariaDB domains in which the stream has not reached at yet.
+	replaying map[string]bool
 
 	open             bool
 	standalone       bool // the next statement is a transaction of its own
+	replayed         bool // the current transaction is in at
 	covered          bool // the current transaction is already in the log
 	pos              changePos
 	previousInDomain string // MariaDB only: the domain's position before the current transaction
@@ -151,7 +154,8 @@ func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
 		t.previousInDomain = string(t.at.bySource[g.sourceID].append(nil))
 	}
 	t.events, t.bytes = nil, 0
-	if t.covered = t.at.has(g); !t.covered {
+	t.replayed = t.captured(g)
+	if t.covered = t.replayed; !t.covered {
 		return nil
 	}
 	name := g.String()
@@ -160,10 +164,38 @@ func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
 			"reset or restored from a backup", name, at.UTC().Format(time.RFC3339Nano), time.UnixMicro(t.newest.Time).UTC().Format(time.RFC3339Nano))
 	}
 	for _, h := range t.held {
-		// reread the rows of a prepared XA transaction, for when it commits
-		t.covered = t.covered && (h.GTID != name || h.Emitted)
+		if h.GTID == name && !h.Emitted { // reread the rows of a prepared XA transaction, for when it commits
+			t.covered, t.previousInDomain = false, h.Behind
+		}
 	}
 	return nil
+}
+
+// restart prepares for a stream that starts after known, which can be earlier than the captured position.
+func (t *transactions) restart(known gtids) {
+	t.replaying = map[string]bool{}
+	for domain := range t.at.bySource {
+		if t.at.mariadb && known.last(domain) != t.at.last(domain) {
+			t.replaying[domain] = true
+		}
+	}
+}
+
+// captured reports whether g, the next transaction of the stream, is in at. MariaDB's sequence numbers can repeat, so
+// the order of the binlog decides there.
+func (t *transactions) captured(g gtid) bool {
+	if !t.at.mariadb {
+		return t.at.has(g)
+	}
+	if !t.replaying[g.sourceID] {
+		return false
+	}
+	last := t.at.last(g.sourceID)
+	if g.server != last.server || g.number < last.number {
+		return true
+	}
+	delete(t.replaying, g.sourceID)
+	return g == last
 }
 
 // inParts reports whether part of the current transaction is already in the log.
@@ -334,21 +366,25 @@ func (t *transactions) finish() error {
 	}
 	events, due := t.events, t.changes["tables"] != nil || t.changes["lineages"] != nil
 	t.events, t.bytes = nil, 0
+	last := t.pos.gtid
+	if t.at.mariadb { // a replayed transaction must not move the position back
+		last = t.at.last(last.sourceID)
+	}
 	if len(events) == 0 && t.changes == nil {
-		t.onEmitted(t.pos.gtid, t.pos.time)
+		t.onEmitted(last, t.pos.time)
 		return t.idle()
 	}
 	if err := t.emit(source.Batch{Events: events, Patch: t.checkpointPatch(), Due: due}); err != nil {
 		return err
 	}
-	t.onEmitted(t.pos.gtid, t.pos.time)
+	t.onEmitted(last, t.pos.time)
 	return nil
 }
 
 // markCaptured adds the current transaction to the captured set.
 func (t *transactions) markCaptured() {
 	g := t.pos.gtid
-	if t.at.has(g) {
+	if t.replayed {
 		return // an XA transaction whose rows were read again
 	}
 	t.at.add(g)

@@ -145,6 +145,34 @@ func (m *merger) hasEmitted(high gtids) bool {
 	return high.within(m.emitted)
 }
 
+// visible reports whether a query with the given low watermark sees all of streamed, an earlier value of emitted.
+func (m *merger) visible(streamed, low gtids) bool {
+	if !low.mariadb {
+		return streamed.within(low)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for domain := range streamed.bySource {
+		if len(low.bySource[domain].spans) == 0 {
+			return false
+		}
+		want, seen := streamed.last(domain), low.last(domain)
+		// A transaction of another server is later if it was not streamed by then and has a higher number. One with a
+		// lower number is recognized when the stream gets to it.
+		if !low.has(want) && seen != m.emitted.last(domain) && (streamed.has(seen) || seen.number <= want.number) {
+			return false
+		}
+	}
+	return true
+}
+
+// position returns the transactions that the stream has emitted.
+func (m *merger) position() gtids {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.emitted.clone()
+}
+
 // finished reports whether every transaction that scheduled a snapshot has been emitted.
 func (m *merger) finished() bool {
 	m.mu.Lock()
@@ -158,7 +186,8 @@ func (m *merger) merge(c *chunk) bool {
 	if m.discarded {
 		return false
 	}
-	// later queries see these transactions too
+	// Later queries see these transactions too. In MariaDB, the notes of other servers' transactions stay, which is
+	// harmless: the stream has delivered those rows.
 	m.notes = slices.DeleteFunc(m.notes, func(n note) bool { return c.low.has(n.txn) })
 	table := c.rel.Schema + "." + c.rel.Table
 	changed := map[string]bool{}
