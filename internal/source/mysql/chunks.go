@@ -269,6 +269,10 @@ func (f *feed) chunk(ctx context.Context, q *tableQuery, where string, limit int
 		return nil, 0, err
 	}
 	defer func() { _ = session.Close() }() // returns the connection to the pool
+	// The variable for this setting has different names in the two products.
+	if _, err = session.ExecContext(ctx, "set session transaction isolation level repeatable read"); err != nil {
+		return nil, 0, err
+	}
 	query := "select " + q.selects + q.from
 	if where != "" {
 		query += " where " + where

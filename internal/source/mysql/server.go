@@ -15,11 +15,16 @@ import (
 // maxIdleTime is how long an unused connection is kept. It is shorter than the session's wait_timeout.
 const maxIdleTime = 15 * time.Second
 
-// open creates the connection pool for queries. Its settings fix the text format of values regardless of server
-// defaults. They also end slow queries, because an ALTER TABLE would wait for them and block all other sessions.
+// open creates the connection pool for queries. Regardless of server defaults, its settings fix the text format of
+// values, and make each query return a complete, current result and end its transaction. They also end slow queries,
+// because an ALTER TABLE would wait for them and block all other sessions.
 func open(a *address.Address) (*sql.DB, error) {
 	config := a.Config()
 	config.Params["sql_mode"] = "''"
+	config.Params["autocommit"] = "1"
+	config.Params["completion_type"] = "NO_CHAIN"
+	config.Params["sql_select_limit"] = "18446744073709551615"
+	config.Params["sql_big_selects"] = "1"
 	config.Params["wait_timeout"] = "30"
 	config.Params["net_write_timeout"] = "60"
 	config.ReadTimeout, config.WriteTimeout = time.Minute, time.Minute
