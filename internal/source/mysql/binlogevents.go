@@ -264,7 +264,7 @@ func (l *listener) describe(e *replication.TableMapEvent, raw []byte) (err error
 	}
 	if raw = raw[6:]; known == nil || !bytes.Equal(known.raw, raw) { // skip the table ID
 		name := l.feed.configuredName(string(e.Schema) + "." + string(e.Table))
-		if known, err = layoutOf(e, raw, l.charsets, l.namedTypes(name)); err != nil {
+		if known, err = layoutOf(e, raw, l.charsets, l.current(name)); err != nil {
 			return inTable(name, err)
 		}
 		known.name, l.wanted[key] = name, known
@@ -280,16 +280,16 @@ func (l *listener) describe(e *replication.TableMapEvent, raw []byte) (err error
 	return nil
 }
 
-// namedTypes returns the columns whose MariaDB types the table map does not show.
-func (l *listener) namedTypes(name string) map[string]string {
+// current returns a table's definition in MariaDB's catalog, or nil for MySQL.
+func (l *listener) current(name string) *table {
 	if !l.feed.server.mariadb {
 		return nil
 	}
 	t, err := l.feed.find(l.charsets.ctx, name)
 	if err != nil { // the stream can be behind a change of the table
-		return nil
+		return &table{}
 	}
-	return t.mariadbTypes()
+	return t
 }
 
 // inTable adds a table's name to an error, which stays a *source.Stop if it was one.
@@ -355,6 +355,7 @@ func (l *listener) rows(e *replication.RowsEvent) error {
 
 // cells converts a row image. Values that were not sent, or were sent only as a JSON diff, are marked as unchanged.
 func (l *listener) cells(into *[]cdc.Cell, of *layout, values []any, skipped []int) (row []cdc.Cell, lacks omitted, err error) {
+	values = values[:len(of.columns)] // without hidden columns
 	if cap(*into) < len(values) {
 		*into = make([]cdc.Cell, len(values))
 	}
@@ -379,7 +380,9 @@ func (l *listener) cells(into *[]cdc.Cell, of *layout, values []any, skipped []i
 		row[i] = cdc.Cell{Kind: cdc.Text, Text: l.text[from:len(l.text):len(l.text)]}
 	}
 	for _, i := range skipped {
-		row[i], lacks.some = cdc.Cell{Kind: cdc.Unchanged}, true
+		if i < len(row) {
+			row[i], lacks.some = cdc.Cell{Kind: cdc.Unchanged}, true
+		}
 	}
 	return row, lacks, nil
 }

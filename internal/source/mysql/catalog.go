@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -105,6 +106,24 @@ func (t *table) mariadbTypes() map[string]string {
 		}
 	}
 	return all
+}
+
+// hashColumn matches the names of the columns that MariaDB appends to a table for unique indexes on long values.
+var hashColumn = regexp.MustCompile(`^DB_ROW_HASH_\d+$`)
+
+// hides reports whether a column of the binlog is internal to MariaDB, so that queries do not return it.
+func (t *table) hides(name string) bool {
+	return hashColumn.MatchString(name) && !slices.ContainsFunc(t.columns, func(c catalogColumn) bool { return c.name == name })
+}
+
+// checkColumns returns an error with the remedy if the binlog's values of a column cannot be decoded.
+func (t *table) checkColumns() error {
+	for _, c := range t.columns {
+		if strings.HasSuffix(c.typ, " COMPRESSED*/") {
+			return stop("cannot capture %s: column %s is COMPRESSED, which is not supported; remove the attribute", t, c.name)
+		}
+	}
+	return nil
 }
 
 // tableState records a table's definition as of its snapshot. It is part of the checkpoint.

@@ -39,6 +39,9 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 	}
 	var all []*cdc.Relation
 	for name, t := range catalog {
+		if err = t.checkColumns(); err != nil {
+			return nil, err
+		}
 		of := queryOf(t).rel
 		all = append(all, of)
 		if lacks := cdc.OutboxLacks(of); f.connector.outbox && len(lacks) > 0 {

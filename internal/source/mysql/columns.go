@@ -36,22 +36,29 @@ type column struct {
 	mariadbType    string // MariaDB's uuid, inet4 or inet6, which the binlog encodes as bytes
 }
 
-// layoutOf builds a layout from a table map. charsets resolves collations, and named lists the columns whose types the
-// map does not identify.
-func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, named map[string]string) (*layout, error) {
+// layoutOf builds a layout from a table map. charsets resolves collations. current is the table in MariaDB's catalog,
+// which shows what the map does not; it is nil for MySQL.
+func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, current *table) (*layout, error) {
 	if len(e.ColumnName) != int(e.ColumnCount) {
 		return nil, errors.New("the binlog has no column names")
 	}
 	l := &layout{raw: bytes.Clone(raw), relation: &cdc.Relation{Schema: string(e.Schema), Table: string(e.Table)}, keyed: len(e.PrimaryKey) > 0}
 	var collations, labelled map[int]uint64
 	if err := callRecovering(func() error {
-		collations, labelled = e.CollationMap(), e.EnumSetCollationMap()
+		collations, labelled = collationsOf(e), e.EnumSetCollationMap()
 		return nil
 	}); err != nil {
 		return nil, fmt.Errorf("collations: %w", err)
 	}
-	enums, sets := e.EnumStrValue, e.SetStrValue
-	for i := range int(e.ColumnCount) {
+	enums, sets, named := e.EnumStrValue, e.SetStrValue, map[string]string{}
+	count := int(e.ColumnCount)
+	if current != nil {
+		named = current.mariadbTypes()
+		for count > 1 && current.hides(string(e.ColumnName[count-1])) {
+			count--
+		}
+	}
+	for i := range count {
 		typ, length := realType(e.ColumnType[i], int(e.ColumnMeta[i]))
 		c, name := column{typ: typ}, string(e.ColumnName[i])
 		collation := collations[i]
@@ -74,12 +81,20 @@ func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, name
 		l.relation.Columns = append(l.relation.Columns, cdc.Column{Name: name, Type: uint32(c.form)})
 	}
 	for _, i := range e.PrimaryKey {
-		if i >= e.ColumnCount {
-			return nil, fmt.Errorf("the primary key refers to column %d of %d", i, e.ColumnCount)
+		if i >= uint64(count) {
+			return nil, fmt.Errorf("the primary key refers to column %d of %d", i, count)
 		}
 		l.relation.Columns[i].Key = true
 	}
 	return l, nil
+}
+
+// collationsOf returns the collations of a table map by column index. MySQL lists one for each VECTOR column too, which
+// the library does not expect.
+func collationsOf(e *replication.TableMapEvent) map[int]uint64 {
+	copied := *e
+	copied.ColumnType = bytes.ReplaceAll(e.ColumnType, []byte{mysql.MYSQL_TYPE_VECTOR}, []byte{mysql.MYSQL_TYPE_BLOB})
+	return copied.CollationMap()
 }
 
 // binaryCollation is the ID of the collation of BINARY, VARBINARY and BLOB columns.
