@@ -23,9 +23,10 @@ type table struct {
 	tableName
 	rows    uint64 // estimated row count
 	columns []catalogColumn
-	key     []string // primary key columns, in index order
-	primary bool     // the table has a PRIMARY KEY
-	problem error    // why the table can never be captured, if so
+	// key lists, in index order, the columns of the primary key or of the unique index that the server uses instead.
+	key     []string
+	primary bool  // the table has a PRIMARY KEY
+	problem error // why the table can never be captured, if so
 }
 
 // catalogColumn describes a column as information_schema reports it. typ is the full type, such as varchar(20).
@@ -35,6 +36,7 @@ type catalogColumn struct {
 	charset    string
 	backfilled bool // adding the column gives existing rows a value
 	nullable   bool
+	key        bool // part of the table's key
 }
 
 // tablesCondition returns a SQL condition that matches the given tables, and its arguments.
@@ -63,25 +65,51 @@ func findTables(ctx context.Context, db querier, names []tableName) (map[tableNa
 	}
 	all, err = queryRows(ctx, db, `select table_schema, table_name, column_name, column_type, data_type, coalesce(character_set_name, ''),
 		column_default is not null and column_default <> 'NULL' or is_nullable = 'NO' or extra like '%GENERATED%' and extra not like 'DEFAULT%' or
-		extra like '%auto_increment%', is_nullable = 'YES' from information_schema.columns where `+where+" order by ordinal_position", args...)
+		extra like '%auto_increment%', is_nullable = 'YES', column_key = 'PRI' from information_schema.columns where `+where+" order by ordinal_position", args...)
 	if err != nil {
 		return nil, err
 	}
 	for _, row := range all {
 		if t := found[tableName{row[0], row[1]}]; t != nil {
-			t.columns = append(t.columns, catalogColumn{row[2], row[3], strings.ToLower(row[4]), row[5], row[6] == "1", row[7] == "1"})
+			t.columns = append(t.columns, catalogColumn{row[2], row[3], strings.ToLower(row[4]), row[5], row[6] == "1", row[7] == "1", row[8] == "1"})
 		}
 	}
 	// dropped between the two queries
 	maps.DeleteFunc(found, func(_ tableName, t *table) bool { return len(t.columns) == 0 })
-	all, err = queryRows(ctx, db, "select table_schema, table_name, column_name from information_schema.statistics where index_name = 'PRIMARY' and "+where+
-		" order by seq_in_index", args...)
+	all, err = queryRows(ctx, db, "select table_schema, table_name, index_name, column_name from information_schema.statistics "+
+		"where non_unique = 0 and "+where+" order by seq_in_index", args...)
+	indexes := map[tableName]map[string][]string{}
 	for _, row := range all {
-		if t := found[tableName{row[0], row[1]}]; t != nil {
-			t.key, t.primary = append(t.key, row[2]), true
+		name := tableName{row[0], row[1]}
+		if indexes[name] == nil {
+			indexes[name] = map[string][]string{}
 		}
+		indexes[name][row[2]] = append(indexes[name][row[2]], row[3])
+	}
+	for name, t := range found {
+		t.chooseKey(indexes[name])
 	}
 	return found, err
+}
+
+// chooseKey sets the table's key from its unique indexes, which map names to columns. Without a primary key, the server
+// promotes a unique index on NOT NULL columns, and marks its columns as the key in both the catalog and the binlog.
+func (t *table) chooseKey(indexes map[string][]string) {
+	if t.key, t.primary = indexes["PRIMARY"]; t.primary {
+		return
+	}
+	var marked []string
+	for _, c := range t.columns {
+		if c.key {
+			marked = append(marked, c.name)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(indexes)) {
+		if columns := indexes[name]; len(columns) == len(marked) && cdc.ContainsAll(columns, marked) {
+			t.key = columns
+			return
+		}
+	}
 }
 
 // checkSupported returns an error with the remedy if a table of this type and storage engine cannot be captured.
@@ -135,7 +163,7 @@ type tableState struct {
 	// Dropped lists, in lower case, the names that columns have lost by a drop or a rename. Events and their copies
 	// still have values under these names.
 	Dropped []string `json:"dropped"`
-	// Key lists the primary key columns.
+	// Key lists the key columns.
 	Key []string `json:"key"`
 	// To is the target topic and key prefix. Excluded lists the excluded columns.
 	To       string   `json:"to"`
@@ -192,8 +220,8 @@ func (s *tableState) columnNames() (names []string) {
 // changed returns why a table needs a new snapshot, or "".
 func (s *tableState) changed(now *tableState, t *table) string {
 	switch {
-	case len(s.Key) > 0 && len(now.Key) > 0 && !slices.Equal(s.Key, now.Key):
-		return "has a different primary key"
+	case len(now.Key) > 0 && !slices.Equal(s.Key, now.Key):
+		return "has a different key"
 	case s.To != "" && s.To != now.To:
 		return "has a different target topic or key prefix"
 	case slices.ContainsFunc(s.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):

@@ -253,6 +253,9 @@ func (c *column) literal(text string) string {
 			}
 		}
 		return "0"
+	case c.bits == 32: // the server compares as a double, which the shortest text of a FLOAT does not equal
+		value, _ := strconv.ParseFloat(text, 32) // appendFloat wrote it
+		return strconv.FormatFloat(value, 'e', -1, 64)
 	case c.form == asNumber:
 		return text
 	case c.form == asBytes:

@@ -208,9 +208,6 @@ func (f *feed) resetCheckpoint(executed gtids) {
 func (f *feed) compare(catalog map[string]*table) {
 	changes, states := patch{}, map[string]*tableState{}
 	for name, t := range catalog {
-		if len(t.key) == 0 && !f.connector.outbox {
-			f.warnings = append(f.warnings, name+" has no primary key, so only inserts are captured. Add a primary key, then resync the source")
-		}
 		now, was := f.connector.stateOf(t), f.at.Tables[name]
 		switch {
 		case was == nil:
@@ -219,6 +216,9 @@ func (f *feed) compare(catalog map[string]*table) {
 			now.inherit(was, nil)
 			now.Unread = true
 		default:
+			if f.connector.fromEnd && len(was.Key) == 0 { // earlier versions did not record a unique key
+				was.Key = now.Key
+			}
 			why := was.changed(now, t)
 			now.inherit(was, nil)
 			if now.Unread = was.Unread || was.Again || why != "" && !f.accepted && !f.connector.outbox; why == "" {

@@ -38,7 +38,6 @@ type feed struct {
 	state        cdc.State
 
 	draining         atomic.Int32           // number of Drain calls; while positive, every heartbeat writes the checkpoint
-	warnings         []string               // warnings found while opening, which apply for the lifetime of the feed
 	xaWarning        atomic.Pointer[string] // warning about an XA transaction that was not captured
 	statementWarning atomic.Pointer[string] // warning about statements that may have inserted into an outbox
 	drained          atomic.Pointer[gtids]  // the checkpoint's position at the latest heartbeat while draining

@@ -51,7 +51,7 @@ func (f *feed) updateStatus(executed gtids, warnings []string) {
 		warnings = append(warnings, fmt.Sprintf("source lag is %s and binlog retention is %s; changes will be lost if the lag exceeds the retention",
 			lag.Round(time.Minute), keeps))
 	}
-	warnings = append(warnings, f.warnings...)
+	warnings = append(warnings, f.keyWarnings()...)
 	for _, advice := range []*string{f.xaWarning.Load(), f.statementWarning.Load()} {
 		if advice != nil {
 			warnings = append(warnings, *advice)
@@ -64,6 +64,19 @@ func (f *feed) updateStatus(executed gtids, warnings []string) {
 	f.state.Change(func(is *source.FeedStatus) {
 		is.Lag, is.Position, is.Warnings = lag, place[:min(len(place), longest)], warnings
 	})
+}
+
+// keyWarnings lists the tables that currently have no key.
+func (f *feed) keyWarnings() (warnings []string) {
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	for name, m := range f.at.Tables {
+		if len(m.Key) == 0 && !f.connector.outbox {
+			warnings = append(warnings, name+" has no primary key, so only inserts are captured; add a primary key")
+		}
+	}
+	slices.Sort(warnings)
+	return warnings
 }
 
 // xaWarningAge is how long an XA transaction may stay unresolved before a warning is shown.

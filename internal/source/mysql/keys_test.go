@@ -1,0 +1,82 @@
+package mysql
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Without a primary key, the server uses a unique index on NOT NULL columns. Snapshots use the same key as the binlog.
+func TestUniqueKeys(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		for indexes, key := range map[string]string{
+			"unique (a)":                           "1",
+			"unique z (b), unique y (a)":           "2",
+			"unique (n), unique (b, a)":            "1 2",
+			"unique (s(2)), index (a), unique (b)": "2",
+			"unique (n), unique (a, n)":            "",
+		} {
+			d.run("drop table if exists items",
+				"create table items(a int not null, b int not null, n int, s varchar(9) not null, "+indexes+")",
+				"insert into items values (1, 2, 3, 'abc')")
+			j := d.journal("items")
+			must(t, j.open())
+			j.read("items")
+			d.run("update items set n = 4", "insert into items values (7, 8, 9, 'x')")
+			j.until("I items >7,8,9,x")
+			var got, want []string
+			for _, b := range j.commits {
+				for _, e := range b.Events {
+					if e.Type != "I" {
+						got = append(got, e.Type+" "+strings.TrimSpace(strings.ReplaceAll(e.Key, "\x00", " ")))
+					}
+				}
+			}
+			if key != "" {
+				want = []string{"R " + key, "U " + key}
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("%s: got %q, want %q", indexes, got, want)
+			}
+			j.close()
+		}
+	})
+}
+
+// Updates are not captured while a table has no key, so it gets a snapshot when it has one again.
+func TestKeyIsRestored(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		for _, c := range [][3]string{
+			{"primary key (id)", "alter table items drop primary key", "alter table items add primary key (id)"},
+			{"unique k (id)", "drop index k on items", "create unique index k on items (id)"},
+		} {
+			d.run("drop table if exists items")
+			j := d.following("id int not null, n int, " + c[0])
+			j.close()
+			d.run(c[1], "update items set n = 7", c[2])
+			must(t, j.open())
+			j.until("R items >0,7")
+			j.read("items")
+			d.run(c[1], "insert into items values (1, 1)")
+			j.until("I items >1,1")
+			if warnings := j.feed.(*feed).keyWarnings(); len(warnings) != 1 {
+				t.Errorf("a table that lost its key has the warnings %q", warnings)
+			}
+			j.close()
+		}
+	})
+}
+
+// A snapshot continues after the exact value of a FLOAT, not after the shortest decimal that rounds to it.
+func TestFloatKeys(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		d.run("create table items(f float, id int, primary key (f, id))",
+			"insert into items with recursive n(i) as (select 1 union all select i + 1 from n where i < 300) select 0.7, i from n")
+		j := d.journal("items")
+		must(t, j.open())
+		j.read("items")
+		if rows := strings.Count(strings.Join(j.lines(), "\n"), "R items"); rows != 300 {
+			t.Errorf("the snapshot has %d of 300 rows", rows)
+		}
+	})
+}
