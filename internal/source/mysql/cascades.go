@@ -1,31 +1,96 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
 )
 
-// findCascades finds the tables with cascading foreign keys, whose cascaded changes are not written to the binlog.
-func (f *feed) findCascades(ctx context.Context) error {
-	if f.cascades = map[string]string{}; f.connector.outbox || !f.server.mariadb && f.server.atLeast(9, 6) {
+// missesCascades reports whether the changes of cascading foreign keys are needed but not written to the binlog.
+func (f *feed) missesCascades() bool {
+	logged := !f.server.mariadb && f.server.atLeast(9, 6) && f.server.values["innodb_native_foreign_keys"] != "ON"
+	return !logged && !f.connector.outbox
+}
+
+// findCascades sets the cascade field of tables. It uses SHOW CREATE TABLE, because MariaDB's information_schema hides
+// constraints from a user who has only the SELECT privilege.
+func (f *feed) findCascades(ctx context.Context, tables ...*table) error {
+	if !f.missesCascades() {
 		return nil
 	}
-	where, args := tablesCondition("constraint_schema", "table_name", f.connector.tables)
-	all, err := queryRows(ctx, f.sql, "select constraint_schema, table_name, constraint_name, delete_rule, update_rule from information_schema.referential_constraints "+
-		"where (delete_rule in ('CASCADE', 'SET NULL') or update_rule in ('CASCADE', 'SET NULL')) and "+where, args...)
-	for _, row := range all {
-		f.cascades[row[0]+"."+row[1]] = "has foreign key " + row[2] + ", whose cascading changes are not written to the binlog (on delete " +
-			strings.ToLower(row[3]) + ", on update " + strings.ToLower(row[4]) + ")"
+	for _, t := range tables {
+		all, err := queryRows(ctx, f.sql, "show create table "+quoted(t.schema, t.name))
+		switch errorNumber(err) {
+		case errNoTable: // the stream will deliver the statement that dropped it
+			continue
+		case errTableDenied: // the user has privileges only on some columns
+			all, err = queryRows(ctx, f.sql, "select '', concat('constraint `', constraint_name, '` on delete ', delete_rule, "+
+				"' on update ', update_rule) from information_schema.referential_constraints "+
+				"where constraint_schema = ? and table_name = ?", t.schema, t.name)
+		}
+		if err != nil {
+			return err
+		}
+		for _, row := range all {
+			t.cascade = cmp.Or(t.cascade, cascadeOf(row[1]))
+		}
 	}
-	return err
+	return nil
+}
+
+// cascadeOf describes the first cascading foreign key of a CREATE TABLE statement, or returns "".
+func cascadeOf(definition string) string {
+	s, name := &statement{words: tokenize(definition)}, ""
+	for len(s.words) > 0 {
+		if s.accept("constraint") {
+			name = s.column()
+		} else if action := s.cascade(); action != "" {
+			return "has foreign key " + name + ", whose cascading changes are not written to the binlog (" + action + ")"
+		} else {
+			s.next()
+		}
+	}
+	return ""
+}
+
+// cascade returns the referential action at the start of the statement if it changes rows, or "".
+func (s *statement) cascade() string {
+	for _, action := range []string{"on delete cascade", "on delete set null", "on update cascade", "on update set null"} {
+		if s.accept(strings.Fields(action)...) {
+			return action
+		}
+	}
+	return ""
+}
+
+// rejectCascade returns an error with the remedy if a table's cascaded changes would never be captured.
+func (cn *Connector) rejectCascade(t *table) error {
+	if t.cascade == "" || cn.cascadesInterval != 0 {
+		return nil
+	}
+	return stop("%s %s. Remove the referential action and change these rows in the application, or set "+
+		"mysql.cascades_every to resync the table periodically", t, t.cascade)
+}
+
+// cascades returns the description of a cascading foreign key for each table that has one.
+func (f *feed) cascades() map[string]string {
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	all := map[string]string{}
+	for name, m := range f.at.Tables {
+		if m.Cascade != "" {
+			all[name] = m.Cascade
+		}
+	}
+	return all
 }
 
 // scheduleCascadeSnapshots schedules a snapshot of each table with cascading foreign keys whose last snapshot is older
 // than cascadesInterval. If periodic snapshots are disabled, it returns a warning for each such table instead.
 func (f *feed) scheduleCascadeSnapshots(ctx context.Context) (warnings []string, err error) {
 	every := f.connector.cascadesInterval
-	for name, why := range f.cascades {
+	for name, why := range f.cascades() {
 		if every == 0 {
 			warnings = append(warnings, name+" "+why+"; set mysql.cascades_every")
 			continue

@@ -25,8 +25,9 @@ type table struct {
 	columns []catalogColumn
 	// key lists, in index order, the columns of the primary key or of the unique index that the server uses instead.
 	key     []string
-	primary bool  // the table has a PRIMARY KEY
-	problem error // why the table can never be captured, if so
+	primary bool   // the table has a PRIMARY KEY
+	cascade string // describes a cascading foreign key; set only by feed.findCascades
+	problem error  // why the table can never be captured, if so
 }
 
 // catalogColumn describes a column as information_schema reports it. typ is the full type, such as varchar(20).
@@ -165,6 +166,8 @@ type tableState struct {
 	Dropped []string `json:"dropped"`
 	// Key lists the key columns.
 	Key []string `json:"key"`
+	// Cascade describes a foreign key whose cascading changes are missing from the binlog, if there is one.
+	Cascade string `json:"cascade"`
 	// To is the target topic and key prefix. Excluded lists the excluded columns.
 	To       string   `json:"to"`
 	Excluded []string `json:"excluded"`
@@ -180,7 +183,7 @@ type tableState struct {
 
 // stateOf returns a table's current state, including its target and excluded columns.
 func (cn *Connector) stateOf(t *table) *tableState {
-	m := &tableState{Key: t.key}
+	m := &tableState{Key: t.key, Cascade: t.cascade}
 	for _, c := range t.columns {
 		m.Columns = append(m.Columns, strings.ReplaceAll(c.typ, " ", "_")+" "+c.charset+" "+c.name)
 		if c.nullable {
@@ -222,6 +225,8 @@ func (s *tableState) changed(now *tableState, t *table) string {
 	switch {
 	case len(now.Key) > 0 && !slices.Equal(s.Key, now.Key):
 		return "has a different key"
+	case s.Cascade != "" && now.Cascade == "":
+		return "no longer has a cascading foreign key"
 	case s.To != "" && s.To != now.To:
 		return "has a different target topic or key prefix"
 	case slices.ContainsFunc(s.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
@@ -266,7 +271,7 @@ func widened(was, now string) bool {
 
 // same reports whether the stored state already matches the current one.
 func (s *tableState) same(now *tableState) bool {
-	return s.To == now.To && slices.Equal(s.Columns, now.Columns) && slices.Equal(s.Key, now.Key) &&
+	return s.To == now.To && s.Cascade == now.Cascade && slices.Equal(s.Columns, now.Columns) && slices.Equal(s.Key, now.Key) &&
 		slices.Equal(s.Excluded, now.Excluded) && slices.Equal(s.Nullable, now.Nullable) && slices.Equal(s.Dropped, now.Dropped)
 }
 

@@ -42,6 +42,12 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 		if err = t.checkColumns(); err != nil {
 			return nil, err
 		}
+		if err = f.findCascades(ctx, t); err != nil {
+			return nil, err
+		}
+		if err = f.connector.rejectCascade(t); err != nil {
+			return nil, err
+		}
 		of := queryOf(t).rel
 		all = append(all, of)
 		if lacks := cdc.OutboxLacks(of); f.connector.outbox && len(lacks) > 0 {
@@ -54,15 +60,6 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 		}
 		if len(t.key) == 0 && !f.connector.outbox {
 			notes = append(notes, name+" has no primary key: only inserts are captured, not existing rows, updates or deletes")
-		}
-	}
-	if err = f.findCascades(ctx); err != nil {
-		return nil, err
-	}
-	for name, why := range f.cascades {
-		if f.connector.cascadesInterval == 0 {
-			return nil, stop("%s %s. Remove the referential action and change these rows in the application, or set "+
-				"mysql.cascades_every to resync the table periodically", name, why)
 		}
 	}
 	if err = f.checkDump(ctx); err != nil {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -159,6 +161,9 @@ func (f *feed) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if err = f.findCascades(ctx, slices.Collect(maps.Values(catalog))...); err != nil {
+		return err
+	}
 	executed, err := f.server.executed(ctx, f.sql)
 	if err != nil {
 		return err
@@ -173,9 +178,6 @@ func (f *feed) open(ctx context.Context) error {
 	f.compare(catalog)
 	f.openLineages(catalog, states, executed)
 	f.began = f.at.Began
-	if err = f.findCascades(ctx); err != nil {
-		return err
-	}
 	f.merger = newMerger(f.position)
 	return nil
 }

@@ -71,6 +71,15 @@ func (f *feed) applyEffects(ctx context.Context, g gtid, all []effect, changes, 
 		if f.connector.outbox && e.kind == tableRowsChanged {
 			return nil, gap("%s %s, so events may be missing", name, e.reason)
 		}
+		if err = f.findCascades(ctx, t); err != nil {
+			return nil, err
+		}
+		if e.alter.cascade && f.missesCascades() { // it may have changed rows and been dropped since
+			e.reason = "has a new cascading foreign key"
+		}
+		if err = f.connector.rejectCascade(t); err != nil && e.reason != "" {
+			return nil, err
+		}
 		if now := f.redefine(name, t, e); now != nil {
 			states[name] = *now
 		}

@@ -45,6 +45,7 @@ func errorNumber(err error) int {
 const (
 	errBinlogRead          = 1236 // the binlog cannot be read; only the message gives the reason
 	errNoColumn            = 1054
+	errTableDenied         = 1142
 	errNoTable             = 1146
 	errTableDefChanged     = 1412 // the table was created or altered after the snapshot was taken
 	errQueryTimeout        = 3024 // MySQL's query timeout

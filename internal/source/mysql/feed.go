@@ -28,7 +28,6 @@ type feed struct {
 	resync    bool              // all tables need a new snapshot
 	skipped   bool              // the feed starts at the server's position, not at a checkpoint
 	ddlCount  uint64            // counts the statements that changed a lineage; guarded by merger.mu
-	cascades  map[string]string // tables with cascading foreign keys, each with a description
 	deferred  deferrals
 	reading   *tableState // the state of the table whose snapshot started last; guarded by merger.mu
 

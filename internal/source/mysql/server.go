@@ -47,7 +47,8 @@ type server struct {
 
 // variables lists the server variables that a source depends on. No server has all of them.
 const variables = `'log_bin', 'binlog_format', 'binlog_row_image', 'binlog_row_metadata', 'binlog_row_value_options', 'gtid_mode', 'log_replica_updates',
-	'log_slave_updates', 'lower_case_table_names', 'binlog_expire_logs_seconds', 'expire_logs_days', 'version'`
+	'log_slave_updates', 'lower_case_table_names', 'binlog_expire_logs_seconds', 'expire_logs_days', 'version',
+	'innodb_native_foreign_keys'`
 
 // inspectServer reads the server variables that a source depends on.
 func inspectServer(ctx context.Context, db *sql.DB) (*server, error) {
