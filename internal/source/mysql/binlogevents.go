@@ -190,6 +190,10 @@ func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) 
 		return l.describe(of, body)
 	case *replication.RowsEvent:
 		return l.rows(of)
+	case *replication.QueryEvent:
+		if of.Query, err = l.charsets.statement(of); err != nil {
+			return err
+		}
 	}
 	return l.into.handle(e.Header, e.Event)
 }

@@ -6,6 +6,8 @@ import (
 	"encoding/hex"
 	"fmt"
 	"sync"
+
+	"github.com/go-mysql-org/go-mysql/replication"
 )
 
 // charsets caches the character sets of columns. The server itself defines each conversion, so a value has the same
@@ -108,6 +110,44 @@ func (c *charset) append(to, text []byte) ([]byte, error) {
 		to = append(to, c.single[b]...)
 	}
 	return to, nil
+}
+
+// statement returns the text of a query event in UTF-8. Text that the server cannot convert, such as a statement with
+// binary literals, is returned unchanged.
+func (c *charsets) statement(e *replication.QueryEvent) ([]byte, error) {
+	collation := clientCollation(e.StatusVars)
+	if isASCII(e.Query) || collation == 0 || collation == binaryCollation {
+		return e.Query, nil
+	}
+	set, err := c.forCollation(collation)
+	if err != nil {
+		return nil, err
+	}
+	text, err := set.append(nil, e.Query)
+	if errorNumber(err) != 0 || err == nil && len(text) == 0 {
+		return e.Query, nil
+	}
+	return text, err
+}
+
+// clientCollation returns the ID of the client's character set from the status variables of a query event, or 0.
+func clientCollation(variables []byte) uint64 {
+	const flags, sqlMode, autoIncrement, charsets, catalog = 0, 1, 3, 4, 6 // only these can precede it
+	for s := (&scanner{rest: variables}); len(s.rest) > 0; {
+		switch s.fixed(1) {
+		case flags, autoIncrement:
+			s.take(4)
+		case sqlMode:
+			s.take(8)
+		case catalog:
+			s.take(s.fixed(1))
+		case charsets:
+			return s.fixed(2)
+		default:
+			return 0
+		}
+	}
+	return 0
 }
 
 func isASCII(text []byte) bool {
