@@ -75,6 +75,8 @@ type transactions struct {
 	dirty   map[string]bool // source IDs that have advanced since the checkpoint was written
 	size    uint64          // binlog bytes read since then
 	written time.Time
+	// unwritten reports that the latest batch has no events and is not due, so that only a later batch writes it.
+	unwritten bool
 }
 
 // omitted describes the values that the binlog left out of a row.
@@ -377,6 +379,7 @@ func (t *transactions) finish() error {
 	if err := t.emit(source.Batch{Events: events, Patch: t.checkpointPatch(), Due: due}); err != nil {
 		return err
 	}
+	t.unwritten = len(events) == 0 && !due
 	t.onEmitted(last, t.pos.time)
 	return nil
 }
@@ -423,11 +426,12 @@ func (t *transactions) checkpointPatch() json.RawMessage {
 
 // idle writes the checkpoint periodically, or immediately while draining, even though there are no events.
 func (t *transactions) idle() error {
-	draining := t.draining()
-	if t.open || !draining && (len(t.dirty) == 0 || t.size < idleBytes && time.Since(t.written) < idleTime) {
+	draining, behind := t.draining(), len(t.dirty) > 0 || t.unwritten
+	if t.open || !draining && (!behind || t.size < idleBytes && time.Since(t.written) < idleTime) {
 		return nil
 	}
-	if len(t.dirty) > 0 {
+	if behind {
+		t.unwritten = false
 		if err := t.emit(source.Batch{Patch: t.checkpointPatch(), Due: true}); err != nil {
 			return err
 		}
