@@ -410,7 +410,7 @@ func (s *snapshotter) write(ctx context.Context, name string, m *tableState, q *
 	for _, row := range found.rows {
 		before := len(b.Events)
 		b.Events = s.translator.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}, at)
-		if size += cdc.SizesOf(b.Events[before:]); len(b.Events) < cdc.SnapshotEvents && size < cdc.SnapshotBytes {
+		if size += cdc.SizesOf(b.Events[before:]); !s.snapshotBatchFull(b, size) {
 			continue
 		}
 		b.Patch = patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, q.keyOf(row))}}}.Bytes()
@@ -428,6 +428,11 @@ func (s *snapshotter) write(ctx context.Context, name string, m *tableState, q *
 	}
 	_, err = s.queue.Put(ctx, b, 0)
 	return true, err
+}
+
+// snapshotBatchFull reports whether a batch of snapshot rows, of the given size in bytes, must be committed.
+func (f *feed) snapshotBatchFull(b source.Batch, size int) bool {
+	return len(b.Events) >= min(cdc.SnapshotEvents, f.connector.bounds.Events) || size >= cdc.SnapshotBytes
 }
 
 // columnOf returns the information needed to convert a query's values to the same text as the binlog's.

@@ -82,7 +82,7 @@ func (f *feed) emitOutbox(ctx context.Context, to cdc.Translator, name string, q
 			continue
 		}
 		b.Events = to.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}, &changePos{})
-		if size += cdc.SizeOf(&b.Events[len(b.Events)-1]); len(b.Events) < cdc.SnapshotEvents && size < cdc.SnapshotBytes {
+		if size += cdc.SizeOf(&b.Events[len(b.Events)-1]); !f.snapshotBatchFull(b, size) {
 			continue
 		}
 		b.Patch = patch{"tables": patch{name: patch{"after": q.keyOf(row)}}}.Bytes()
