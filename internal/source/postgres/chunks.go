@@ -92,6 +92,9 @@ func (s *snapshotter) run(ctx context.Context) (err error) {
 	for _, t := range all {
 		s.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", is.Total+t.rows })
 	}
+	if err = s.awaitBacklog(ctx); err != nil {
+		return err
+	}
 	for _, t := range all {
 		if !t.keyed { // without a key, its rows cannot be matched with streamed changes
 			err = s.markRead(ctx, t)
@@ -156,6 +159,11 @@ func (s *snapshotter) read(ctx context.Context, t *table) error {
 func (s *snapshotter) emitWatermark(ctx context.Context, found *chunk) error {
 	var number int
 	s.locked(func() { number = s.merger.addChunk(found) })
+	return s.emit(ctx, number)
+}
+
+// emit writes the watermark with the given number to the WAL.
+func (s *snapshotter) emit(ctx context.Context, number int) error {
 	_, err := s.sql.query(ctx, "select pg_logical_emit_message(true, $1, $2)", watermarkPrefix, fmt.Sprint(s.session, " ", number))
 	return err
 }
@@ -241,6 +249,11 @@ func (s *snapshotter) queryOf(ctx context.Context, t *table) (*tableQuery, error
 	}
 	if _, err = s.sql.run(ctx, "rollback"); err != nil {
 		return nil, err
+	}
+	if !s.definitions.state(t.String()).hasColumns(rel) { // a column was added since the last check
+		if _, _, err = s.definitions.refresh(ctx, s.sql, tableName{t.schema, t.name}); err != nil {
+			return nil, err
+		}
 	}
 	var names, places []string
 	for n, row := range order {
@@ -360,6 +373,13 @@ func (s *snapshotter) onWatermark(ctx context.Context, prefix, text []byte) erro
 	}
 	number, err := strconv.Atoi(rest)
 	if err != nil {
+		return err
+	}
+	if number == backlogWatermark {
+		if err = s.streams.Flush(ctx); err == nil {
+			err = s.recordStartOffsets(ctx)
+		}
+		s.written <- true
 		return err
 	}
 	var found *chunk

@@ -175,6 +175,7 @@ func (f *feed) open(ctx context.Context) error {
 	if err := open(ctx); err != nil {
 		return err
 	}
+	f.definitions.open(f)
 	return f.excluded.open(ctx, f, stored)
 }
 
@@ -238,9 +239,11 @@ func (f *feed) resetCheckpoint(ctx context.Context, unread bool) error {
 	old := f.at.Tables
 	f.at.Tables = nil
 	changes, _ := f.at.compare(states, unread, (*tableState).snapshotReason)
-	for name := range old {
+	for name, was := range old {
 		if states[name] == nil {
 			changes[name] = nil
+		} else {
+			states[name].inherit(was)
 		}
 	}
 	f.at.System, f.at.Timeline, f.at.At, f.at.Part, f.at.Tables = f.server.system, f.server.timeline, 0, nil, states

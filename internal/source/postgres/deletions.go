@@ -7,6 +7,31 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
+// backlogWatermark is the number of the watermark that marks the end of the backlog. Chunks are numbered from 1.
+const backlogWatermark = 0
+
+// hasBacklog reports whether the stream starts with changes from before the feed was opened, and their rows may have to
+// be deleted at the end of a snapshot.
+func (s *snapshotter) hasBacklog() bool { return s.at.At < s.server.end && s.streams.Written != nil }
+
+// awaitBacklog waits until the stream has written its backlog and recorded the start offsets. A migration may have
+// removed the rows of those changes, so their events must not count as evidence that the rows exist. It must be called
+// before the fence is set, so that the queries see all transactions whose events precede the offsets.
+func (s *snapshotter) awaitBacklog(ctx context.Context) error {
+	if !s.hasBacklog() {
+		return nil
+	}
+	if err := s.emit(ctx, backlogWatermark); err != nil {
+		return err
+	}
+	select {
+	case <-s.written:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
 // recordStartOffsets records the log's end offset for each table whose snapshot is about to start and that already has
 // rows in the log. Every row that exists upstream gets an event after that offset, from the snapshot or from the
 // stream.

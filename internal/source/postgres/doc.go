@@ -47,6 +47,8 @@
 //	a table is recreated or published again             a new snapshot; a gap for an outbox
 //	a table is dropped                                  the others are captured; a new snapshot when it returns
 //	a column's values, type or name change              a new snapshot
+//	an enum label is renamed, a composite type altered  a new snapshot
+//	a publication's options change, even briefly        a new snapshot; a gap for an outbox
 //	a partition is attached, detached or truncated      a new snapshot
 //	the publication contains other tables               their changes are skipped
 //	an excluded column is renamed                       it stays excluded; the source stops if it cannot identify it
@@ -59,6 +61,10 @@
 // A feed has a replication session for the change stream and ordinary sessions for the catalog. Start reading at
 // connector.go and feed.go. decode.go parses pgoutput messages, transactions.go assembles them into batches, and
 // package cdc turns row changes into events.
+//
+// The stream reports no schema changes. tablestate.go and fingerprint.go compare the catalog with the checkpoint, and
+// request a new snapshot unless a difference is known to leave existing rows alone. definitions.go keeps those states
+// current, and checks streamed rows against them to find changes that the catalog no longer shows.
 //
 // Existing rows are read concurrently with the stream, in chunks that resume after a crash. chunks.go runs the queries,
 // and watermark.go orders each chunk among the streamed changes. An outbox is instead read in a single snapshot before

@@ -24,9 +24,10 @@ type feed struct {
 	tables      []*table
 	absent      []string // selected tables that do not exist
 
+	definitions definitions
 	excluded    exclusions
 	columnCache map[string]*publishedColumns // by table OID; used only by the stream
-	lost        atomic.Pointer[string]       // a selected table whose changes arrived under another name and were skipped
+	lost        atomic.Pointer[string]       // a selected table whose changes did not match its name or definition
 
 	types    typeCache
 	pending  patch    // checkpoint changes made while opening that are not written yet
@@ -104,8 +105,10 @@ func (f *feed) createSlot(ctx context.Context) (snapshot string, err error) {
 func (f *feed) follow(ctx context.Context) error {
 	f.state.Phase("streaming")
 	snapshots := newSnapshotter(f, f.connector.translate())
-	if err := snapshots.recordStartOffsets(ctx); err != nil {
-		return err
+	if !snapshots.hasBacklog() {
+		if err := snapshots.recordStartOffsets(ctx); err != nil {
+			return err
+		}
 	}
 	st, err := startStream(f.replication, f.at.Slot, f.at.At, f.connector.publications.names())
 	f.replication = session{}
@@ -131,7 +134,8 @@ func (f *feed) follow(ctx context.Context) error {
 	defer reporting.Wait()
 	defer cancel(nil)
 	selected := &selection{feed: f, decided: map[uint32]decision{}}
-	err = st.run(&streamListener{st, f, &transactions{
+	checks := &verifier{feed: f, tables: map[uint32]*verified{}}
+	err = st.run(&streamListener{st, f, func() error { return f.definitions.save(ctx) }, &transactions{
 		translator: snapshots, bounds: f.connector.bounds, at: f.at.At, written: f.at.At, part: f.at.Part,
 		emit: func(b source.Batch, upTo LSN) error {
 			_, err := f.queue.Put(ctx, b, uint64(upTo))
@@ -144,6 +148,7 @@ func (f *feed) follow(ctx context.Context) error {
 			return f.types.complete(ctx, f.sql, rel)
 		},
 		filter:   func(rel *Relation, at changePos) (*Relation, string, error) { return selected.filter(ctx, rel, at) },
+		verify:   func(c *Change, at changePos) (string, error) { return checks.verify(ctx, c, at) },
 		complete: func(c *Change, at changePos) error { return f.complete(ctx, c, at) },
 		truncated: func(rel *Relation, pending []source.Event, add func(*Change) error) error {
 			return snapshots.streams.DeleteTruncated(ctx, rel, pending, add)
@@ -160,14 +165,23 @@ func (f *feed) follow(ctx context.Context) error {
 type streamListener struct {
 	stream *stream
 	feed   *feed
+	save   func() error // see definitions.save
 	into   *transactions
 }
 
-func (l *streamListener) message(b []byte) error { return l.into.handle(b) }
+func (l *streamListener) message(b []byte) error {
+	if err := l.save(); err != nil {
+		return err
+	}
+	return l.into.handle(b)
+}
 
 // idle handles a keepalive. It writes the checkpoint at once if the server awaits a confirmation or a Drain call is
 // waiting.
 func (l *streamListener) idle(end LSN, replyRequested bool) error {
+	if err := l.save(); err != nil {
+		return err
+	}
 	if replyRequested && l.into.open { // nothing new can be confirmed within a transaction
 		return l.stream.status(false)
 	}

@@ -36,15 +36,34 @@ func list(names []string) string {
 	return strings.Join(all, ",")
 }
 
-// ensure makes the publications contain exactly the given tables. A table that has gained a replica identity is moved
-// to the main publication only if resync is true, because its earlier updates are missing.
+// optionsSQL returns the options of publication $1 in the format of publications.options.
+const optionsSQL = `select format('publish = %L, publish_via_partition_root = %s', concat_ws(', ',
+	case when pubinsert then 'insert' end, case when pubupdate then 'update' end, case when pubdelete then 'delete' end,
+	case when pubtruncate then 'truncate' end), pubviaroot::text) from pg_publication where pubname = $1`
+
+// options returns the options that the source needs for one of the publications.
+func (p publications) options(name string) string {
+	publish := "insert, update, delete, truncate"
+	if name == p.inserts() {
+		publish = "insert"
+	}
+	return "publish = '" + publish + "', publish_via_partition_root = true"
+}
+
+// ensure makes the source's own publications have their options and exactly the given tables. A table that has gained a
+// replica identity is moved to the main publication only if resync is true, because its earlier updates are missing.
 func (p publications) ensure(ctx context.Context, sql session, tables []*table, resync bool) error {
 	for _, name := range p.names() {
-		all, err := sql.query(ctx, "select puballtables from pg_publication where pubname = $1", name)
+		all, err := sql.query(ctx, optionsSQL, name)
 		if err != nil {
 			return err
 		}
 		if len(all) > 0 {
+			if !p.userManaged && all[0][0] != p.options(name) {
+				if _, err = sql.run(ctx, "alter publication "+quoted(name)+" set ("+p.options(name)+")"); err != nil {
+					return err
+				}
+			}
 			continue
 		}
 		if p.userManaged {
@@ -64,10 +83,6 @@ func (p publications) ensure(ctx context.Context, sql session, tables []*table, 
 
 // statement returns the SQL that creates one of the publications.
 func (p publications) statement(name string, tables []*table) string {
-	publish := "insert, update, delete, truncate"
-	if name == p.inserts() {
-		publish = "insert"
-	}
 	var names []string
 	for _, t := range tables {
 		if t.identified == (name != p.inserts()) {
@@ -78,7 +93,7 @@ func (p publications) statement(name string, tables []*table) string {
 	if len(names) > 0 {
 		sql += " for table only " + strings.Join(names, ", only ")
 	}
-	return sql + " with (publish = '" + publish + "', publish_via_partition_root = true)"
+	return sql + " with (" + p.options(name) + ")"
 }
 
 // permissionError returns an error with the statement that the tables' owner must run instead.
@@ -156,7 +171,7 @@ func (p publications) omittedOperations(ctx context.Context, sql session, outbox
 	all, err := sql.query(ctx, omittedOperationsSQL, p.name, strconv.FormatBool(outbox))
 	for _, row := range all {
 		warnings = append(warnings, "publication "+p.name+" does not publish "+row[0]+" operations, so the events will diverge from the tables; run: alter publication "+
-			quoted(p.name)+" set (publish = 'insert, update, delete, truncate'), then resync the source")
+			quoted(p.name)+" set (publish = 'insert, update, delete, truncate')")
 	}
 	return warnings, err
 }

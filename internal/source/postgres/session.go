@@ -11,9 +11,10 @@ import (
 
 // sessionSettings fix the text format of values, regardless of role and database defaults. They disable timeouts that
 // could end a long snapshot or wait, and they make row-level security fail a snapshot instead of silently hiding rows.
+// JIT is off because the planner overestimates the catalog queries, and compiling them takes far longer than running.
 var sessionSettings = map[string]string{
 	"datestyle": "ISO", "intervalstyle": "postgres", "timezone": "UTC", "extra_float_digits": "3", "bytea_output": "hex",
-	"lc_monetary": "C", "client_encoding": "UTF8", "row_security": "off",
+	"lc_monetary": "C", "client_encoding": "UTF8", "row_security": "off", "jit": "off",
 	"synchronous_commit": "local", "statement_timeout": "0", "idle_in_transaction_session_timeout": "0", "lock_timeout": "10s",
 }
 

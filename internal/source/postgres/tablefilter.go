@@ -4,7 +4,6 @@ import (
 	"context"
 	"slices"
 	"strconv"
-	"strings"
 )
 
 // interrupted replaces tableState.Published in the checkpoint when changes of a table were lost. It matches no
@@ -46,8 +45,8 @@ func (s *selection) filter(ctx context.Context, rel *Relation, at changePos) (se
 	if d.lost == "" {
 		return d.selected, "", nil
 	}
-	if m := s.feed.at.Tables[d.lost]; m.Unread && m.After == nil && at.lsn < s.feed.server.end && !s.feed.connector.outbox {
-		return nil, "", nil // this feed's snapshot includes the change
+	if s.feed.snapshotIncludes(d.lost, at) {
+		return nil, "", nil
 	}
 	if !slices.Contains(s.feed.absent, d.lost) { // the watcher reconnects when an absent table returns
 		s.feed.lost.Store(&d.lost)
@@ -55,12 +54,18 @@ func (s *selection) filter(ctx context.Context, rel *Relation, at changePos) (se
 	return nil, d.lost, nil
 }
 
+// snapshotIncludes reports whether this feed takes a complete snapshot of a table that starts after the given position.
+func (f *feed) snapshotIncludes(name string, at changePos) bool {
+	m := f.at.Tables[name]
+	return m.Unread && m.After == nil && at.lsn < f.server.end && !f.connector.outbox
+}
+
 // owner returns the selected table that has this OID or a partition with it, or "". Its changes arrive under another
 // name while it is renamed, or while publish_via_partition_root is off.
 func (s *selection) owner(id uint32) string {
 	oid := strconv.FormatUint(uint64(id), 10)
 	for name, m := range s.feed.at.Tables {
-		if m.OID == oid || slices.ContainsFunc(m.Parts, func(p string) bool { return strings.HasPrefix(p, oid+" ") }) {
+		if m.OID == oid || m.hasLeaf(id) {
 			return name
 		}
 	}

@@ -12,14 +12,14 @@ import (
 
 // tableState records a table's definition as of its snapshot. It is part of the checkpoint. The replication stream does
 // not report when a migration recreates a table, rewrites its rows or detaches a partition, so such changes are
-// detected by comparing states.
+// detected by comparing states. A difference causes a new snapshot unless it is known to leave existing rows alone.
 type tableState struct {
 	OID string `json:"oid"`
 	// Published identifies the publication and the table's entry in it. A different value means that changes were not
 	// published in between.
 	Published string `json:"published"`
-	// Columns holds one string per column: "d" if it has a default and "-" otherwise, then its number, type, modifier
-	// and name.
+	// Columns holds one string per column: "d" if adding it may have given values to existing rows and "-" otherwise,
+	// then its number, type, modifier and name.
 	Columns []string `json:"columns"`
 	// Key lists the attribute numbers of the key columns.
 	Key string `json:"key"`
@@ -28,32 +28,47 @@ type tableState struct {
 	// To is the target topic and key prefix. Excluded lists the excluded columns.
 	To       string   `json:"to"`
 	Excluded []string `json:"excluded"`
+	// Fingerprint is nil in a checkpoint of an earlier release.
+	Fingerprint *fingerprint `json:"fingerprint"`
 	// Unread is set until the table's snapshot is complete.
 	Unread bool `json:"unread"`
 	// After is the key of the last row that the snapshot has read.
 	After []string `json:"after"`
 }
 
+// publicationEntry joins the publication p that table t is streamed through with the table's entry r, if it has one. $2
+// is the main publication, and $3 the inserts-only one or "".
+const publicationEntry = `pg_publication p left join pg_publication_rel r on r.prpubid = p.oid and r.prrelid = t.oid
+	where r.oid is not null and p.pubname in ($2, $3) or p.pubname = $2 and $3 = ''`
+
+// columnFilled is a SQL condition that is true if adding column a to table t may have given values to existing rows.
+// A default that has been dropped since remains as the column's missing value, which only leaf partitions store.
+const columnFilled = `a.atthasdef and a.attgenerated = '' or a.attidentity <> '' or a.atthasmissing or t.relkind = 'p' and
+	a.attname in (select m.attname from pg_partition_tree(t.oid) l join pg_attribute m on m.attrelid = l.relid where m.atthasmissing)`
+
 // tableStatesSQL reads the state of the selected tables. A table that was created as a partition started out empty, so
 // its rows are in the stream, whereas an attached table brings its own rows. The query tells them apart by xmin: the
 // pg_inherits and pg_type rows are written together when a partition is created, but attaching writes only the
 // pg_inherits row.
 const tableStatesSQL = `select n.nspname || '.' || t.relname, t.oid,
-	(select coalesce(max(concat(p.oid, ' ', r.oid, case when p.pubname = $3 then ' inserts' end)), '') from pg_publication p
-		left join pg_publication_rel r on r.prpubid = p.oid and r.prrelid = t.oid
-		where r.oid is not null and p.pubname in ($2, $3) or p.pubname = $2 and $3 = ''),
-	(select json_agg(concat_ws(' ', case when a.atthasdef and a.attgenerated = '' then 'd' else '-' end, a.attnum, a.atttypid, a.atttypmod,
+	(select coalesce(max(concat(p.oid, ' ', r.oid, case when p.pubname = $3 then ' inserts' end)), '') from ` + publicationEntry + `),
+	(select json_agg(concat_ws(' ', case when ` + columnFilled + ` then 'd' else '-' end, a.attnum, a.atttypid, a.atttypmod,
 		a.attname) order by a.attnum) from pg_attribute a where a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped),
 	(select coalesce(json_agg(concat_ws(' ', c.oid, c.relfilenode, case when i.xmin = y.xmin then 'made' else 'attached' end) order by c.oid), '[]')
 		from pg_partition_tree(t.oid) l join pg_class c on c.oid = l.relid join pg_inherits i on i.inhrelid = c.oid join pg_type y on y.typrelid = c.oid
 		where l.isleaf and t.relkind = 'p'),
 	(select coalesce(string_agg(k::text, ' ' order by k), '') from pg_index i, unnest(i.indkey[:i.indnkeyatts - 1]) k where i.indrelid = t.oid
-		and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end)
+		and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end),
+	` + fingerprintColumns + `
 	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
 
-// readTableStates returns the current state of each existing selected table, by name.
-func (c *Connector) readTableStates(ctx context.Context, sql session) (map[string]*tableState, error) {
-	wanted, err := json.Marshal(c.tables)
+// readTableStates returns the current state of each of the given tables that exists, by name. The default is all selected
+// tables.
+func (c *Connector) readTableStates(ctx context.Context, sql session, tables ...tableName) (map[string]*tableState, error) {
+	if len(tables) == 0 {
+		tables = c.tables
+	}
+	wanted, err := json.Marshal(tables)
 	if err != nil {
 		return nil, err
 	}
@@ -74,9 +89,12 @@ func (c *Connector) readTableStates(ctx context.Context, sql session) (map[strin
 		if err := json.Unmarshal([]byte(row[4]), &m.Parts); err != nil {
 			return nil, err
 		}
+		if m.Fingerprint, err = readFingerprint(row[6:]); err != nil {
+			return nil, err
+		}
 		states[row[0]] = m
 	}
-	for _, t := range c.tables {
+	for _, t := range tables {
 		if m := states[t[0]+"."+t[1]]; m != nil && c.declared != nil {
 			m.setTarget(c.declared, &Relation{Schema: t[0], Table: t[1]})
 		}
@@ -106,6 +124,8 @@ func (ts *tableState) missed(now *tableState) string {
 		return "was recreated"
 	case ts.Published == interrupted && now.Published != interrupted:
 		return "had changes that were not captured"
+	case ts.Published == now.Published && ts.Fingerprint != nil && ts.Fingerprint.Publication != now.Fingerprint.Publication:
+		return "is in a publication that was altered"
 	case ts.Published == now.Published || strings.HasSuffix(now.Published, insertsOnly) && !strings.HasSuffix(ts.Published, insertsOnly):
 		return ""
 	case now.Published == "":
@@ -130,49 +150,102 @@ func (ts *tableState) snapshotReason(now *tableState) string {
 		return "has a column that is no longer excluded"
 	}
 	for _, c := range now.Columns {
-		if why := ts.changedColumn(column(c)); why != "" {
+		if why := ts.changedColumn(column(c), now); why != "" {
 			return why
 		}
 	}
-	return ts.changedPartitions(now.Parts)
+	if why := ts.changedPartitions(now); why != "" || ts.Fingerprint == nil {
+		return why
+	}
+	return ts.Fingerprint.changed(now.Fingerprint, !strings.HasSuffix(now.Published, " "))
 }
 
 // column splits an entry of tableState.Columns into default flag, number, type, modifier and name.
 func column(text string) []string { return strings.SplitN(text, " ", 5) }
 
-// changedColumn returns why a column requires a new snapshot, or "". now is its current entry, split by column.
-func (ts *tableState) changedColumn(now []string) string {
-	namesake := false
-	for _, c := range ts.Columns {
-		was := column(c)
-		if was[1] == now[1] {
-			if !slices.Equal(was[2:], now[2:]) {
-				return "has a modified column " + now[4]
-			}
-			return ""
-		}
-		namesake = namesake || was[4] == now[4]
-	}
-	if namesake || now[0] == "d" {
-		return "has a new column " + now[4] + " that may contain values"
+// changedColumn returns why a column requires a new snapshot, or "". c is its entry in now, split by column.
+func (ts *tableState) changedColumn(c []string, now *tableState) string {
+	i := slices.IndexFunc(ts.Columns, func(was string) bool { return column(was)[1] == c[1] })
+	switch {
+	case i < 0 && !ts.addedEmpty(c, now):
+		return "has a new column " + c[4] + " that may contain values"
+	case i >= 0 && !slices.Equal(column(ts.Columns[i])[2:], c[2:]):
+		return "has a modified column " + c[4]
+	case ts.Fingerprint != nil && slices.Contains(ts.Fingerprint.Generated, c[1]) && !slices.Contains(now.Fingerprint.Generated, c[1]):
+		return "has a column " + c[4] + " that is no longer generated"
 	}
 	return ""
 }
 
+// addedEmpty reports whether a new column is known to be NULL in the existing rows, and absent from their events.
+func (ts *tableState) addedEmpty(c []string, now *tableState) bool {
+	was := ts.Fingerprint
+	if c[0] == "d" || ts.hasColumn(c[4]) {
+		return false
+	}
+	if was == nil {
+		return true
+	}
+	added := 0
+	for _, entry := range now.Columns {
+		if int(number(column(entry)[1])) > was.Attributes {
+			added++
+		}
+	}
+	// A rewrite stores a default in the rows and leaves no trace of it in the catalog. A column that was dropped since
+	// the last check may have had the same name just before.
+	dropped := was.Attributes+added != now.Fingerprint.Attributes || len(ts.Columns)+added != len(now.Columns)
+	return was.File == now.Fingerprint.File && !dropped && !slices.Contains(was.Former, c[4])
+}
+
+func (ts *tableState) hasColumn(name string) bool {
+	return slices.ContainsFunc(ts.Columns, func(c string) bool { return column(c)[4] == name })
+}
+
+// inherit copies from a table's previous state the history that the catalog does not have.
+func (ts *tableState) inherit(was *tableState) {
+	if ts == was || ts.Fingerprint == nil { // the table is absent
+		return
+	}
+	if p := was.Fingerprint; p != nil {
+		for _, name := range p.Former {
+			ts.addFormer(name)
+		}
+		if ts.OID == was.OID && p.Attributes == ts.Fingerprint.Attributes {
+			ts.Fingerprint.Added = min(ts.Fingerprint.Added, p.Added)
+		}
+	}
+	for _, c := range was.Columns {
+		ts.addFormer(column(c)[4])
+	}
+}
+
+// addFormer records that events have a column of the given name, unless the table still has one.
+func (ts *tableState) addFormer(name string) {
+	if p := ts.Fingerprint; !ts.hasColumn(name) && !slices.Contains(p.Former, name) {
+		p.Former = append(slices.Clip(p.Former), name)
+	}
+}
+
 // changedPartitions returns why a change of the leaf partitions requires a new snapshot, or "".
-func (ts *tableState) changedPartitions(now []string) string {
+func (ts *tableState) changedPartitions(now *tableState) string {
 	for _, was := range ts.Parts {
 		oid, _, _ := strings.Cut(was, " ")
-		if !slices.ContainsFunc(now, func(p string) bool { return strings.HasPrefix(p, oid+" ") }) {
+		if !slices.ContainsFunc(now.Parts, func(p string) bool { return strings.HasPrefix(p, oid+" ") }) {
 			return "had a partition detached or dropped"
 		}
-		if !slices.Contains(now, was) {
+		if !slices.Contains(now.Parts, was) {
 			return "has a partition whose rows were replaced"
 		}
 	}
-	for _, p := range now {
-		if !slices.Contains(ts.Parts, p) && strings.HasSuffix(p, " attached") {
+	for _, p := range now.Parts {
+		oid, _, _ := strings.Cut(p, " ")
+		switch {
+		case slices.Contains(ts.Parts, p):
+		case strings.HasSuffix(p, " attached"):
 			return "had a partition attached"
+		case slices.Contains(now.Fingerprint.preloaded, oid):
+			return "has a new partition that was attached or truncated"
 		}
 	}
 	return ""
@@ -181,7 +254,7 @@ func (ts *tableState) changedPartitions(now []string) string {
 // same reports whether the stored state already matches the current one.
 func (ts *tableState) same(now *tableState) bool {
 	return ts.Published == now.Published && ts.Key == now.Key && ts.To == now.To && slices.Equal(ts.Columns, now.Columns) &&
-		slices.Equal(ts.Parts, now.Parts) && slices.Equal(ts.Excluded, now.Excluded)
+		slices.Equal(ts.Parts, now.Parts) && slices.Equal(ts.Excluded, now.Excluded) && ts.Fingerprint.equal(now.Fingerprint)
 }
 
 // compare compares the current table states with those in the checkpoint. It returns the checkpoint changes and, as
@@ -196,6 +269,7 @@ func (p *position) compare(now map[string]*tableState, read bool, changed func(w
 			m.Unread = read
 		default:
 			why := changed(was, m)
+			m.inherit(was)
 			if m.Unread = was.Unread || why != ""; why == "" {
 				m.After = was.After
 			}

@@ -24,6 +24,8 @@ type transactions struct {
 	describe func(*Relation) error
 	// filter selects tables and columns; see selection.filter.
 	filter func(*Relation, changePos) (selected *Relation, lost string, err error)
+	// verify returns the name of a change's table if the table needs a new snapshot; see verifier.
+	verify func(*Change, changePos) (lost string, err error)
 	// complete fetches the TOAST values that neither the stream nor the log has.
 	complete func(*Change, changePos) error
 	// truncated generates the deletions for the rows that a TRUNCATE removes. pending holds the transaction's events
@@ -44,7 +46,9 @@ type transactions struct {
 	events  []source.Event
 	bytes   int
 	message message
-	lost    patch // checkpoint updates for the selected tables whose changes were skipped in this transaction
+	// described is the table of the latest Relation message, if no change has followed it.
+	described uint32
+	lost      patch // checkpoint updates for the selected tables that need a new snapshot because of this transaction
 }
 
 // handle processes one pgoutput message.
@@ -59,6 +63,7 @@ func (t *transactions) handle(b []byte) error {
 	case msgCommit:
 		return t.finish(m)
 	case msgRelation:
+		t.described = m.relation.ID
 		if t.describe != nil {
 			return t.describe(m.relation)
 		}
@@ -98,21 +103,25 @@ func (t *transactions) inParts() bool { return t.part != nil && t.part.Commit ==
 // as a position; their LSNs cannot.
 func (t *transactions) change(c *Change) error {
 	t.changes++
+	// The first change to a partition follows a Relation message for the root and then one for the partition.
+	if t.pos.leaf, t.described = t.described, 0; t.pos.leaf == c.Relation.ID || c.Op == opTruncate {
+		t.pos.leaf = 0
+	}
 	if t.covered || t.inParts() && t.changes <= t.part.Changes {
 		return nil
 	}
 	if t.filter != nil { // skipped changes are counted too, so that stored positions stay valid
 		selected, lost, err := t.filter(c.Relation, t.pos)
-		if lost != "" && t.lost[lost] == nil {
-			if t.lost == nil {
-				t.lost = patch{}
-			}
-			t.lost[lost] = patch{"published": interrupted}
-		}
-		if selected == nil || err != nil {
+		if t.markLost(lost); selected == nil || err != nil {
 			return err
 		}
 		c.Relation = selected
+	}
+	if t.verify != nil {
+		lost, err := t.verify(c, t.pos)
+		if t.markLost(lost); err != nil {
+			return err
+		}
 	}
 	if t.complete != nil {
 		if err := t.complete(c, t.pos); err != nil {
@@ -125,6 +134,17 @@ func (t *transactions) change(c *Change) error {
 		}
 	}
 	return t.add(c)
+}
+
+// markLost requests a new snapshot of the named table, if any, with the transaction's next batch.
+func (t *transactions) markLost(name string) {
+	if name == "" || t.lost[name] != nil {
+		return
+	}
+	if t.lost == nil {
+		t.lost = patch{}
+	}
+	t.lost[name] = patch{"published": interrupted}
 }
 
 // add appends the events for a change and splits the transaction if it exceeds the commit limits.
@@ -182,7 +202,7 @@ func (t *transactions) finish(m *message) error {
 }
 
 // withLost encodes the checkpoint update p. It adds, and then clears, the entries of t.lost, which make the next feed
-// take a new snapshot of the tables whose changes were skipped.
+// take a new snapshot of those tables.
 func (t *transactions) withLost(p patch) []byte {
 	if t.lost != nil {
 		p["tables"], t.lost = t.lost, nil
@@ -222,6 +242,7 @@ type changePos struct {
 	lsn  LSN
 	time time.Time
 	xid  uint32 // transaction ID
+	leaf uint32 // OID of the row's partition if the stream has just announced it, otherwise 0
 }
 
 func (p *changePos) String() string  { return p.lsn.String() }

@@ -18,7 +18,7 @@ const (
 	// migration removes a table's key, because a published table without a replica identity rejects updates.
 	watchInterval = 2 * time.Second
 	// tablesInterval is how often the tables are compared with their states in the checkpoint.
-	tablesInterval = time.Minute
+	tablesInterval = 10 * time.Second
 	// maxCatalogAge is the number of transactions for which a slot may retain dead catalog rows. At two billion, the
 	// database stops accepting writes.
 	maxCatalogAge = 500_000_000
@@ -229,11 +229,10 @@ func size(n uint64) string {
 
 // compare ends the feed if a table needs a new snapshot, which the next feed then takes.
 func (w *watcher) compare(ctx context.Context) error {
-	states, err := w.connector.readTableStates(ctx, w.sql)
+	states, again, err := w.definitions.refresh(ctx, w.sql)
 	if err != nil {
 		return err
 	}
-	_, again := w.at.compare(states, false, w.connector.changed)
 	for _, t := range w.tables {
 		if states[t.String()] == nil {
 			again = append(again, t.String()+" was dropped")
@@ -245,7 +244,7 @@ func (w *watcher) compare(ctx context.Context) error {
 		}
 	}
 	if name := w.lost.Load(); name != nil {
-		again = append(again, *name+" had changes published under another name")
+		again = append(again, *name+" had changes published under another name or definition")
 	}
 	if len(again) > 0 {
 		return errors.New(strings.Join(again, "; ") + "; restarting the source")
