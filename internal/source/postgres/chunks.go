@@ -257,11 +257,11 @@ func (s *snapshotter) queryOf(ctx context.Context, t *table) (*tableQuery, error
 	}
 	var names, places []string
 	for n, row := range order {
-		for i := range rel.Columns {
-			if rel.Columns[i].Name == row[0] {
-				q.keys = append(q.keys, i)
-			}
+		i := slices.IndexFunc(rel.Columns, func(c Column) bool { return c.Name == row[0] })
+		if i < 0 {
+			return nil, errKeyNotPublished(t, row[0])
 		}
+		q.keys = append(q.keys, i)
 		names, places = append(names, quoted(row[0])), append(places, fmt.Sprint("$", n+1))
 	}
 	q.sql, q.keyOnly = selectSQL(rel, t, "", false), selectSQL(rel, t, "", true)

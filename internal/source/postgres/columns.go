@@ -57,8 +57,8 @@ func number(s string) uint32 {
 }
 
 // columnsSQL lists a table's columns and whether each is part of the row key, which is the primary key or the index of
-// REPLICA IDENTITY USING INDEX.
-const columnsSQL = `select a.attname, a.atttypid, coalesce(a.attnum = any(i.indkey), false), a.attgenerated, c.relreplident
+// REPLICA IDENTITY USING INDEX, without its INCLUDE columns.
+const columnsSQL = `select a.attname, a.atttypid, coalesce(a.attnum = any(i.indkey[:i.indnkeyatts - 1]), false), a.attgenerated, c.relreplident
 	from pg_class c join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
 	left join pg_index i on i.indrelid = c.oid and case c.relreplident when 'i' then i.indisreplident else i.indisprimary end
 	where c.oid = $1 order by a.attnum`

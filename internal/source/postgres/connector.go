@@ -200,6 +200,10 @@ func (f *feed) connectAndInspect(ctx context.Context) (err error) {
 	}
 	for _, t := range f.tables {
 		t.identified = t.identified && !o.outbox // only inserts are published for an outbox
+		// From version 18 on, an existing publication can include generated columns.
+		if t.generatedKey != "" && !o.outbox && (f.server.version < 180000 || !o.publications.userManaged) {
+			return errKeyNotPublished(t, t.generatedKey)
+		}
 	}
 	return nil
 }

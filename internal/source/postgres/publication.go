@@ -141,8 +141,8 @@ const brokenTablesSQL = `select n.nspname || '.' || t.relname from pg_publicatio
 	join pg_class t on t.oid = r.prrelid join pg_namespace n on n.oid = t.relnamespace
 	left join pg_index i on i.indrelid = t.oid and case t.relreplident when 'd' then i.indisprimary when 'i' then i.indisreplident else false end
 	where p.pubname = $1 and (p.pubupdate or p.pubdelete) and (
-		r.prattrs is not null and (t.relreplident = 'f' or exists(select from unnest(i.indkey) k where k <> all(r.prattrs)))
-		or t.relreplident <> 'f' and exists(select from regexp_matches(r.prqual::text, ':varattno (\d+)', 'g') m where m[1]::int2 <> all(i.indkey)))`
+		r.prattrs is not null and (t.relreplident = 'f' or exists(select from unnest(i.indkey[:i.indnkeyatts - 1]) k where k <> all(r.prattrs)))
+		or t.relreplident <> 'f' and exists(select from regexp_matches(r.prqual::text, ':varattno (\d+)', 'g') m where m[1]::int2 <> all(i.indkey[:i.indnkeyatts - 1])))`
 
 // configWarnings warns if a user-managed publication omits operations, or makes updates and deletes fail upstream.
 func (p publications) configWarnings(ctx context.Context, sql session, version int, outbox bool) (warnings []string, err error) {

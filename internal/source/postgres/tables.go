@@ -12,8 +12,9 @@ type table struct {
 	oid          string
 	kind         string // "r" for ordinary, "p" for partitioned
 	owned        bool
-	identified   bool // has a replica identity, so updates and deletes can be published
-	keyed        bool // it has a key that identifies its rows
+	identified   bool   // has a replica identity, so updates and deletes can be published
+	keyed        bool   // it has a key that identifies its rows
+	generatedKey string // a generated column of the key, if there is one
 	rows         uint64
 }
 
@@ -57,7 +58,9 @@ const tablesSQL = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersisten
 	` + keyed + `,
 	(select coalesce(sum(greatest(c.reltuples, 0)), 0)::bigint from pg_class c where c.oid = t.oid and t.relkind = 'r' or c.oid in
 		(select relid from pg_partition_tree(t.oid) where isleaf)),
-	exists(select from pg_trigger g where g.tgrelid = t.oid and g.tgname = 'ts_insert_blocker')
+	exists(select from pg_trigger g where g.tgrelid = t.oid and g.tgname = 'ts_insert_blocker'),
+	(select min(a.attname::text) from pg_index i join pg_attribute a on a.attrelid = t.oid and a.attnum = any(i.indkey[:i.indnkeyatts - 1])
+		where i.indrelid = t.oid and a.attgenerated <> '' and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end)
 	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
 
 // findTables looks up the selected tables and returns the names of the missing ones. It fails if a table can never be
@@ -74,6 +77,7 @@ func findTables(ctx context.Context, sql session, names []tableName) (tables []*
 	found := map[tableName]*table{}
 	for _, row := range all {
 		t := &table{schema: row[0], name: row[1], oid: row[2], kind: row[3], owned: row[5] == "t", identified: row[8] == "t", keyed: row[9] == "t"}
+		t.generatedKey = row[12]
 		_ = json.Unmarshal([]byte(row[10]), &t.rows) // an estimate
 		if err := t.checkSupported(row, sql); err != nil {
 			return nil, nil, err
@@ -113,6 +117,13 @@ func (t *table) checkSupported(row []string, sql session) error {
 		return stop("row-level security would hide rows of %s; give the source's role the bypassrls attribute", t)
 	}
 	return nil
+}
+
+// errKeyNotPublished returns the error for a table whose rows cannot be distinguished, because the stream omits a key
+// column.
+func errKeyNotPublished(t *table, column string) error {
+	return stop("cannot capture %s: its key column %s is not published, because it is generated or the publication omits it. "+
+		"Publish the column, or choose another key with: alter table %s replica identity using index INDEX", t, column, t.quoted())
 }
 
 // tableName is a schema name and a table name.
