@@ -33,6 +33,7 @@
 //	the log accepts no writes for a long time           the session stays alive; the slot is released after ten minutes
 //	only other tables are written                       the checkpoint advances and is confirmed every 16 MiB
 //	the server shuts down                               the source confirms what it has stored, or disconnects after 5 s
+//	the database rejects connections for maintenance    the source retries and continues from its slot
 //	the server crashes and resends changes              changes that are already committed are skipped
 //	an older session holds the slot                     it is terminated, or reported if that is not permitted
 //	the slot is dropped, advanced, recreated or lost    a gap

@@ -13,6 +13,12 @@ import (
 // errPooler is the error for an address that does not accept replication connections.
 var errPooler = stop("this address belongs to a connection pooler that does not support replication; connect to the database directly")
 
+// streamError is an error that the server sent on the replication stream. Only such an error can mean a gap. The same
+// codes have other meanings elsewhere; for example, 55000 rejects a login to a database that is closed for maintenance.
+type streamError struct{ *pgconn.PgError }
+
+func (e streamError) Unwrap() error { return e.PgError }
+
 // sqlState returns the SQLSTATE code of an error, or "".
 func sqlState(err error) string {
 	var pgErr *pgconn.PgError
@@ -38,6 +44,7 @@ func classify(err error, secrets redact.Redactor) error {
 	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) {
 		return err
 	}
+	streaming := errors.As(err, new(streamError))
 	var connecting *pgconn.ConnectError
 	if errors.As(err, &connecting) {
 		err = connecting.Unwrap()
@@ -51,11 +58,11 @@ func classify(err error, secrets redact.Redactor) error {
 		text += ". " + secrets.Redact(pgErr.Hint)
 	}
 	switch class := pgErr.Code[:min(2, len(pgErr.Code))]; {
-	case walRemoved(pgErr), pgErr.Code == "55000", pgErr.Code == "42704":
+	case streaming && (walRemoved(pgErr) || pgErr.Code == "55000" || pgErr.Code == "42704"):
 		return gap("the database cannot resume from the source position: %s (%s)", text, pgErr.Code)
-	case pgErr.Code == "08P01": // a connection option that every real server accepts was rejected
+	case connecting != nil && pgErr.Code == "08P01": // a connection option that every real server accepts was rejected
 		return errPooler
-	case class == "28", class == "3D", pgErr.Code == "42501", pgErr.Code == "53400":
+	case class == "28", class == "3D", pgErr.Code == "42501", pgErr.Code == "25006", pgErr.Code == "53400":
 		return stop("the database rejected the request: %s (%s)", text, pgErr.Code)
 	}
 	return errors.New(text + " (" + pgErr.Code + ")")

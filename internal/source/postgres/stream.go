@@ -86,7 +86,7 @@ func (s *stream) receive() (pgproto3.BackendMessage, error) {
 	}
 	switch m := m.(type) {
 	case *pgproto3.ErrorResponse:
-		return nil, pgconn.ErrorResponseToPgError(m)
+		return nil, streamError{pgconn.ErrorResponseToPgError(m)}
 	case *pgproto3.CopyDone, *pgproto3.ReadyForQuery:
 		return nil, errors.New("the server closed the replication stream")
 	}
