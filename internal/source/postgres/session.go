@@ -14,9 +14,13 @@ import (
 // JIT is off because the planner overestimates the catalog queries, and compiling them takes far longer than running.
 var sessionSettings = map[string]string{
 	"datestyle": "ISO", "intervalstyle": "postgres", "timezone": "UTC", "extra_float_digits": "3", "bytea_output": "hex",
-	"lc_monetary": "C", "client_encoding": "UTF8", "row_security": "off", "jit": "off",
+	"client_encoding": "UTF8", "row_security": "off", "jit": "off",
 	"synchronous_commit": "local", "statement_timeout": "0", "idle_in_transaction_session_timeout": "0", "lock_timeout": "10s",
 }
+
+// monetarySQL selects the C locale for money values, unless that would change them. The type stores an integer, and
+// lc_monetary determines how many of its digits are the fraction.
+const monetarySQL = "select set_config('lc_monetary', 'C', false) where scale(0::money::numeric) = 2"
 
 // connectTimeout applies if the URL does not specify one.
 const connectTimeout = 10 * time.Second
@@ -42,13 +46,14 @@ func connect(ctx context.Context, config *pgconn.Config, params map[string]strin
 	if err != nil {
 		return session{}, err
 	}
-	s := session{c}
+	s, setup := session{c}, monetarySQL
 	if c.ParameterStatus("server_encoding") == "SQL_ASCII" {
 		// SQL_ASCII databases do no conversion, and UTF8 would fail on the first invalid byte.
-		if _, err = s.run(ctx, "set client_encoding = 'SQL_ASCII'"); err != nil {
-			s.disconnect()
-			return session{}, err
-		}
+		setup += "; set client_encoding = 'SQL_ASCII'"
+	}
+	if _, err = s.run(ctx, setup); err != nil {
+		s.disconnect()
+		return session{}, err
 	}
 	return s, nil
 }
