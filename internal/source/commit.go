@@ -142,7 +142,8 @@ func (b *builder) event(e *Event, renamed bool) event.Event {
 	return made
 }
 
-// replaceInvalid returns the events of w, with a Refused placeholder in place of each event that cannot be written.
+// replaceInvalid returns the events of w, with a Refused placeholder in place of each event that cannot be written,
+// even with a smaller payload.
 func (b *builder) replaceInvalid(w *Write) []Event {
 	all := make([]Event, len(w.Events))
 	last := map[stream]int{}
@@ -151,6 +152,12 @@ func (b *builder) replaceInvalid(w *Write) []Event {
 	}
 	for i, e := range w.Events {
 		_, err := b.eventCommit([]Event{e}, w.Renamed)
+		if err != nil && e.Shrink != nil {
+			if smaller := e.Shrink(e.Data); smaller != nil {
+				e.Data = smaller
+				_, err = b.eventCommit([]Event{e}, w.Renamed)
+			}
+		}
 		if err == nil && e.Type == event.Tombstone && last[stream{e.Topic, e.Key}] != i {
 			err = errs.New(errs.Invalid, "the tombstone is followed by more events for its stream in the same commit")
 		}

@@ -166,6 +166,9 @@ type Event struct {
 	// Removes marks a tombstone that also erases the stream's events, because the events they were derived from were
 	// erased.
 	Removes bool
+	// Shrink, if set, returns a smaller payload that describes the same change, or nil. It is called with Data if the
+	// event would otherwise be refused.
+	Shrink func(data []byte) []byte
 }
 
 // Pair is a metadata entry.

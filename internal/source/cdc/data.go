@@ -1,6 +1,8 @@
 package cdc
 
 import (
+	"encoding/json"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -29,7 +31,24 @@ func (r *Events) row(t *Table, typ string, before, after []Cell, at Position) so
 	if !utf8.Valid(r.data) {
 		return r.refuse(t, row, r.db.NotUTF8, at)
 	}
-	return source.Event{Topic: t.topic, Key: t.key(row), Type: typ, Data: r.arena.Keep(r.data), Time: at.When()}
+	return source.Event{Topic: t.topic, Key: t.key(row), Type: typ, Data: r.arena.Keep(r.data), Time: at.When(), Shrink: withoutOldValues}
+}
+
+// withoutOldValues returns the payload of a row event with only the key in its before image, or nil if it has no such
+// image. An update carries the row twice, so it can exceed the event size limit although the row itself fits.
+func withoutOldValues(data []byte) []byte {
+	var row struct{ Key, Before, After, Unchanged json.RawMessage }
+	if json.Unmarshal(data, &row) != nil || row.Before == nil {
+		return nil
+	}
+	smaller := slices.Concat([]byte(`{"key":`), row.Key, []byte(`,"before":`), row.Key)
+	if row.After != nil {
+		smaller = append(append(smaller, `,"after":`...), row.After...)
+	}
+	if row.Unchanged != nil {
+		smaller = append(append(smaller, `,"unchanged":`...), row.Unchanged...)
+	}
+	return append(smaller, '}')
 }
 
 func (r *Events) truncated(t *Table, at Position) source.Event {
