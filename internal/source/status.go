@@ -147,6 +147,10 @@ func (r *running) status() *gestav1.SourceStatus {
 	case why != nil:
 		s.State, s.Reason, s.LastError = Retrying, why.Error(), why.Error()
 	}
+	if s.Refused > 0 && (r.def.spec.Postgres != nil || r.def.spec.MySQL != nil) {
+		s.Warnings = append(s.Warnings, fmt.Sprintf("%d changes could not be stored, so copies of the data may lack them; "+
+			"the events of type %s give the reasons", s.Refused, Refused))
+	}
 	s.Source, s.Shard = r.def.name, r.shard
 	return s
 }
