@@ -1,9 +1,12 @@
 package resource
 
 import (
+	"fmt"
+	"hash/crc32"
 	"regexp"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/suggest"
@@ -63,11 +66,37 @@ func (s *Source) Single() string {
 	return s.Topic
 }
 
-// TopicOf expands the placeholders in the topic name. Values are lowercased, and invalid characters become dashes.
+// TopicOf expands the placeholders in the topic name. Values are lowercased, and invalid characters become dashes. If
+// that makes the names of two selected tables or schemas equal, each name that lost characters gets a hash as a suffix.
 func (s *Source) TopicOf(names map[string]string) string {
 	return placeholder.ReplaceAllStringFunc(s.Topic, func(in string) string {
-		name := strings.ToLower(names[in[1:len(in)-1]])
-		return notInTopics.ReplaceAllString(name, "-")
+		kind := in[1 : len(in)-1]
+		name := strings.ToLower(names[kind])
+		valid := notInTopics.ReplaceAllString(name, "-")
+		if valid != name && s.ambiguous(names, kind) {
+			return fmt.Sprintf("%s-%08x", valid, crc32.ChecksumIEEE([]byte(name)))
+		}
+		return valid
+	})
+}
+
+// ambiguous reports whether replacing invalid characters gives another selected table the same topic as the table with
+// the given names, although their names of the given kind differ.
+func (s *Source) ambiguous(names map[string]string, kind string) bool {
+	rows := s.rows()
+	if rows == nil {
+		return false
+	}
+	plain := func(names map[string]string) string {
+		return notInTopics.ReplaceAllString(strings.ToLower(strings.NewReplacer(
+			"{"+NameSchema+"}", names[NameSchema], "{"+NameTable+"}", names[NameTable]).Replace(s.Topic)), "-")
+	}
+	topic, name := plain(names), strings.ToLower(names[kind])
+	return slices.ContainsFunc(rows.tables, func(selected string) bool {
+		schema, table := rows.split(selected)
+		other := map[string]string{NameSchema: schema, NameTable: table}
+		otherName := strings.ToLower(other[kind])
+		return otherName != name && utf8.RuneCountInString(otherName) == utf8.RuneCountInString(name) && plain(other) == topic
 	})
 }
 
