@@ -39,6 +39,9 @@ type PostgresSource struct {
 	OrderBy string `json:"order_by,omitempty"`
 	// Publication is the name of an existing publication to use. Default: Gesta creates one.
 	Publication string `json:"publication,omitempty"`
+	// Slot is the name of the replication slot that Gesta creates. Changing it requires a resync. Default: a generated
+	// name.
+	Slot string `json:"slot,omitempty"`
 	// WALLimit is the maximum amount of write-ahead log (WAL) that the database may retain for this source. If the
 	// limit is exceeded, the source drops its replication slot and then needs a resync. Default: no limit.
 	WALLimit Size `json:"wal_limit,omitempty"`

@@ -50,6 +50,7 @@ func TestSourceProblems(t *testing.T) {
 		postgres(`tables: [a], exclude_columns: [b.c]`):                      "one of the captured tables",
 		postgres(`tables: [a], wal_limit: 10`):                               "use 512MiB or 10GiB",
 		postgres(`tables: [a], on_gap: rsync`):                               "did you mean resync?",
+		postgres(`tables: [a], slot: My-Slot`):                               "lowercase letters, digits and underscores",
 		postgres(`tabels: [a]`):                                              "did you mean tables?",
 		postgres(`outbox: a, on_gap: resync`):                                "cannot be resync for an outbox",
 		postgres(`outbox: a`) + ", from: start":                              "set postgres.order_by",

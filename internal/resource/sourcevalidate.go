@@ -127,6 +127,9 @@ func SplitTable(name string) (schema, table string) {
 	return "public", name
 }
 
+// slotName matches a valid name of a PostgreSQL replication slot, or no name.
+var slotName = regexp.MustCompile(`^[a-z0-9_]{0,63}$`)
+
 func (s *Source) check(report reportFunc) {
 	systems := 0
 	for _, is := range []bool{s.Postgres != nil, s.MySQL != nil, s.Kafka != nil, s.Events != nil} {
@@ -139,6 +142,9 @@ func (s *Source) check(report reportFunc) {
 		return
 	}
 	s.checkTopicName(report)
+	if s.Postgres != nil && !slotName.MatchString(s.Postgres.Slot) {
+		report("postgres.slot", "is %.80q; use at most 63 lowercase letters, digits and underscores", s.Postgres.Slot)
+	}
 	switch rows := s.rows(); {
 	case rows != nil:
 		rows.checkFrom(s, report)

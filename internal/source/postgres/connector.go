@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync/atomic"
@@ -19,7 +20,8 @@ import (
 type settings struct {
 	url       string
 	secretURL bool   // the whole URL is secret, not only its password
-	name      string // name of the slot and the publications, unique to this source
+	name      string // name of the publications and default name of the slot, unique to this source
+	slot      string // the configured name of the slot, if any
 	tables    []tableName
 	// outbox means that the only table is a transactional outbox. orderBy is the column that orders its existing rows.
 	outbox      bool
@@ -57,7 +59,7 @@ type Connector struct {
 func New(at source.Environment, s *resource.Source, url string) (*Connector, error) {
 	p := s.Postgres
 	set := settings{
-		url: url, secretURL: p.URL.Secret != "", name: at.ID, publication: p.Publication, fromEnd: s.From == resource.FromEnd,
+		url: url, secretURL: p.URL.Secret != "", name: at.ID, slot: p.Slot, publication: p.Publication, fromEnd: s.From == resource.FromEnd,
 		outbox: p.Outbox != "", orderBy: p.OrderBy, walLimit: uint64(p.WALLimit),
 		bounds: cdc.BoundsOf(at), rows: databaseOf(p),
 	}
@@ -212,14 +214,18 @@ func (f *feed) connectAndInspect(ctx context.Context) (err error) {
 // another client.
 func (f *feed) openNew(ctx context.Context) error {
 	o := f.connector
-	if f.at.Slot == "" {
-		taken, err := findSlot(ctx, f.sql, o.name, f.server.version)
+	slot := cmp.Or(o.slot, f.at.Slot, o.name)
+	if slot != f.at.Slot {
+		taken, err := findSlot(ctx, f.sql, slot, f.server.version)
 		if err != nil {
 			return err
 		}
 		if taken != nil {
 			return stop("replication slot %s already exists and was not created by this source. If it is unused, run: "+
-				"select pg_drop_replication_slot(%s)", o.name, literal(o.name))
+				"select pg_drop_replication_slot(%s)", slot, literal(slot))
+		}
+		if err = dropSlot(ctx, f.sql, f.at.Slot, f.server.version); err != nil { // the slot under its previous name
+			return err
 		}
 	}
 	if err := o.publications.ensure(ctx, f.sql, f.tables, true); err != nil {
@@ -229,7 +235,7 @@ func (f *feed) openNew(ctx context.Context) error {
 	for _, m := range f.at.Tables { // a snapshot was scheduled but not completed
 		unread = unread || m.Unread
 	}
-	f.at.Slot = o.name
+	f.at.Slot = slot
 	return f.resetCheckpoint(ctx, unread)
 }
 
@@ -261,6 +267,9 @@ func (f *feed) openExisting(ctx context.Context) error {
 	s, err := findSlot(ctx, f.sql, f.at.Slot, f.server.version)
 	if err != nil {
 		return err
+	}
+	if slot := f.connector.slot; slot != "" && slot != f.at.Slot {
+		f.warnings = append(f.warnings, "the source still uses replication slot "+f.at.Slot+"; a resync replaces it with "+slot)
 	}
 	accepted := f.at.Resume == resumeAccept
 	if accepted && (s == nil || s.lost != "") {

@@ -141,7 +141,7 @@ func (u *slotUsage) behind() uint64 { return uint64(max(u.end, u.confirmed) - u.
 
 // slotUsage returns the slot's usage, or nil if there is no slot.
 func (w *watcher) slotUsage(ctx context.Context) (*slotUsage, error) {
-	all, err := w.sql.query(ctx, slotUsageSQL, w.connector.name)
+	all, err := w.sql.query(ctx, slotUsageSQL, w.at.Slot)
 	if err != nil {
 		return nil, err
 	}
@@ -194,7 +194,7 @@ func (f *feed) protectOnce(ctx context.Context) (more string) {
 	w := &watcher{feed: f, sql: f.sql}
 	_, _ = w.protectUpdates(ctx) // the next feed retries
 	k, err := w.slotUsage(ctx)
-	if k == nil || err != nil || !f.connector.exceedsLimits(k) || k.behind() < k.wal/2 || dropSlot(ctx, f.sql, f.connector.name, f.server.version) != nil {
+	if k == nil || err != nil || !f.connector.exceedsLimits(k) || k.behind() < k.wal/2 || dropSlot(ctx, f.sql, f.at.Slot, f.server.version) != nil {
 		return ""
 	}
 	return ". The replication slot was dropped because it retained " + size(k.wal) + " of WAL"
@@ -214,7 +214,7 @@ func (w *watcher) abandonSlot(ctx context.Context, k *slotUsage) error {
 	why := gap("the replication slot was dropped to protect the database: the source was so far behind that the slot "+
 		"retained %s of WAL and catalog rows for %d transactions. Resync the source", size(k.wal), k.age)
 	w.cancel(why) // end the slot's session first, so that this is the reported cause
-	return dropSlot(context.WithoutCancel(ctx), w.sql, w.connector.name, w.server.version)
+	return dropSlot(context.WithoutCancel(ctx), w.sql, w.at.Slot, w.server.version)
 }
 
 // size formats a number of bytes with a binary unit.
