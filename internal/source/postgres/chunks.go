@@ -101,6 +101,9 @@ func (s *snapshotter) run(ctx context.Context) (err error) {
 		} else {
 			err = s.read(ctx, t)
 		}
+		if sqlState(err) == "42P01" {
+			return fmt.Errorf("%s was dropped or renamed during its snapshot; restarting the source", t)
+		}
 		if err != nil {
 			return err
 		}
