@@ -19,6 +19,10 @@ type Drainer interface {
 	Drain(ctx context.Context) (number uint64, err error)
 }
 
+// ErrReopen is returned by Drain if the feed has ended itself because only a new feed can deliver the remaining changes,
+// for example with a new snapshot. The drain continues with that feed.
+var ErrReopen = errors.New("the feed must be reopened")
+
 // condition is a predicate that a caller is waiting for. The worker's loop evaluates it after each step.
 type condition struct {
 	met  func() (bool, error)
@@ -100,6 +104,12 @@ func (w *worker) drain(ctx context.Context, name string) error {
 		cancel()
 	})()
 	number, err := can.Drain(draining)
+	if errors.Is(err, ErrReopen) {
+		if err = w.awaitNextFeed(ctx, feed); err != nil {
+			return err
+		}
+		return w.drain(ctx, name)
+	}
 	if err != nil && w.supervised.Err() != nil && errs.AsPanic(err) == nil {
 		return supervisor.ErrWorkerStopped
 	}
@@ -112,6 +122,19 @@ func (w *worker) drain(ctx context.Context, name string) error {
 				return false, errs.New(errs.Unavailable, "source %s lost its connection before it was drained; retry", name)
 			}
 			return w.core.CommittedBatch() >= number, nil
+		}
+	})
+}
+
+// awaitNextFeed waits until a feed has been replaced, or the source has stopped.
+func (w *worker) awaitNextFeed(ctx context.Context, feed Feed) error {
+	return w.await(ctx, func() func() (bool, error) {
+		return func() (bool, error) {
+			if w.feed != nil {
+				return w.feed.Feed != feed, nil
+			}
+			status := w.core.status()
+			return status.stopped() != nil, nil
 		}
 	})
 }

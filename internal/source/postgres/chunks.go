@@ -90,7 +90,7 @@ func (s *snapshotter) run(ctx context.Context) (err error) {
 	}
 	defer s.sql.disconnect()
 	for _, t := range all {
-		s.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", is.Total+t.rows })
+		s.state.Change(func(is *source.FeedStatus) { is.Total += t.rows })
 	}
 	if err = s.awaitBacklog(ctx); err != nil {
 		return err

@@ -103,7 +103,11 @@ func (f *feed) createSlot(ctx context.Context) (snapshot string, err error) {
 
 // follow reads the replication stream and runs the chunked snapshot alongside it.
 func (f *feed) follow(ctx context.Context) error {
-	f.state.Phase("streaming")
+	phase := "streaming"
+	if len(f.unread()) > 0 {
+		phase = "reading"
+	}
+	f.state.Phase(phase)
 	snapshots := newSnapshotter(f, f.connector.translate())
 	if !snapshots.hasBacklog() {
 		if err := snapshots.recordStartOffsets(ctx); err != nil {

@@ -58,13 +58,20 @@ func (r *replica) stream() {
 		}
 		b, err := r.next()
 		must(r.t, err)
-		r.write(b)
-		r.log.take(b.Events)
+		r.take(b)
 		for _, e := range b.Events {
-			if e.Topic == "items" {
-				r.apply(e)
-			}
 			arrived = arrived || e.Topic == "ticks" && e.Type == cdc.TypeInserted && e.Key == fmt.Sprint(r.ticks)
+		}
+	}
+}
+
+// take commits a batch and applies its events.
+func (r *replica) take(b source.Batch) {
+	r.log.take(b.Events)
+	r.write(b)
+	for _, e := range b.Events {
+		if e.Topic == "items" {
+			r.apply(e)
 		}
 	}
 }

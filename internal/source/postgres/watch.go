@@ -227,8 +227,21 @@ func size(n uint64) string {
 	return fmt.Sprintf("%.1f %ciB", value, units[unit])
 }
 
-// compare ends the feed if a table needs a new snapshot, which the next feed then takes.
+// compare ends the feed if a table needs a new snapshot, which the next feed then takes, or is no longer published.
 func (w *watcher) compare(ctx context.Context) error {
+	if err := w.compareStates(ctx); err != nil {
+		return err
+	}
+	return w.checkPublished(ctx)
+}
+
+// restartError lists the reasons why tables need a new snapshot.
+type restartError []string
+
+func (e restartError) Error() string { return strings.Join(e, "; ") + "; restarting the source" }
+
+// compareStates returns a restartError if a table needs a new snapshot.
+func (w *watcher) compareStates(ctx context.Context) error {
 	states, again, err := w.definitions.refresh(ctx, w.sql)
 	if err != nil {
 		return err
@@ -247,9 +260,9 @@ func (w *watcher) compare(ctx context.Context) error {
 		again = append(again, *name+" had changes published under another name or definition")
 	}
 	if len(again) > 0 {
-		return errors.New(strings.Join(again, "; ") + "; restarting the source")
+		return restartError(again)
 	}
-	return w.checkPublished(ctx)
+	return nil
 }
 
 // checkPublished stops the source if an existing publication no longer contains a selected table. Table states do not
