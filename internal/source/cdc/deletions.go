@@ -106,8 +106,30 @@ func noRow(s source.Stream) bool {
 // DeleteStale generates deletions for the rows that Stale returns, which were deleted upstream while the source was not
 // capturing. Each deletion expects the stream's current revision, so a row that reappears concurrently is kept.
 func (s *Streams) DeleteStale(ctx context.Context, rel *Relation, since uint64, to Translator, at Position) error {
+	return s.delete(ctx, rel, s.Stale(ctx, rel, since), to, at)
+}
+
+// DeleteFormer generates deletions for the streams that are named after a table's former key and cannot belong to a row
+// under its current one. It must precede the table's snapshot, because a consumer that still identifies rows by the
+// former key removes them.
+func (s *Streams) DeleteFormer(ctx context.Context, former, current *Relation, to Translator, at Position) error {
+	t := s.Keyed(current)
+	if t == nil || s.Keyed(former) == nil {
+		return nil
+	}
+	return s.delete(ctx, former, func(yield func(source.Stream, error) bool) {
+		for found, err := range s.Stale(ctx, former, math.MaxUint64) {
+			if (err != nil || t.KeyTexts(found.Key) == nil) && !yield(found, err) {
+				return
+			}
+		}
+	}, to, at)
+}
+
+// delete queues a deletion for each of the given streams.
+func (s *Streams) delete(ctx context.Context, rel *Relation, streams iter.Seq2[source.Stream, error], to Translator, at Position) error {
 	t, b := s.Keyed(rel), source.Batch{}
-	for found, err := range s.Stale(ctx, rel, since) {
+	for found, err := range streams {
 		if err != nil {
 			return err
 		}

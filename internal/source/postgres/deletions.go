@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"slices"
 	"strconv"
 
 	"github.com/gesta-db/gesta/internal/source"
@@ -47,8 +48,12 @@ func (s *snapshotter) recordStartOffsets(ctx context.Context) error {
 		}
 		if known, err := s.streams.HasRows(ctx, rel); err != nil {
 			return err
-		} else if known {
-			began[t.String()] = nil
+		} else if !known {
+			continue
+		}
+		began[t.String()] = nil
+		if err = s.deleteFormerKeys(ctx, rel); err != nil {
+			return err
 		}
 	}
 	if len(began) == 0 {
@@ -69,6 +74,27 @@ func (s *snapshotter) recordStartOffsets(ctx context.Context) error {
 	}
 	_, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: patch{"began": began}.Bytes()}, 0)
 	return err
+}
+
+// deleteFormerKeys deletes a table's streams that are named after an earlier key. The snapshot cannot replace them.
+func (s *snapshotter) deleteFormerKeys(ctx context.Context, rel *Relation) error {
+	for _, key := range slices.Backward(s.at.Tables[rel.Schema+"."+rel.Table].Fingerprint.FormerKeys) {
+		former := &Relation{Schema: rel.Schema, Table: rel.Table}
+		for _, entry := range key {
+			typ, err := s.types.resolve(ctx, s.feed.sql, number(column(entry)[2]))
+			if err != nil {
+				return err
+			}
+			former.Columns = append(former.Columns, Column{Name: column(entry)[4], Type: typ.base, Element: typ.element, Key: true})
+		}
+		if err := s.streams.DeleteFormer(ctx, former, rel, s.translator, &changePos{lsn: s.at.At}); err != nil {
+			return err
+		}
+		if err := s.streams.Flush(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // maxUnconfirmedDeletes is the number of rows that a resync may always delete without an operator's confirmation.

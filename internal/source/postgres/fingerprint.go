@@ -34,6 +34,8 @@ type fingerprint struct {
 	Types []string `json:"types"`
 	// Former lists the names of earlier columns, whose values are still in the log.
 	Former []string `json:"former"`
+	// FormerKeys lists the table's earlier keys, each as entries of tableState.Columns.
+	FormerKeys [][]string `json:"former_keys"`
 	// Added is a WAL position at which all current columns existed.
 	Added LSN `json:"added"`
 

@@ -165,6 +165,8 @@ var schemaChanges = []struct {
 	{"using", plainItems, "alter table items alter n type int using n * 100", false},
 	{"using_narrow", narrowItems, "alter table items alter n type int using n * 100", false},
 	{"using_key", narrowItems, "insert into items values (3) | alter table items alter id type int using id * 100", false},
+	{"wider_key", narrowItems, "alter table items drop constraint items_pkey, add primary key (id, n) | update items set n = 0", false},
+	{"uuid_key", narrowItems, "alter table items alter id type uuid using gen_random_uuid()", false},
 	{"drop_expression", plainItems, "alter table items alter twice drop expression", false},
 	{"rename_label", plainItems, "alter type mood rename value 'sad' to 'blue'", false},
 	{"nested_label", plainItems + "alter table items drop m, drop p", "alter type mood rename value 'sad' to 'blue'", false},

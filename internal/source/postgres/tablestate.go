@@ -208,6 +208,7 @@ func (ts *tableState) inherit(was *tableState) {
 		return
 	}
 	if p := was.Fingerprint; p != nil {
+		ts.Fingerprint.FormerKeys = p.FormerKeys
 		for _, name := range p.Former {
 			ts.addFormer(name)
 		}
@@ -218,6 +219,20 @@ func (ts *tableState) inherit(was *tableState) {
 	for _, c := range was.Columns {
 		ts.addFormer(column(c)[4])
 	}
+	// A key whose columns keep their types gives its streams names of the same form.
+	p, key := ts.Fingerprint, was.keyColumns()
+	sameTypes := func(other []string) bool {
+		return slices.EqualFunc(key, other, func(a, b string) bool { return column(a)[2] == column(b)[2] })
+	}
+	if len(key) > 0 && !sameTypes(ts.keyColumns()) {
+		p.FormerKeys = append(slices.DeleteFunc(slices.Clone(p.FormerKeys), sameTypes), key)
+	}
+}
+
+// keyColumns returns the entries of Columns that form the key.
+func (ts *tableState) keyColumns() []string {
+	key := strings.Fields(ts.Key)
+	return slices.DeleteFunc(slices.Clone(ts.Columns), func(c string) bool { return !slices.Contains(key, column(c)[1]) })
 }
 
 // addFormer records that events have a column of the given name, unless the table still has one.
