@@ -17,6 +17,8 @@ type Streams struct {
 	Events  *Events             // nil if rows do not have their own streams
 	Written source.StreamLister // nil if the log cannot be queried
 	Queue   *Queue
+	// MaxEvents, if set, lowers the number of deletions in a batch below SnapshotEvents.
+	MaxEvents int
 }
 
 // DeleteTruncated generates a deletion for each row that a TRUNCATE removes. Databases do not report these rows, so
@@ -138,7 +140,7 @@ func (s *Streams) delete(ctx context.Context, rel *Relation, streams iter.Seq2[s
 			b.Events[len(b.Events)-1].Revision = found.Revision
 			return nil
 		})
-		if err == nil && len(b.Events) == SnapshotEvents {
+		if err == nil && (len(b.Events) == SnapshotEvents || len(b.Events) == s.MaxEvents) {
 			_, err = s.Queue.Put(ctx, b, 0)
 			b = source.Batch{}
 		}

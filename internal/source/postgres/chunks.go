@@ -46,8 +46,11 @@ type snapshotter struct {
 // newSnapshotter returns a feed's snapshotter. to converts both snapshot rows and streamed changes into events.
 func newSnapshotter(f *feed, to translator) *snapshotter {
 	rows, _ := to.(*cdc.Events) // nil for an outbox, whose rows have no streams of their own
-	return &snapshotter{feed: f, translator: to, streams: cdc.Streams{Events: rows, Written: f.connector.written, Queue: f.queue}, session: f.connector.name + " " + strconv.FormatInt(time.Now().UnixNano(), 36), written: make(chan bool, 1),
-		active: len(f.unread()) > 0}
+	return &snapshotter{
+		feed: f, translator: to, written: make(chan bool, 1), active: len(f.unread()) > 0,
+		streams: cdc.Streams{Events: rows, Written: f.connector.written, Queue: f.queue, MaxEvents: f.connector.bounds.Events},
+		session: f.connector.name + " " + strconv.FormatInt(time.Now().UnixNano(), 36),
+	}
 }
 
 // unread returns the tables that need a chunked snapshot.
@@ -408,7 +411,7 @@ func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 		for n := before; n < len(b.Events); n++ {
 			size += cdc.SizeOf(&b.Events[n])
 		}
-		if i < len(found.rows)-1 && (len(b.Events) >= cdc.SnapshotEvents || size >= cdc.SnapshotBytes) {
+		if i < len(found.rows)-1 && s.snapshotBatchFull(b, size) {
 			b.Patch = patch{"tables": patch{name: patch{"after": s.streams.ResumeKey(found.rel, keyTexts(row, found.keys))}}}.Bytes()
 			if _, err := s.queue.Put(ctx, b, 0); err != nil {
 				return err
@@ -433,4 +436,11 @@ func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 	done := patch{"tables": patch{name: patch{"after": nil, "unread": false}}, "began": patch{name: nil}}
 	_, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: done.Bytes()}, 0)
 	return err
+}
+
+// snapshotBatchFull reports whether a batch of snapshot rows, of the given size in bytes, must be committed. The byte
+// limit leaves room for the row that crosses it.
+func (f *feed) snapshotBatchFull(b source.Batch, size int) bool {
+	bounds := f.connector.bounds
+	return len(b.Events) >= min(cdc.SnapshotEvents, bounds.Events) || size >= min(cdc.SnapshotBytes, bounds.Bytes/3)
 }

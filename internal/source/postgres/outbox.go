@@ -102,7 +102,7 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 		for i := range b.Events[before:] {
 			size += cdc.SizeOf(&b.Events[before+i])
 		}
-		if len(b.Events) >= cdc.SnapshotEvents || size >= cdc.SnapshotBytes {
+		if f.snapshotBatchFull(b, size) {
 			if err := flush(); err != nil {
 				_, _ = result.Close()
 				return err
