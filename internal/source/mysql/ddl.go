@@ -131,14 +131,14 @@ func (f *feed) redefine(name string, t *table, e effect) *tableState {
 	why := cmp.Or(e.reason, e.alter.changesRows(now.Dropped, t), was.changed(now, t))
 	switch {
 	case why != "" && !f.connector.outbox:
-		now.Unread, f.merger.unfinished = true, true
+		now.Unread = true
 		delete(f.deferred.since, name)
 	case was.same(now):
 		return nil
 	default:
 		now.Unread, now.After, now.Again = was.Unread, was.After, was.Again
 	}
-	f.at.Tables[name] = now
+	f.at.Tables[name], f.merger.unfinished = now, true
 	return now
 }
 

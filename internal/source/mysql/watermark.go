@@ -24,7 +24,7 @@ type merger struct {
 	notes      []note
 	discarded  bool // notes were discarded: the current query is repeated, and the next low must cover emitted
 	progressed chan struct{}
-	// unfinished reports that the transaction being streamed has scheduled a snapshot. The snapshot waits until that
+	// unfinished reports that the transaction being streamed has changed a table's state. A snapshot waits until that
 	// transaction is emitted, so that its first low watermark includes it.
 	unfinished bool
 
@@ -173,7 +173,7 @@ func (m *merger) position() gtids {
 	return m.emitted.clone()
 }
 
-// finished reports whether every transaction that scheduled a snapshot has been emitted.
+// finished reports whether every transaction that changed a table's state has been emitted.
 func (m *merger) finished() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
