@@ -25,7 +25,7 @@ type charsets struct {
 type charset struct {
 	all           *charsets
 	name          string
-	isUTF8        bool        // the encoding is UTF-8 or a subset of it
+	isUTF8        bool        // the encoding is UTF-8
 	single        [256][]byte // the UTF-8 form of each single-byte character
 	multiByte     bool        // bytes from 128 on can start multi-byte characters
 	noSingleBytes bool        // every byte can start a multi-byte character
@@ -71,8 +71,15 @@ func (c *charsets) forCollation(collation uint64) (*charset, error) {
 func (c *charsets) load(name string, length int) (*charset, error) {
 	set := &charset{all: c, name: name, multiByte: length > 1}
 	switch name {
-	case "utf8", "utf8mb3", "utf8mb4", "ascii":
+	case "utf8", "utf8mb3", "utf8mb4":
 		set.isUTF8 = true
+		return set, nil
+	case "ascii": // a column can hold other bytes, for which a query returns a question mark
+		for b := range set.single {
+			if set.single[b] = []byte{byte(b)}; b >= 0x80 {
+				set.single[b][0] = '?'
+			}
+		}
 		return set, nil
 	case "ucs2", "utf16", "utf16le", "utf32":
 		set.noSingleBytes = true

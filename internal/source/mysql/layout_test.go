@@ -54,3 +54,20 @@ func TestCompressedColumnsAreRejected(t *testing.T) {
 	_, err := d.journal("levels").origin.Check(t.Context())
 	must(t, err)
 }
+
+// An ascii column can hold other bytes after a conversion from a binary type.
+func TestInvalidASCII(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		d.run("create table items(id int primary key, n int, c varchar(9) character set ascii)",
+			"insert into items values (1, 0, x'61fe')", "alter table items add b blob", "update items set b = x'61fe'",
+			"alter table items modify b varchar(9) character set ascii")
+		j := d.journal("items")
+		must(t, j.open())
+		j.read("items")
+		d.run("update items set n = 1")
+		j.catchUp(d, 100)
+		if want := "U items 1," + j.lastRead() + ">"; !strings.Contains(strings.Join(j.lines(), "\n"), want) {
+			t.Errorf("the snapshot and the binlog differ: %q", j.lines())
+		}
+	})
+}
