@@ -17,7 +17,10 @@ var connectorDirs = []string{"kafka", "mysql", "source", "subscription"}
 
 // unguardedPrefixes name the files in connectorDirs that run no connector code: test support, and the server side of
 // the consumer and peer protocols.
-var unguardedPrefixes = []string{"kafka/kafkatest/", "subscription/consumer", "subscription/hub.go", "subscription/server.go"}
+var unguardedPrefixes = []string{
+	"kafka/kafkatest/", "subscription/sink/sqlsink/sqlsinktest/",
+	"subscription/consumer", "subscription/hub.go", "subscription/server.go",
+}
 
 func TestConnectorGoroutinesAreGuarded(t *testing.T) {
 	set, packages := token.NewFileSet(), map[string][]*ast.File{}

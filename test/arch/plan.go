@@ -160,7 +160,9 @@ var plan = map[string]rule{
 	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/kafka", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	// sqlsink maps events to row changes for any SQL database.
+	// sqlsinktest is the conformance suite for the dialects of sqlsink.
+	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/subscription", "internal/resource"}},
+	// sqlsink is the sink for any SQL database. It links no driver.
 	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
 	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/kafka", "internal/source", "internal/resource"}},
@@ -281,7 +283,7 @@ var restrictedImports = map[string][]string{
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"internal/sim"},
-	"testing":                         {"internal/gateway/gatewaytest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest"},
+	"testing":                         {"internal/gateway/gatewaytest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/subscription/sink/sqlsink/sqlsinktest"},
 	"pgregory.net/rapid":              {},
 	"github.com/rogpeppe/go-internal": {"internal/testbin"},
 	"go.uber.org/goleak":              {},

@@ -41,7 +41,7 @@ func benchUpsert(b *testing.B, kind string) {
 				totals = append(totals, fmt.Sprint(random.IntN(100_000), ".50"))
 				events = append(events, event{"Placed", fmt.Sprint("order-", random.IntN(keys)), fmt.Sprintf(`{"customer": "c-1", "total": %s, "items": [{"sku": "a", "n": 1}]}`, totals[len(totals)-1])})
 			}
-			ready := s.events(events...)
+			ready := s.Events(events...)
 			count += batch
 			measure := func(name string, f func() error) {
 				begin := time.Now()
@@ -53,8 +53,8 @@ func benchUpsert(b *testing.B, kind string) {
 			turns := []func(){
 				func() {
 					measure("ledger", func() error {
-						err := s.Commit(b.Context(), s.lane, s.row, nil, ready)
-						s.row.Counter++
+						err := s.Commit(b.Context(), s.Lane, s.Row, nil, ready)
+						s.Row.Counter++
 						return err
 					})
 				},

@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"context"
-	"database/sql"
 	"errors"
 	"fmt"
 	"regexp"
@@ -20,9 +19,9 @@ const cursors, deleted = "gesta_cursors", "gesta_deleted"
 
 // createInternalTables creates the internal tables. It checks for them first, because an unprivileged user may not run
 // even CREATE TABLE IF NOT EXISTS.
-func (l *TxSink) createInternalTables(ctx context.Context, s session) error {
+func (d *dialect) createInternalTables(ctx context.Context, s *session) error {
 	results, err := s.query(ctx, fmt.Sprintf(`select table_name from information_schema.tables
-		where table_schema = %s and table_name in ('%s', '%s')`, text(l.database), cursors, deleted))
+		where table_schema = %s and table_name in ('%s', '%s')`, text(d.database), cursors, deleted))
 	if err != nil {
 		return err
 	}
@@ -30,7 +29,7 @@ func (l *TxSink) createInternalTables(ctx context.Context, s session) error {
 	for _, row := range results[0] {
 		have = append(have, row[0].String)
 	}
-	for _, missing := range l.internalDDL(have, s.info.maria) {
+	for _, missing := range d.internalDDL(have, s.info.maria) {
 		if err := s.run(ctx, missing); err != nil {
 			return err
 		}
@@ -39,16 +38,16 @@ func (l *TxSink) createInternalTables(ctx context.Context, s session) error {
 }
 
 // internalDDL returns the statements that create the internal tables that are not listed in have.
-func (l *TxSink) internalDDL(have []string, maria bool) (all []string) {
+func (d *dialect) internalDDL(have []string, maria bool) (all []string) {
 	is := func(name string) bool { return strings.Contains(" "+strings.Join(have, " ")+" ", " "+name+" ") }
 	if !is(cursors) {
-		all = append(all, l.internalTableDDL(cursors, maria, `subscription varchar(255) not null, shard bigint not null,
+		all = append(all, d.internalTableDDL(cursors, maria, `subscription varchar(255) not null, shard bigint not null,
 			lane bigint not null, counter bigint unsigned not null default 0, $cursor longblob not null,
 			paused boolean not null default false, table_name text, mark varchar(64),
 			primary key (subscription, shard, lane)`))
 	}
-	if l.plan.Version != "" && !is(deleted) {
-		all = append(all, l.internalTableDDL(deleted, maria, `mark varchar(255) not null, hash binary(32) not null,
+	if d.plan.Version != "" && !is(deleted) {
+		all = append(all, d.internalTableDDL(deleted, maria, `mark varchar(255) not null, hash binary(32) not null,
 			$key longtext not null, version text not null, primary key (mark, hash)`))
 	}
 	return all
@@ -56,23 +55,12 @@ func (l *TxSink) internalDDL(have []string, maria bool) (all []string) {
 
 // internalTableDDL returns the CREATE statement for an internal table. In columns, a $ marks a name that must be quoted
 // because it is a reserved word.
-func (l *TxSink) internalTableDDL(name string, maria bool, columns string) string {
+func (d *dialect) internalTableDDL(name string, maria bool, columns string) string {
 	columns = reserved.ReplaceAllString(columns, "`$1`")
-	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", l.qualified(name), columns, options, binaryCollation[maria])
+	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", d.qualified(name), columns, options, binaryCollation[maria])
 }
 
 var reserved = regexp.MustCompile(`\$(\w+)`)
-
-// lockedRow is a lane's checkpoint row, locked by the current transaction.
-type lockedRow struct {
-	subscription.Row
-	// mark identifies the table that the checkpoint belongs to, and currentMark the table that now has the configured
-	// name. An empty string means that the table is known only by name. NULL means that there is no table.
-	mark, currentMark sql.NullString
-}
-
-// lost reports whether the checkpoint's table has been dropped or replaced.
-func (r *lockedRow) lost() bool { return r.mark.Valid && r.mark != r.currentMark }
 
 func whereLane(lane subscription.Lane) string {
 	const where = " where subscription = %s and shard = %d and lane = %d"
@@ -80,24 +68,38 @@ func whereLane(lane subscription.Lane) string {
 }
 
 // ensure returns a statement that creates the lane's row if it is missing.
-func (l *TxSink) ensure(lane subscription.Lane) string {
+func (d *dialect) ensure(lane subscription.Lane) string {
 	const insert = "insert into %s (subscription, shard, lane, `cursor`) values (%s, %d, %d, '') " +
 		"on duplicate key update lane = lane; "
-	return fmt.Sprintf(insert, l.qualified(cursors), text(lane.Subscription), lane.Shard, lane.Number)
+	return fmt.Sprintf(insert, d.qualified(cursors), text(lane.Subscription), lane.Shard, lane.Number)
+}
+
+// LoadCheckpoint creates the internal tables and the lane's row if they are missing, and waits for the row's lock.
+func (d *dialect) LoadCheckpoint(ctx context.Context, s *session, lane subscription.Lane) (*sqlsink.Checkpoint, error) {
+	if err := d.createInternalTables(ctx, s); err != nil {
+		return nil, err
+	}
+	return d.lock(ctx, s, lane, true)
+}
+
+// LockCheckpoint begins a transaction and locks the lane's row. It does not wait for another transaction's lock,
+// because connections are scarce and the lock holder may need another one to finish.
+func (d *dialect) LockCheckpoint(ctx context.Context, s *session, lane subscription.Lane,
+	meanwhile func()) (*sqlsink.Checkpoint, error) {
+	return sqlsink.Overlap(func() (*sqlsink.Checkpoint, error) { return d.lock(ctx, s, lane, false) }, meanwhile)
 }
 
 // lock begins a transaction and locks the lane's row. It returns ErrMoved if there is no row. It waits for another
-// transaction's lock only if wait is set, because connections are scarce and the lock holder may need another one to
-// finish.
-func (l *TxSink) lock(ctx context.Context, s session, lane subscription.Lane, wait bool) (*lockedRow, error) {
+// transaction's lock only if wait is set.
+func (d *dialect) lock(ctx context.Context, s *session, lane subscription.Lane, wait bool) (*sqlsink.Checkpoint, error) {
 	how, first := " for update nowait; ", ""
 	if wait {
-		how, first = " for update; ", l.ensure(lane)
+		how, first = " for update; ", d.ensure(lane)
 	}
 	results, err := s.query(ctx, begin+first+
-		"select counter, `cursor`, paused, mark from "+l.qualified(cursors)+whereLane(lane)+how+
-		"select table_comment from information_schema.tables"+l.whereTable())
-	r := &lockedRow{}
+		"select counter, `cursor`, paused, mark from "+d.qualified(cursors)+whereLane(lane)+how+
+		"select table_comment from information_schema.tables"+d.whereTable())
+	r := &sqlsink.Checkpoint{}
 	var dbErr *driver.MySQLError
 	if errors.As(err, &dbErr) && dbErr.Number == 1146 || err == nil && len(results[0]) == 0 {
 		return r, subscription.ErrMoved // the checkpoint table or this row was deleted
@@ -105,86 +107,74 @@ func (l *TxSink) lock(ctx context.Context, s session, lane subscription.Lane, wa
 		return r, err
 	}
 	row := results[0][0]
-	r.Paused, r.mark = row[2].String == "1", row[3]
-	r.setCurrentMark(results[1])
+	r.Paused = row[2].String == "1"
+	r.Stored, r.Current = sqlsink.TableID{Exists: row[3].Valid, Mark: row[3].String}, tableID(results[1])
 	if row[1].String != "" {
 		r.Cursor = []byte(row[1].String)
 	}
-	if r.Counter, err = strconv.ParseUint(row[0].String, 10, 64); err == nil && r.lost() {
-		err = l.confirmLost(ctx, s, r)
+	if r.Counter, err = strconv.ParseUint(row[0].String, 10, 64); err == nil && r.TableLost() {
+		err = d.confirmLost(ctx, s, r)
 	}
 	return r, err
 }
 
-// setCurrentMark records the catalog's entry for the target table.
-func (r *lockedRow) setCurrentMark(comment result) {
-	if r.currentMark = (sql.NullString{}); len(comment) > 0 {
-		r.currentMark = sql.NullString{String: markIn(comment[0][0].String), Valid: true}
+// tableID identifies a table by the result of the query for its comment.
+func tableID(comment result) sqlsink.TableID {
+	if len(comment) == 0 {
+		return sqlsink.TableID{}
 	}
+	return sqlsink.TableID{Exists: true, Mark: markIn(comment[0][0].String)}
 }
 
 // confirmLost verifies that the table has been dropped or replaced. During ALTER TABLE, MariaDB's catalog can briefly
 // omit the table. Reading from the table waits for the statement to finish.
-func (l *TxSink) confirmLost(ctx context.Context, s session, r *lockedRow) error {
-	_, err := s.query(ctx, "select 1 from "+l.target()+" limit 0")
+func (d *dialect) confirmLost(ctx context.Context, s *session, r *sqlsink.Checkpoint) error {
+	_, err := s.query(ctx, "select 1 from "+d.target()+" limit 0")
 	var dbErr *driver.MySQLError
 	if errors.As(err, &dbErr) && dbErr.Number == 1146 {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	results, err := s.query(ctx, "select table_comment from information_schema.tables"+l.whereTable())
+	results, err := s.query(ctx, "select table_comment from information_schema.tables"+d.whereTable())
 	if err == nil {
-		r.setCurrentMark(results[0])
+		r.Current = tableID(results[0])
 	}
 	return err
 }
 
-// moved returns ErrMoved if the row differs from the worker's copy or does not permit a batch.
-func (r *lockedRow) moved(known subscription.Row, batch bool) error {
-	if r.Counter != known.Counter || r.Paused && batch || r.lost() && !known.Lost {
-		return subscription.ErrMoved
+// SaveCheckpoint queues the statement that writes the checkpoint at the end of a batch. If a managed table has been
+// replaced since the row was locked, the counter becomes NULL and the transaction fails. Once the batch's statements
+// have run, their locks prevent a replacement.
+func (d *dialect) SaveCheckpoint(_ context.Context, s *session, lane subscription.Lane, locked *sqlsink.Checkpoint,
+	next []byte) error {
+	counter, mark, now := "counter + 1", "null", locked.Current
+	if now.Exists {
+		mark = text(now.Mark)
 	}
+	if now.Mark != "" {
+		counter = fmt.Sprintf("case when exists (select 1 from information_schema.tables%s "+
+			"and table_comment like '%% %s,%%') then counter + 1 end", d.whereTable(), now.Mark)
+	}
+	s.script.add(fmt.Sprintf("update %s set counter = %s, `cursor` = %s, table_name = %s, mark = %s%s",
+		d.qualified(cursors), counter, appendBytes(nil, next), text(d.target()), mark, whereLane(lane)))
 	return nil
 }
 
-// updateCheckpoint returns the statement that writes the checkpoint at the end of a batch. If a managed table has been
-// replaced since the row was locked, the counter becomes NULL and the transaction fails. Once the batch's statements
-// have run, their locks prevent a replacement.
-func (l *TxSink) updateCheckpoint(lane subscription.Lane, next []byte, now sql.NullString) string {
-	counter, mark := "counter + 1", "null"
-	if now.Valid {
-		mark = text(now.String)
-	}
-	if now.String != "" {
-		counter = fmt.Sprintf("case when exists (select 1 from information_schema.tables%s "+
-			"and table_comment like '%% %s,%%') then counter + 1 end", l.whereTable(), now.String)
-	}
-	return fmt.Sprintf("update %s set counter = %s, `cursor` = %s, table_name = %s, mark = %s%s",
-		l.qualified(cursors), counter, appendBytes(nil, next), text(l.target()), mark, whereLane(lane))
+// ResetCheckpoint queues the statement that moves the checkpoint to the start.
+func (d *dialect) ResetCheckpoint(_ context.Context, s *session, lane subscription.Lane) error {
+	const reset = " set counter = counter + 1, `cursor` = '', table_name = null, mark = null"
+	s.script.add("update " + d.qualified(cursors) + reset + whereLane(lane))
+	return nil
 }
 
-// handleLostTable applies on_loss to a checkpoint whose table has been dropped or replaced.
-func (l *TxSink) handleLostTable(ctx context.Context, s session, lane subscription.Lane, r *lockedRow) error {
-	if l.to.OnLoss != "refill" {
-		return sqlsink.Lost(l.plan.Table, l.target(), !r.currentMark.Valid)
+// PauseCheckpoint queues a transaction that sets or clears the pause flag.
+func (d *dialect) PauseCheckpoint(ctx context.Context, s *session, lane subscription.Lane, paused bool) error {
+	if err := d.createInternalTables(ctx, s); err != nil {
+		return err
 	}
-	r.Counter, r.Cursor = r.Counter+1, nil
-	const forget = " set counter = counter + 1, `cursor` = '', table_name = null, mark = null"
-	return s.run(ctx, "update "+l.qualified(cursors)+forget+whereLane(lane))
-}
-
-// Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.
-func (l *TxSink) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
-	s, err := l.session(ctx)
-	if err != nil {
-		return l.failure(err)
-	}
-	defer s.release()
-	if err := l.createInternalTables(ctx, s); err != nil {
-		return l.failure(err)
-	}
-	change := fmt.Sprintf("update %s set counter = counter + 1, paused = %t%s and (paused or %[2]t); commit",
-		l.qualified(cursors), paused, whereLane(lane))
-	return l.failure(s.run(ctx, begin+l.ensure(lane)+change))
+	change := fmt.Sprintf("update %s set counter = counter + 1, paused = %t%s and (paused or %[2]t)",
+		d.qualified(cursors), paused, whereLane(lane))
+	s.script.add(begin + d.ensure(lane) + change)
+	return nil
 }

@@ -66,38 +66,38 @@ func appendValue(dst []byte, v filter.Result) ([]byte, error) {
 	return (&column{}).write(dst, v)
 }
 
-// prepareCalls has the server validate the custom statements. Each must be a single statement with one parameter per
+// validateCalls has the server validate the custom statements. Each must be a single statement with one parameter per
 // argument.
-func (l *TxSink) prepareCalls(ctx context.Context, s session) ([]call, error) {
-	if known := l.calls.Load(); known != nil {
+func (d *dialect) validateCalls(ctx context.Context, s *session) ([]call, error) {
+	if known := d.calls.Load(); known != nil {
 		return *known, nil
 	}
 	all := []call{}
-	for _, statement := range l.plan.Statements() {
+	for _, statement := range d.plan.Statements() {
 		c := splitAtPlaceholders(statement.SQL)
 		if len(c) == 1 && statement.Args() > 0 && strings.Contains(statement.SQL, "$1") {
-			return nil, l.inStatement(statement, l.configFailure("MySQL does not support $1 placeholders; use one ? for each of the args, in order"))
+			return nil, d.inStatement(statement, d.configFailure("MySQL does not support $1 placeholders; use one ? for each of the args, in order"))
 		}
 		takes, err := s.parameters(ctx, strings.Join(c, "?"))
 		if err != nil {
-			return nil, l.inStatement(statement, err)
+			return nil, d.inStatement(statement, err)
 		}
 		if takes != statement.Args() || len(c) != takes+1 {
-			return nil, l.inStatement(statement, l.configFailure(
+			return nil, d.inStatement(statement, d.configFailure(
 				"the statement has %d parameters but %d args; specify one expression for each ?", takes, statement.Args()))
 		}
-		if err := l.checkTransactional(ctx, s, statement.Field, statement.SQL); err != nil {
+		if err := d.checkTransactional(ctx, s, statement.Field, statement.SQL); err != nil {
 			return nil, err
 		}
 		all = append(all, c)
 	}
-	l.calls.Store(&all)
+	d.calls.Store(&all)
 	return all, nil
 }
 
 // parameters prepares a single statement and returns its number of parameters. The server checks privileges and names,
 // but executes nothing.
-func (s session) parameters(ctx context.Context, statement string) (n int, err error) {
+func (s *session) parameters(ctx context.Context, statement string) (n int, err error) {
 	err = s.Raw(func(c any) error {
 		read, err := c.(driver.ConnPrepareContext).PrepareContext(ctx, statement)
 		if err != nil {
@@ -109,9 +109,9 @@ func (s session) parameters(ctx context.Context, statement string) (n int, err e
 	return n, err
 }
 
-func (l *TxSink) inStatement(s *sqlsink.Statement, err error) error {
+func (d *dialect) inStatement(s *sqlsink.Statement, err error) error {
 	var f *subscription.Failure
-	if err = l.failure(err); errors.As(err, &f) {
+	if err = d.Failure(err); errors.As(err, &f) {
 		f.Message = s.Field + ": " + f.Message
 	}
 	return err
@@ -125,56 +125,60 @@ const (
 	errNoSavepoint = 1305
 )
 
-// callAll runs the custom statements, updates the checkpoint and commits.
-func (e *effects) callAll(ctx context.Context, s session, move string) error {
-	if err := e.runCalls(ctx, s); err != nil {
+// PrepareCalls returns the function that runs the custom statements. It has the server validate them first if that has
+// not been done.
+func (d *dialect) PrepareCalls(ctx context.Context, s *session) (_ sqlsink.Caller, ended bool, err error) {
+	var parsed []call
+	if cached := d.calls.Load(); cached != nil {
+		parsed = *cached
+	} else {
+		s.Rollback()
+		parsed, err = d.validateCalls(ctx, s)
+		ended = true
+	}
+	return func(ctx context.Context, w *sqlsink.Work) error { return d.runCalls(ctx, s, parsed, w) }, ended, err
+}
+
+// releaseSavepoint sends the queued statements, and checks that the custom statements have not ended the transaction.
+func (s *session) releaseSavepoint(ctx context.Context) error {
+	s.guarded = false
+	if err := s.sendQueued(ctx); err != nil {
 		return err
 	}
-	if err := s.run(ctx, move); err != nil {
-		return err
+	err := s.checkImplicitCommit(ctx, s.run(ctx, release))
+	if f := (*subscription.Failure)(nil); errors.As(err, &f) {
+		return cmp.Or(s.run(ctx, "commit"), err) // all statements ran; commit the checkpoint to avoid repeats
 	}
-	if err := s.run(ctx, release); err != nil {
-		var f *subscription.Failure
-		if err = e.checkImplicitCommit(ctx, s, err); errors.As(err, &f) {
-			err = cmp.Or(s.run(ctx, "commit"), err) // all statements ran; commit the checkpoint to avoid repeats
-		}
-		return err
-	}
-	return e.finish(ctx, s, &script{})
+	return err
 }
 
 // runCalls sends the statements of several events together. The statements of a single event are sent one at a time, so
 // that a failure can name its statement.
-func (e *effects) runCalls(ctx context.Context, s session) error {
-	w := &script{limit: min(s.info.packet/2, maxPacketBytes)}
-	w.add(savepoint)
-	for _, c := range e.calls {
-		statement, err := e.parsed[c.Number()].bind(c.Args)
+func (d *dialect) runCalls(ctx context.Context, s *session, parsed []call, w *sqlsink.Work) error {
+	s.script.add(savepoint)
+	s.guarded = true
+	for _, c := range w.Calls {
+		statement, err := parsed[c.Number()].bind(c.Args)
 		if err != nil {
-			return e.inStatement(c.Statement, err)
+			return d.inStatement(c.Statement, err)
 		}
-		if e.events > 1 {
-			w.add(statement)
+		if w.Events > 1 {
+			s.script.add(statement)
 			continue
 		}
-		w.flush()
-		if err := w.send(ctx, s); err != nil {
+		if err := s.sendQueued(ctx); err != nil {
 			return err
 		}
 		if err := s.run(ctx, statement); err != nil {
-			return e.inStatement(c.Statement, e.checkImplicitCommit(ctx, s, err))
+			return d.inStatement(c.Statement, s.checkImplicitCommit(ctx, err))
 		}
 	}
-	w.flush()
-	if err := w.send(ctx, s); err != nil {
-		return e.checkImplicitCommit(ctx, s, err)
-	}
-	return nil
+	return s.checkImplicitCommit(ctx, s.sendQueued(ctx))
 }
 
 // checkImplicitCommit returns a FaultStop failure if a statement has committed the batch's transaction, and err
 // otherwise.
-func (e *effects) checkImplicitCommit(ctx context.Context, s session, err error) error {
+func (s *session) checkImplicitCommit(ctx context.Context, err error) error {
 	var dbErr *mysqldriver.MySQLError
 	if !errors.As(err, &dbErr) || dbErr.Number == 1213 || dbErr.Number == 1205 || outcomeUnknown(err) {
 		return err // these also end the transaction, but roll it back

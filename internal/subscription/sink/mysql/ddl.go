@@ -55,8 +55,8 @@ type requirement struct {
 }
 
 // requirements examines the batch's values for columns that are missing or may need widening. The names are sorted.
-func (l *TxSink) requirements(t *table, b *sqlsink.Batch) (names []string, all map[string]*requirement) {
-	kinds := b.Kinds(l.plan, func(name string) bool { c := t.find(name); return c == nil || c.scale >= 0 })
+func (d *dialect) requirements(t *table, b *sqlsink.Batch) (names []string, all map[string]*requirement) {
+	kinds := b.Kinds(d.plan, func(name string) bool { c := t.find(name); return c == nil || c.scale >= 0 })
 	all = make(map[string]*requirement, len(kinds))
 	for _, name := range kinds.Names() {
 		all[name] = &requirement{kind: kinds[name]}
@@ -78,14 +78,14 @@ func (l *TxSink) requirements(t *table, b *sqlsink.Batch) (names []string, all m
 			return v
 		})
 	}
-	for i, c := range l.plan.Keys {
+	for i, c := range d.plan.Keys {
 		sized(c.Name, func(t *sqlsink.Touch) filter.Result { return t.Key[i] })
 	}
 	return kinds.Names(), all
 }
 
 // typeOf returns the type and comment for a new column, or "" if the type is not known yet.
-func (l *TxSink) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
+func (d *dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 	if w == nil {
 		w = &requirement{}
 	}
@@ -93,7 +93,7 @@ func (l *TxSink) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 	if kind == filter.None {
 		kind = w.kind
 	}
-	key := slices.ContainsFunc(l.plan.Keys, func(k sqlsink.Column) bool { return k.Name == c.Name })
+	key := slices.ContainsFunc(d.plan.Keys, func(k sqlsink.Column) bool { return k.Name == c.Name })
 	switch {
 	case c.Type != "":
 		return c.Type + " comment 'Gesta'"
@@ -105,9 +105,9 @@ func (l *TxSink) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 		return w.size.String() + " comment 'Gesta: any number'"
 	case key && (kind == filter.Text || kind == filter.JSON):
 		const of = "varchar(%d) character set utf8mb4 collate %s comment 'Gesta'"
-		return fmt.Sprintf(of, maxKeyBytes/4/len(l.plan.Keys), binaryCollation[maria])
+		return fmt.Sprintf(of, maxKeyBytes/4/len(d.plan.Keys), binaryCollation[maria])
 	case key && kind == filter.Bytes:
-		return fmt.Sprintf("varbinary(%d) comment 'Gesta'", maxKeyBytes/len(l.plan.Keys))
+		return fmt.Sprintf("varbinary(%d) comment 'Gesta'", maxKeyBytes/len(d.plan.Keys))
 	}
 	return map[filter.Kind]string{
 		filter.Bool: "boolean comment 'Gesta'", filter.Text: "longtext comment 'Gesta'",
@@ -126,69 +126,69 @@ const options = " engine=InnoDB default charset=utf8mb4"
 
 // create returns the CREATE TABLE statement, with the columns whose types are known. It returns "" if the type of a key
 // column is not known yet.
-func (l *TxSink) create(names []string, wants map[string]*requirement, maria bool) string {
+func (d *dialect) create(names []string, wants map[string]*requirement, maria bool) string {
 	var columns, keys []string
-	for _, c := range l.plan.Keys {
-		of := l.typeOf(&c, wants[c.Name], maria)
+	for _, c := range d.plan.Keys {
+		of := d.typeOf(&c, wants[c.Name], maria)
 		if of == "" {
 			return ""
 		}
 		columns, keys = append(columns, quote(c.Name)+" "+notNull(of)), append(keys, quote(c.Name))
 	}
-	others := slices.Clone(l.plan.Columns)
+	others := slices.Clone(d.plan.Columns)
 	for _, name := range names {
 		named := func(c sqlsink.Column) bool { return strings.EqualFold(c.Name, name) }
-		if !slices.ContainsFunc(l.plan.Keys, named) && !slices.ContainsFunc(others, named) {
+		if !slices.ContainsFunc(d.plan.Keys, named) && !slices.ContainsFunc(others, named) {
 			others = append(others, sqlsink.Column{Name: name}) // a column derived from event fields
 		}
 	}
 	for _, c := range others {
-		if of := l.typeOf(&c, wants[c.Name], maria); of != "" {
+		if of := d.typeOf(&c, wants[c.Name], maria); of != "" {
 			columns = append(columns, quote(c.Name)+" "+of)
 		}
 	}
 	comment := text(commentOf(rand.Text(), len(columns)))
 	return fmt.Sprintf("create table if not exists %s (%s, primary key (%s))%s comment=%s",
-		l.target(), strings.Join(columns, ", "), strings.Join(keys, ", "), options, comment)
+		d.target(), strings.Join(columns, ", "), strings.Join(keys, ", "), options, comment)
 }
 
 func notNull(of string) string { return strings.Replace(of, " comment ", " not null comment ", 1) }
 
 // neededDDL returns the DDL statements that a batch needs and that are permitted. If b is nil, it returns those that do
 // not depend on events.
-func (l *TxSink) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
+func (d *dialect) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
 	switch {
-	case l.live != "" && !t.exists:
-		return l.copyTable()
-	case l.to.NoCreate || t.exists && (b == nil || !t.managed):
+	case d.live != "" && !t.exists:
+		return d.copyTable()
+	case d.plan.NoCreate || t.exists && (b == nil || !t.managed):
 		return nil
 	}
 	if b == nil {
 		b = &sqlsink.Batch{}
 	}
-	names, wants := l.requirements(t, b)
+	names, wants := d.requirements(t, b)
 	if !t.exists {
-		if made := l.create(names, wants, maria); made != "" {
+		if made := d.create(names, wants, maria); made != "" {
 			return []string{made}
 		}
 		return nil
 	}
-	return l.alter(t, names, wants, maria)
+	return d.alter(t, names, wants, maria)
 }
 
 // alter returns statements that add a batch's new columns and widen numeric ones.
-func (l *TxSink) alter(t *table, names []string, wants map[string]*requirement, maria bool) (all []string) {
+func (d *dialect) alter(t *table, names []string, wants map[string]*requirement, maria bool) (all []string) {
 	var parts []string
 	added := 0
 	for _, name := range names {
-		c, has := l.column(name), t.find(name)
+		c, has := d.plan.Column(name), t.find(name)
 		switch w := wants[name]; {
 		case has == nil:
-			parts, added = append(parts, fmt.Sprintf("add column %s %s", quote(name), l.typeOf(&c, w, maria))), added+1
+			parts, added = append(parts, fmt.Sprintf("add column %s %s", quote(name), d.typeOf(&c, w, maria))), added+1
 		case has.scale >= 0 && w.kind == filter.Number && !has.holds(w.size):
 			// grow in steps, because altering a large table is slow
 			w.size.scale = max(w.size.scale, min(2*has.scale, maxScale))
-			of := l.typeOf(&c, w, maria)
+			of := d.typeOf(&c, w, maria)
 			if has.required {
 				of = notNull(of)
 			}
@@ -196,10 +196,10 @@ func (l *TxSink) alter(t *table, names []string, wants map[string]*requirement, 
 		}
 	}
 	if len(parts) > 0 {
-		all = append(all, "alter table "+l.target()+" "+strings.Join(parts, ", "))
+		all = append(all, "alter table "+d.target()+" "+strings.Join(parts, ", "))
 	}
 	if added > 0 { // separate, because ADD COLUMN is instant only on its own
-		all = append(all, fmt.Sprintf("alter table %s comment=%s", l.target(), text(commentOf(t.mark, t.createdColumns+added))))
+		all = append(all, fmt.Sprintf("alter table %s comment=%s", d.target(), text(commentOf(t.mark, t.createdColumns+added))))
 	}
 	return all
 }
@@ -209,36 +209,48 @@ func (c *column) holds(z numberSize) bool {
 	return z.scale <= c.scale && (!z.large || c.class != integer)
 }
 
-// column returns the configured definition of a column.
-func (l *TxSink) column(name string) sqlsink.Column {
-	for _, c := range slices.Concat(l.plan.Keys, l.plan.Columns) {
-		if c.Name == name {
-			return c
+// EnsureTable creates a missing table if its types do not depend on events, and validates the table.
+func (d *dialect) EnsureTable(ctx context.Context, s *session, _ *sqlsink.Checkpoint) error {
+	_, err := d.prepare(ctx, s, nil)
+	return err
+}
+
+// Prepare returns the writer for a batch. Unless the cached catalog data is sufficient, it ends the transaction first,
+// because DDL would commit it.
+func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ sqlsink.Writer, ended bool, err error) {
+	if err := checkFieldNames(b.Columns); err != nil {
+		return nil, false, err
+	}
+	t := d.known.Load()
+	if ended = t == nil || !t.exists || len(d.neededDDL(t, b, s.info.maria)) > 0; ended {
+		s.Rollback()
+		if t, err = d.prepare(ctx, s, b); err != nil {
+			return nil, true, err
 		}
 	}
-	return sqlsink.Column{Name: name}
+	return d.writer(s, t, b.Columns), ended, nil
 }
 
 // prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
 // the table only if its types do not depend on events. Another worker may do the same concurrently.
-func (l *TxSink) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
-	t, err := l.read(ctx, s, l.name())
+func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*table, error) {
+	t, err := d.read(ctx, s, d.name())
 	if err != nil {
 		return nil, err
 	}
-	if change := l.neededDDL(t, b, s.info.maria); len(change) > 0 {
+	if change := d.neededDDL(t, b, s.info.maria); len(change) > 0 {
 		for _, definition := range change {
 			if err := s.run(ctx, definition); err != nil {
 				return nil, err
 			}
 		}
-		if t, err = l.read(ctx, s, l.name()); err != nil {
+		if t, err = d.read(ctx, s, d.name()); err != nil {
 			return nil, err
 		}
 	}
-	if err := l.validateTable(ctx, s, t); err != nil {
+	if err := d.validateTable(ctx, s, t); err != nil {
 		return nil, err
 	}
-	l.known.Store(t)
+	d.known.Store(t)
 	return t, nil
 }

@@ -1,11 +1,8 @@
-// Package mysql implements the transactional sink for MySQL and MariaDB. Delivery is exactly-once, because the
-// checkpoint is a row on the same server and is updated in the same transaction as the data. Package sqlsink maps
-// events to row changes. Start with TxSink.Commit in txsink.go.
+// Package mysql is the MySQL and MariaDB dialect of the SQL sink. Package sqlsink implements the delivery protocol and
+// maps events to row changes. Start with Pools.Open in txsink.go.
 //
 // # Guarantees
 //
-//   - A batch first locks the checkpoint row, and proceeds only if the row's counter, table and pause flag are as
-//     expected. If two workers compete, one detects the other, and nothing is written twice.
 //   - If COMMIT gets no response, the outcome is unknown. Load then waits for the old session's lock.
 //   - Any error rolls back the whole transaction, since the server often undoes only the failed statement.
 //   - A row is matched only by its key columns, never by another unique index. Different keys are different rows. If

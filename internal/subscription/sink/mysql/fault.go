@@ -46,13 +46,13 @@ var faultOf = func() map[uint16]subscription.Fault {
 	return all
 }()
 
-// failure classifies an error.
-func (l *TxSink) failure(err error) error {
+// Failure classifies an error.
+func (d *dialect) Failure(err error) error {
 	if subscription.Classified(err) {
 		return err
 	}
 	oneLine := strings.ReplaceAll(err.Error(), "\n", "; ")
-	f := &subscription.Failure{Fault: subscription.FaultSink, Message: l.pool.secrets.Redact(oneLine)}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Message: d.pool.secrets.Redact(oneLine)}
 	var dbErr *driver.MySQLError
 	if !errors.As(err, &dbErr) {
 		if errors.Is(err, driver.ErrPktTooLarge) {
@@ -61,27 +61,27 @@ func (l *TxSink) failure(err error) error {
 		return f
 	}
 	f.Fault, f.Code = faultOf[dbErr.Number], strconv.Itoa(int(dbErr.Number))
-	f.Message = l.pool.secrets.Redact(dbErr.Message + l.hint(dbErr.Number))
-	if dbErr.Number == 1054 && l.plan.Open { // a single bad event may name an unknown column
+	f.Message = d.pool.secrets.Redact(dbErr.Message + d.hint(dbErr.Number))
+	if dbErr.Number == 1054 && d.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
 	}
 	if f.Fault == subscription.FaultEvent {
-		f.Column = l.columnIn(dbErr.Message)
+		f.Column = d.columnIn(dbErr.Message)
 	}
 	for _, number := range readOnly {
 		if dbErr.Number == number {
-			l.pool.renew()
+			d.pool.renew()
 		}
 	}
 	return f
 }
 
 // hint returns the remedy for an error number, if there is one.
-func (l *TxSink) hint(number uint16) string {
+func (d *dialect) hint(number uint16) string {
 	switch number {
 	case 1044, 1142:
 		const grant = "; to grant access, run: GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON %s.* TO %s"
-		return fmt.Sprintf(grant, quote(l.database), text(l.pool.user))
+		return fmt.Sprintf(grant, quote(d.database), text(d.pool.user))
 	case 1665:
 		return "; set the server's binlog_format to ROW or MIXED"
 	}
@@ -92,8 +92,8 @@ func (l *TxSink) hint(number uint16) string {
 var quoted = regexp.MustCompile("['`]([^'`]+)['`]")
 
 // columnIn extracts the column name from an error message. The server does not report it in any other way.
-func (l *TxSink) columnIn(words string) (name string) {
-	t := l.known.Load()
+func (d *dialect) columnIn(words string) (name string) {
+	t := d.known.Load()
 	if t == nil {
 		return ""
 	}

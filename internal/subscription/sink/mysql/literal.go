@@ -51,7 +51,7 @@ func (s *script) add(statement string) {
 }
 
 // send executes the completed packets.
-func (s *script) send(ctx context.Context, to session) error {
+func (s *script) send(ctx context.Context, to *session) error {
 	for _, packet := range s.packets {
 		if err := to.run(ctx, packet); err != nil {
 			return err

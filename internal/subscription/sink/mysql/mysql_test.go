@@ -2,21 +2,18 @@ package mysql
 
 import (
 	"database/sql"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"os"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	driver "github.com/go-sql-driver/mysql"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	base "github.com/gesta-db/gesta/internal/mysql"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
@@ -108,33 +105,7 @@ func (d *database) exec(sql string) {
 // rows returns a query's result in the form "a | b; c | d".
 func (d *database) rows(query string) string {
 	d.t.Helper()
-	found, err := d.Query(query)
-	if err != nil {
-		d.t.Fatalf("%s: %v", query, err)
-	}
-	defer found.Close()
-	names, _ := found.Columns()
-	var lines []string
-	for found.Next() {
-		row, into := make([]sql.NullString, len(names)), make([]any, len(names))
-		for i := range row {
-			into[i] = &row[i]
-		}
-		if err := found.Scan(into...); err != nil {
-			d.t.Fatal(err)
-		}
-		line := make([]string, len(row))
-		for i, value := range row {
-			if line[i] = "null"; value.Valid {
-				line[i] = value.String
-			}
-		}
-		lines = append(lines, strings.Join(line, " | "))
-	}
-	if err := found.Err(); err != nil {
-		d.t.Fatal(err)
-	}
-	return strings.Join(lines, "; ")
+	return sqlsinktest.Rows(d.t, d.DB, query)
 }
 
 func (d *database) expect(query, want string) {
@@ -144,13 +115,10 @@ func (d *database) expect(query, want string) {
 	}
 }
 
-// sink is the TxSink under test, with one lane.
+// sink is the TxSink under test, with the worker for one lane.
 type sink struct {
 	*TxSink
-	t    testing.TB
-	lane subscription.Lane
-	row  subscription.Row
-	next uint64
+	*sqlsinktest.Worker
 }
 
 func open(t testing.TB, url, declared string) *sink {
@@ -164,104 +132,39 @@ func openAs(t testing.TB, url, declared string, lane subscription.Lane) *sink {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &sink{TxSink: l, t: t, lane: lane}
-	s.load()
-	return s
+	return &sink{l, sqlsinktest.NewWorker(t, l, lane)}
+}
+
+func definition(table resource.Table) *resource.Subscription {
+	return &resource.Subscription{To: &resource.To{MySQL: &resource.MySQL{Table: table}}, WithState: true}
 }
 
 func try(t testing.TB, url, declared string) (*TxSink, error) {
 	t.Helper()
-	to := new(resource.MySQL)
-	if err := json.Unmarshal([]byte(declared), &to.Table); err != nil {
-		t.Fatal(err)
-	}
-	pools := new(Pools)
-	l, err := pools.Open(&resource.Subscription{To: &resource.To{MySQL: to}, WithState: true}, url)
+	l, err := new(Pools).Open(definition(sqlsinktest.Table(t, declared)), url)
 	if err == nil {
 		t.Cleanup(l.Close)
 	}
 	return l, err
 }
 
-// load loads the row. Like a worker, it retries while another session has locked it.
-func (s *sink) load() {
-	s.t.Helper()
-	row, err := s.Load(s.t.Context(), s.lane)
-	for f := (*subscription.Failure)(nil); errors.As(err, &f) && f.Fault == subscription.FaultTransient; {
-		row, err = s.Load(s.t.Context(), s.lane)
-	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.row = row
-}
+type event = sqlsinktest.Event
 
-// event is the type, key and data of an event in the topic orders.
-type event [3]string
-
-func (s *sink) events(all ...event) (out []subscription.Event) {
-	for _, e := range all {
-		s.next++
-		out = append(out, made(s.t, s.next, e))
-	}
-	return out
-}
-
-func made(t testing.TB, offset uint64, e event) subscription.Event {
-	t.Helper()
-	of := eventwire.Event{ID: fmt.Sprint("e", offset), Type: e[0], Data: []byte(e[2]), Tags: []string{"eu", `a"b`}}
-	if of.Type == "gesta.deleted" { // also deletes the stream's history
-		of.Data, of.Metadata = nil, map[string]string{"removes_history": "true"}
-	}
-	recorded := time.Date(2026, 1, 2, 3, 4, 5, 123456789, time.UTC).Add(time.Duration(offset))
-	d := subscription.Event{Recorded: eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), offset, offset, []byte("orders"), []byte(e[1]), recorded.UnixNano())}
-	if err := eventwire.ViewRecorded(d.Recorded, &d.View); err != nil {
-		t.Fatal(err)
-	}
-	return d
-}
-
-func (s *sink) try(all ...event) error {
-	next := fmt.Append(nil, "at ", s.next+uint64(len(all)))
-	err := s.Commit(s.t.Context(), s.lane, s.row, next, s.events(all...))
-	if err == nil {
-		s.row = subscription.Row{Counter: s.row.Counter + 1, Cursor: next}
-	}
-	return err
-}
-
-func (s *sink) commit(all ...event) {
-	s.t.Helper()
-	if err := s.try(all...); err != nil {
-		s.t.Fatal(err)
-	}
-}
-
-// failure asserts that err is a Failure with the given fault and code.
-func failure(t testing.TB, err error, fault subscription.Fault, code string) *subscription.Failure {
-	t.Helper()
-	var f *subscription.Failure
-	if !errors.As(err, &f) || f.Fault != fault || f.Code != code {
-		t.Fatalf("%#v, want fault %d, code %s", err, fault, code)
-	}
-	return f
-}
-
-const orders = `{"table": "orders", "upsert": {"id": "key"}, "columns": {"total": "data.total", "paid_at": "recorded"}, "delete": "type == \"Gone\""}`
+const orders = sqlsinktest.Orders
 
 func TestUpsert(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, orders)
-		s.commit(event{"Placed", "a", `{"total": 0.12345678901234567890}`}, event{"Placed", "b", `{"total": 9007199254740993}`}, event{"Paid", "a", `{}`})
+		s.Write(event{"Placed", "a", `{"total": 0.12345678901234567890}`}, event{"Placed", "b", `{"total": 9007199254740993}`}, event{"Paid", "a", `{}`})
 		db.expect("select * from orders order by id",
 			"a | 2026-01-02 03:04:05.123456 | 0.12345678901234567890; b | 2026-01-02 03:04:05.123456 | 9007199254740993.00000000000000000000")
-		s.commit(event{"Gone", "a", `{}`}, event{"Placed", "b", `{"total": null}`})
-		s.commit()
+		s.Write(event{"Gone", "a", `{}`}, event{"Placed", "b", `{"total": null}`})
+		s.Write()
 		db.expect("select id, total from orders", "b | null")
 		db.expect("select counter, `cursor`, table_name from gesta_cursors", "3 | at 5 | `"+db.name+"`.`orders`")
-		s.load()
-		if string(s.row.Cursor) != "at 5" || s.row.Counter != 3 {
-			t.Errorf("%d %s", s.row.Counter, s.row.Cursor)
+		s.Reload()
+		if string(s.Row.Cursor) != "at 5" || s.Row.Counter != 3 {
+			t.Errorf("%d %s", s.Row.Counter, s.Row.Cursor)
 		}
 	})
 }

@@ -16,6 +16,7 @@ import (
 	base "github.com/gesta-db/gesta/internal/mysql"
 	"github.com/gesta-db/gesta/internal/redact"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 const (
@@ -41,8 +42,7 @@ var variables = map[string]string{
 
 // Pools holds one connection pool per database URL. The zero value is ready to use.
 type Pools struct {
-	mu    sync.Mutex
-	pools map[string]*pool
+	pools sqlsink.Pools[*pool]
 }
 
 // pool is shared by all sinks with the same URL.
@@ -50,7 +50,6 @@ type pool struct {
 	*sql.DB
 	user, database string
 	secrets        redact.Redactor
-	users          int
 	renewed        atomic.Int32
 
 	infoMu sync.Mutex
@@ -64,15 +63,9 @@ type serverInfo struct {
 	packet int
 }
 
-// open returns the pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors, not
-// only its password.
-func (p *Pools) open(url string, secretURL bool) (*pool, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if of := p.pools[url]; of != nil {
-		of.users++
-		return of, nil
-	}
+// openPool returns a pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors,
+// not only its password.
+func openPool(url string, secretURL bool) (*pool, error) {
 	address, err := base.Parse(url)
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %w", err)
@@ -90,40 +83,16 @@ func (p *Pools) open(url string, secretURL bool) (*pool, error) {
 	if secretURL {
 		words = redact.Of(url)
 	}
-	of := &pool{DB: sql.OpenDB(connector), user: address.User, database: address.Database, secrets: words, users: 1}
+	of := &pool{DB: sql.OpenDB(connector), user: address.User, database: address.Database, secrets: words}
 	of.SetMaxOpenConns(maxConnections)
 	of.SetMaxIdleConns(maxConnections)
 	of.SetConnMaxIdleTime(idleConnection)
-	if p.pools == nil {
-		p.pools = map[string]*pool{}
-	}
-	p.pools[url] = of
 	return of, nil
 }
 
-// release drops a reference to a pool, and closes the pool after the last one.
-func (p *Pools) release(url string) {
-	p.mu.Lock()
-	of := p.pools[url]
-	of.users--
-	last := of.users == 0
-	if last {
-		delete(p.pools, url)
-	}
-	p.mu.Unlock()
-	if last {
-		_ = of.Close()
-	}
-}
-
 // Connections returns the number of open connections in all pools.
-func (p *Pools) Connections() (n int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, of := range p.pools {
-		n += of.Stats().OpenConnections
-	}
-	return n
+func (p *Pools) Connections() int {
+	return int(p.pools.Sum(func(of *pool) int64 { return int64(of.Stats().OpenConnections) }))
 }
 
 // renew discards all connections, because the URL may now lead to another server.
@@ -142,7 +111,7 @@ var version = regexp.MustCompile(`^(\d+)\.(\d+)\.(\d+)`)
 var minVersion = map[bool][3]int{false: {8, 0, 17}, true: {10, 5, 0}}
 
 // detectServer returns the server's flavor and limits, and rejects unsupported versions. The result is cached.
-func (p *pool) detectServer(ctx context.Context, s session) (*serverInfo, error) {
+func (p *pool) detectServer(ctx context.Context, s *session) (*serverInfo, error) {
 	p.infoMu.Lock()
 	defer p.infoMu.Unlock()
 	if p.info != nil {

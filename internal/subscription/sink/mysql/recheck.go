@@ -6,18 +6,19 @@ import (
 	"reflect"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// recheckFailure rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
+// Diagnose rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
 // becomes transient or ErrMoved, so that the batch is written again.
-func (l *TxSink) recheckFailure(ctx context.Context, s session, err error) error {
+func (d *dialect) Diagnose(ctx context.Context, s *session, _ *sqlsink.Work, err error) error {
 	var f *subscription.Failure
-	known := l.known.Load()
+	known := d.known.Load()
 	if !errors.As(err, &f) || known == nil || !known.exists || !mayBeSchemaChange(f) {
 		return err
 	}
-	s.rollback()
-	now, failed := l.read(ctx, s, l.name())
+	s.Rollback()
+	now, failed := d.read(ctx, s, d.name())
 	switch {
 	case failed != nil:
 		return err
@@ -25,8 +26,8 @@ func (l *TxSink) recheckFailure(ctx context.Context, s session, err error) error
 		return subscription.ErrMoved // Load decides how to handle the replaced table
 	case f.Code == "" && reflect.DeepEqual(known.find(f.Column), now.find(f.Column)):
 		return err // rejected by this package, and the column is unchanged
-	case l.validateTable(ctx, s, now) == nil && !reflect.DeepEqual(known, now):
-		l.known.Store(now)
+	case d.validateTable(ctx, s, now) == nil && !reflect.DeepEqual(known, now):
+		d.known.Store(now)
 		f.Fault = subscription.FaultTransient
 	}
 	return err

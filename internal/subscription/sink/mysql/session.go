@@ -4,7 +4,10 @@ import (
 	"context"
 	"database/sql"
 	"database/sql/driver"
+	"fmt"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // session is a connection that runs one transaction at a time. It accepts multi-statement queries.
@@ -15,13 +18,17 @@ type session struct {
 	// generation is the pool's renewal count when the connection was acquired.
 	generation int32
 	// committed is set if the last statement was a COMMIT, so that no rollback is needed.
-	committed *bool
+	committed bool
+	// script holds the queued statements.
+	script script
+	// guarded is set if custom statements have run since the savepoint that detects an implicit commit.
+	guarded bool
 }
 
-// release returns the connection to the pool, or discards it if the pool has been renewed.
-func (s session) release() {
-	if !*s.committed {
-		s.rollback()
+// Release returns the connection to the pool, or discards it if the pool has been renewed.
+func (s *session) Release() {
+	if !s.committed {
+		s.Rollback()
 	}
 	if s.generation != s.pool.renewed.Load() {
 		s.discard()
@@ -29,10 +36,40 @@ func (s session) release() {
 	_ = s.Close()
 }
 
-func (s session) discard() { _ = s.Raw(func(any) error { return driver.ErrBadConn }) }
+// sendQueued executes the queued statements.
+func (s *session) sendQueued(ctx context.Context) error {
+	s.script.flush()
+	return s.script.send(ctx, s)
+}
+
+// Commit sends the queued statements and commits. COMMIT is part of the last packet.
+func (s *session) Commit(ctx context.Context) error {
+	if s.guarded {
+		if err := s.releaseSavepoint(ctx); err != nil {
+			return err
+		}
+	}
+	w := &s.script
+	w.add("commit")
+	w.flush()
+	last := w.packets[len(w.packets)-1]
+	w.packets = w.packets[:len(w.packets)-1]
+	if err := w.send(ctx, s); err != nil {
+		return err
+	}
+	err := s.run(ctx, last)
+	if err != nil && outcomeUnknown(err) {
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, s.pool.secrets.Redact(err.Error()))
+	}
+	s.committed = err == nil
+	return err
+}
+
+func (s *session) discard() { _ = s.Raw(func(any) error { return driver.ErrBadConn }) }
 
 // run executes statements, stopping at the first error.
-func (s session) run(ctx context.Context, statements string) error {
+func (s *session) run(ctx context.Context, statements string) error {
+	s.committed = false
 	_, err := s.ExecContext(ctx, statements)
 	return err
 }
@@ -41,7 +78,8 @@ func (s session) run(ctx context.Context, statements string) error {
 type result [][]sql.NullString
 
 // query executes statements and returns a result for each one that produces rows.
-func (s session) query(ctx context.Context, statements string) (all []result, err error) {
+func (s *session) query(ctx context.Context, statements string) (all []result, err error) {
+	s.committed = false
 	found, err := s.QueryContext(ctx, statements)
 	if err != nil {
 		return nil, err
@@ -75,8 +113,10 @@ func (s session) query(ctx context.Context, statements string) (all []result, er
 	return all, found.Err()
 }
 
-// rollback rolls back any open transaction. If that fails, the connection is discarded.
-func (s session) rollback() {
+// Rollback discards the queued statements and rolls back any open transaction. If that fails, the connection is
+// discarded.
+func (s *session) Rollback() {
+	s.script, s.guarded = script{limit: s.script.limit}, false
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
 	if s.run(ctx, "rollback") != nil {

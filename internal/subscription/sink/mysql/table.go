@@ -62,30 +62,32 @@ func (t *table) find(name string) *column {
 	return &t.columns[i]
 }
 
-// splitName splits a table name into its database and table parts.
-func splitName(declared string) (database, name string) {
-	database, name, ok := strings.Cut(declared, ".")
-	if !ok {
-		return "", declared
+// named returns the columns with the given names. A missing one gets a placeholder, so that the server reports it.
+func (t *table) named(names []string) []*column {
+	columns := make([]*column, len(names))
+	for i, name := range names {
+		if columns[i] = t.find(name); columns[i] == nil {
+			columns[i] = &column{name: name, scale: -1}
+		}
 	}
-	return database, name
+	return columns
 }
 
 // qualified returns the quoted name of a table in the target table's database.
-func (l *TxSink) qualified(name string) string { return quote(l.database) + "." + quote(name) }
+func (d *dialect) qualified(name string) string { return quote(d.database) + "." + quote(name) }
 
 // name returns the name of the target table, without its database.
-func (l *TxSink) name() string {
-	_, name := splitName(l.plan.Table)
+func (d *dialect) name() string {
+	_, name := sqlsink.SplitName(d.plan.Table)
 	return name
 }
 
 // target returns the quoted, qualified name of the target table.
-func (l *TxSink) target() string { return l.qualified(l.name()) }
+func (d *dialect) target() string { return d.qualified(d.name()) }
 
 // whereTable returns the WHERE clause that selects the target table in information_schema.
-func (l *TxSink) whereTable() string {
-	return " where table_schema = " + text(l.database) + " and table_name = " + text(l.name())
+func (d *dialect) whereTable() string {
+	return " where table_schema = " + text(d.database) + " and table_name = " + text(d.name())
 }
 
 // checkNames rejects names that are too long or that differ only in case.
@@ -94,7 +96,7 @@ func checkNames(p *sqlsink.Plan, at string) error {
 		field = at + "." + field
 		return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
 	}
-	database, name := splitName(p.Table)
+	database, name := sqlsink.SplitName(p.Table)
 	if longest := max(len([]rune(database)), len([]rune(name))); longest > maxNameLength {
 		return refuse("table", "has %d characters; names in MySQL have at most %d", longest, maxNameLength)
 	}
@@ -110,6 +112,24 @@ func checkNames(p *sqlsink.Plan, at string) error {
 		seen[folded] = true
 	}
 	return nil
+}
+
+// checkFieldNames rejects event fields whose names are not valid column names.
+func checkFieldNames(names []string) error {
+	seen := make(map[string]bool, len(names))
+	for _, name := range names {
+		folded := strings.ToLower(name)
+		if !isName(name) || seen[folded] {
+			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: "+
+				"MySQL column names have 1 to %d characters and are case-insensitive", name, maxNameLength))
+		}
+		seen[folded] = true
+	}
+	return nil
+}
+
+func isName(s string) bool {
+	return s != "" && len([]rune(s)) <= maxNameLength && !strings.Contains(s, "\x00") && !strings.HasSuffix(s, " ")
 }
 
 // The comments that identify managed tables and columns.
@@ -132,9 +152,9 @@ func markIn(comment string) string {
 }
 
 // describe returns the catalog queries for a table.
-func (l *TxSink) describe(name string, maria bool) string {
+func (d *dialect) describe(name string, maria bool) string {
 	at := func(schema, table string) string {
-		return fmt.Sprintf(" where %s = %s and %s = %s", schema, text(l.database), table, text(name))
+		return fmt.Sprintf(" where %s = %s and %s = %s", schema, text(d.database), table, text(name))
 	}
 	usual := at("table_schema", "table_name")
 	checks := "select check_clause from information_schema.check_constraints" + at("constraint_schema", "table_name")
@@ -158,8 +178,8 @@ func (l *TxSink) describe(name string, maria bool) string {
 }
 
 // read returns the description of a table in the target table's database.
-func (l *TxSink) read(ctx context.Context, s session, name string) (*table, error) {
-	results, err := s.query(ctx, l.describe(name, s.info.maria))
+func (d *dialect) read(ctx context.Context, s *session, name string) (*table, error) {
+	results, err := s.query(ctx, d.describe(name, s.info.maria))
 	if err != nil {
 		return nil, err
 	}

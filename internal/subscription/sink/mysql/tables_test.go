@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 )
 
 func TestColumnTypesAreInferred(t *testing.T) {
@@ -14,19 +15,19 @@ func TestColumnTypesAreInferred(t *testing.T) {
 			"rev": "revision", "items": "data.items", "whole": "data", "price": {"value": "data.price", "type": "decimal(8,2)"}, "later": "data.later"}}`)
 		// the key's type is unknown until the first event
 		db.expect("select count(*) from information_schema.tables where table_schema = database() and table_name = 'Order Log'", "0")
-		s.commit(event{"A", "k", `{"id": 7, "user": "Ada", "n": 1, "paid": true, "items": [1], "price": 3.1, "later": null}`})
-		s.commit(event{"A", "k", `{"id": 7, "later": "x", "nul": "\u0000\ud800", "n": 1.50}`})
+		s.Write(event{"A", "k", `{"id": 7, "user": "Ada", "n": 1, "paid": true, "items": [1], "price": 3.1, "later": null}`})
+		s.Write(event{"A", "k", `{"id": 7, "later": "x", "nul": "\u0000\ud800", "n": 1.50}`})
 		document := map[bool]string{false: "json", true: "longtext"}[db.maria]
 		bigint := map[bool]string{false: "bigint", true: "bigint(20)"}[db.maria]
 		db.expect("select column_name, column_type from information_schema.columns where table_schema = database() and table_name = 'Order Log' order by ordinal_position",
 			"id | "+bigint+"; at | datetime(6); items | "+document+"; n | decimal(65,2); paid | tinyint(1); price | decimal(8,2); rev | "+bigint+"; userId | longtext; whole | longtext; later | longtext")
 		db.expect("select userId, n, later, length(whole), paid from `Order Log`", "Ada | 1.50 | x | 57 | 1")
-		s.commit(event{"A", "k", `{"id": 7, "n": 0.125}`}, event{"A", "k", `{"id": 8, "n": 123456789012345678901234567890}`})
+		s.Write(event{"A", "k", `{"id": 7, "n": 0.125}`}, event{"A", "k", `{"id": 8, "n": 123456789012345678901234567890}`})
 		db.expect("select id, cast(n as char) from `Order Log` order by id", "7 | 0.1250; 8 | 123456789012345678901234567890.0000")
 		// A dropped column is not recreated.
 		db.exec("alter table `Order Log` drop column later")
-		s.load()
-		failure(t, s.try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultSink, "1054")
+		s.Reload()
+		sqlsinktest.WantFailure(t, s.Try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultSink, "1054")
 	})
 }
 
@@ -34,26 +35,21 @@ func TestARowForEachEvent(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "log"}`)
 		db.expect("select * from log", "")
-		s.commit(event{"A", "k", `{"n": 1.0, "zero": "\u0000"}`}, event{"B", "k", `text`})
+		s.Write(event{"A", "k", `{"n": 1.0, "zero": "\u0000"}`}, event{"B", "k", `text`})
 		db.expect("select shard, `offset`, topic, `key`, revision, id, type, schema_version, recorded, time, source, content_type, json_extract(tags, '$[1]'), metadata, data from log order by 2",
 			`1 | 1 | orders | k | 1 | e1 | A | 0 | 2026-01-02 03:04:05.123456 | null |  |  | "a\"b" | {} | {"n": 1.0, "zero": "\u0000"}; `+
 				`1 | 2 | orders | k | 2 | e2 | B | 0 | 2026-01-02 03:04:05.123456 | null |  |  | "a\"b" | {} | "text"`)
 	})
 }
 
-// TestRemovedStreams checks that a tombstone deletes all rows of its stream and no others.
-func TestRemovedStreams(t *testing.T) {
+// TestRemovedStreamsUnderACollation checks that a tombstone keeps the rows of a stream whose key differs only in case.
+func TestRemovedStreamsUnderACollation(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		db.exec("create table folded (id varchar(20), line int, n int, primary key (id, line))")
-		lines := openAs(t, db.url, `{"table": "folded", "upsert": {"id": "key", "line": "data.line"}, "columns": {"n": "data.n"}}`, subscription.Lane{Subscription: "lines", Shard: 1})
-		log := openAs(t, db.url, `{"table": "log"}`, subscription.Lane{Subscription: "log", Shard: 1})
-		for _, s := range []*sink{lines, log} {
-			s.commit(event{"gesta.deleted", "a", ""}) // before any row exists
-			s.commit(event{"A", "a", `{"line": 1, "n": 1}`}, event{"A", "a", `{"line": 2, "n": 2}`}, event{"A", "A", `{"line": 9, "n": 3}`})
-			s.commit(event{"A", "a", `{"line": 3, "n": 4}`}, event{"gesta.deleted", "a", ""}, event{"A", "a", `{"line": 2, "n": 5}`}, event{"A", "b", `{"line": 2, "n": 6}`})
-		}
-		db.expect("select id, line, n from folded order by n", "A | 9 | 3; a | 2 | 5; b | 2 | 6")
-		db.expect("select `offset` from log order by 1", "4; 6; 7; 8")
+		s := open(t, db.url, `{"table": "folded", "upsert": {"id": "key", "line": "data.line"}, "columns": {"n": "data.n"}}`)
+		s.Write(event{"A", "a", `{"line": 1, "n": 1}`}, event{"A", "a", `{"line": 2, "n": 2}`}, event{"A", "A", `{"line": 9, "n": 3}`})
+		s.Write(event{"gesta.deleted", "a", ""}, event{"A", "a", `{"line": 2, "n": 5}`})
+		db.expect("select id, line, n from folded order by n", "A | 9 | 3; a | 2 | 5")
 	})
 }
 
@@ -67,8 +63,8 @@ func TestExistingTables(t *testing.T) {
 			latin varchar(9) character set latin1, flag bit(3), constraint no_x check (total is null or customer <> 'x'))`)
 		s := open(t, db.url, `{"table": "`+sales+`.orders", "upsert": {"id": "key"}, "columns": "data"}`)
 		db.exec("insert into " + sales + ".orders (id, customer) values (1, 'Ada')")
-		s.commit(event{"", "1", `{"total": 1}`}) // customer is NOT NULL, but the row exists
-		s.commit(event{"", "2", `{"customer": "Bob's \\ \"", "tags": ["a b", "c"], "info": "text", "at": "2026-01-02T03:04:05.9999999+02:00", "token": "\\x00ff0000",
+		s.Write(event{"", "1", `{"total": 1}`}) // customer is NOT NULL, but the row exists
+		s.Write(event{"", "2", `{"customer": "Bob's \\ \"", "tags": ["a b", "c"], "info": "text", "at": "2026-01-02T03:04:05.9999999+02:00", "token": "\\x00ff0000",
 			"raw_": "\\x00ff", "feeling": "ok", "day": "2026-01-02T03:04:05Z", "n": 1e2, "twice": 7, "latin": "é", "flag": 5}`})
 		db.expect("select id, customer, total, note, tags, info, at, hex(token), hex(raw_), feeling, day, n, twice, latin, flag + 0 from "+sales+".orders order by id",
 			`1 | Ada | 1.00 | null | null | null | null | null | null | null | null | null | null | null | null; `+
@@ -97,15 +93,15 @@ func TestExistingTables(t *testing.T) {
 			{"007", `{"customer": "c"}`, "", subscription.FaultEvent},
 			{"x", `{"customer": "c"}`, "", subscription.FaultEvent},
 		} {
-			f := failure(t, s.try(event{"", c.key, c.data}), c.fault, c.code)
+			f := sqlsinktest.WantFailure(t, s.Try(event{"", c.key, c.data}), c.fault, c.code)
 			if c.fault == subscription.FaultEvent && c.code != check && f.Column == "" {
 				t.Errorf("%s %s: no column is named: %v", c.key, c.data, f)
 			}
 		}
 		// A second unique column is not a key. The conflicting row is left unchanged, for both inserts and updates.
-		s.commit(event{"", "2", `{"mail": "b@x"}`})
-		failure(t, s.try(event{"", "1", `{"mail": "b@x"}`}), subscription.FaultEvent, "1062")
-		failure(t, s.try(event{"", "44", `{"mail": "b@x", "customer": "c"}`}), subscription.FaultEvent, "1062")
+		s.Write(event{"", "2", `{"mail": "b@x"}`})
+		sqlsinktest.WantFailure(t, s.Try(event{"", "1", `{"mail": "b@x"}`}), subscription.FaultEvent, "1062")
+		sqlsinktest.WantFailure(t, s.Try(event{"", "44", `{"mail": "b@x", "customer": "c"}`}), subscription.FaultEvent, "1062")
 		db.expect("select id, mail from "+sales+".orders order by id", "1 | null; 2 | b@x")
 	})
 }
@@ -115,13 +111,13 @@ func TestKeysThatAreTheSameRow(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "made", "upsert": {"id": "key"}, "columns": {"v": "data.v"}}`)
 		for i, key := range []string{"a", "A", "ä", "a ", "a\\'", ""} {
-			s.commit(event{"", key, fmt.Sprintf(`{"v": %d}`, i)})
+			s.Write(event{"", key, fmt.Sprintf(`{"v": %d}`, i)})
 		}
 		db.expect("select count(*), sum(v) from made", "6 | 15")
 
 		db.exec("create table n (id decimal(9,2) primary key, v int)")
 		n := openAs(t, db.url, `{"table": "n", "upsert": {"id": "data.id"}, "columns": {"v": "data.v"}}`, subscription.Lane{Subscription: "n"})
-		n.commit(event{"", "", `{"id": 1.50, "v": 1}`}, event{"", "", `{"id": 1.5, "v": 2}`}, event{"", "", `{"id": "1.500", "v": 3}`})
+		n.Write(event{"", "", `{"id": 1.50, "v": 1}`}, event{"", "", `{"id": 1.5, "v": 2}`}, event{"", "", `{"id": "1.500", "v": 3}`})
 		db.expect("select v from n", "3")
 
 		// If the collation treats two keys as equal, the first is kept and the second is rejected, both in a batch and
@@ -131,15 +127,15 @@ func TestKeysThatAreTheSameRow(t *testing.T) {
 			db.exec("create table " + table + " (id varchar(9) collate " + collation + " primary key, v int)")
 			c := openAs(t, db.url, `{"table": "`+table+`", "upsert": {"id": "key"}, "columns": {"v": "data.v"}, "delete": "type == \"Gone\""}`, subscription.Lane{Subscription: table})
 			same := map[string]string{"utf8mb4_general_ci": "A", "utf8mb4_bin": "a "}[collation]
-			f := failure(t, c.try(event{"", "a", `{"v": 1}`}, event{"", same, `{"v": 2}`}), subscription.FaultEvent, "")
+			f := sqlsinktest.WantFailure(t, c.Try(event{"", "a", `{"v": 1}`}, event{"", same, `{"v": 2}`}), subscription.FaultEvent, "")
 			if f.Column != "id" || !strings.Contains(f.Message, "_bin") {
 				t.Errorf("%+v", f)
 			}
-			c.commit(event{"", "a", `{"v": 1}`}, event{"", "b", `{"v": 2}`})
-			failure(t, c.try(event{"", same, `{"v": 2}`}), subscription.FaultEvent, "")
-			c.commit(event{"Gone", same, `{}`}) // another stream's row is not deleted
+			c.Write(event{"", "a", `{"v": 1}`}, event{"", "b", `{"v": 2}`})
+			sqlsinktest.WantFailure(t, c.Try(event{"", same, `{"v": 2}`}), subscription.FaultEvent, "")
+			c.Write(event{"Gone", same, `{}`}) // another stream's row is not deleted
 			db.expect("select id, v from "+table+" order by id", "a | 1; b | 2")
-			c.commit(event{"Gone", "a", `{}`})
+			c.Write(event{"Gone", "a", `{}`})
 			db.expect("select id, v from "+table+" order by id", "b | 2")
 		}
 	})
@@ -156,12 +152,12 @@ func TestKeysOfOtherTypes(t *testing.T) {
 			// w forces a key lookup
 			db.exec("drop table if exists t; create table t (id " + kind + " primary key, v int, w int unique, x int)")
 			s := openAs(t, db.url, `{"table": "t", "upsert": {"id": "data.id"}, "columns": {"v": "data.v", "x": "data.x"}, "version": "x", "delete": "type == \"Gone\""}`, subscription.Lane{Subscription: kind})
-			s.commit(event{"", "", `{"id": ` + keys[0] + `, "v": 1, "x": 5}`})
-			s.commit(event{"", "", `{"id": ` + keys[1] + `, "v": 2, "x": 4}`})
+			s.Write(event{"", "", `{"id": ` + keys[0] + `, "v": 1, "x": 5}`})
+			s.Write(event{"", "", `{"id": ` + keys[1] + `, "v": 2, "x": 4}`})
 			db.expect("select v, x, '"+strings.ReplaceAll(kind, "'", "")+"' from t", "1 | 5 | "+strings.ReplaceAll(kind, "'", ""))
-			s.commit(event{"", "", `{"id": ` + keys[1] + `, "v": 3, "x": 6}`})
+			s.Write(event{"", "", `{"id": ` + keys[1] + `, "v": 3, "x": 6}`})
 			db.expect("select v, x from t", "3 | 6")
-			s.commit(event{"Gone", "", `{"id": ` + keys[0] + `, "x": 7}`})
+			s.Write(event{"Gone", "", `{"id": ` + keys[0] + `, "x": 7}`})
 			db.expect("select * from t", "")
 		}
 	})
@@ -171,14 +167,14 @@ func TestKeysOfOtherTypes(t *testing.T) {
 func TestIndexAddedLater(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": {"mail": "data.mail"}}`)
-		s.commit(event{"", "a", `{"mail":"ann@example.com"}`})
+		s.Write(event{"", "a", `{"mail":"ann@example.com"}`})
 		db.exec("alter table t add unique index by_mail (mail(99))")
 		again := event{"", "b", `{"mail":"ann@example.com"}`}
-		failure(t, s.try(again), subscription.FaultTransient, "1690")
-		s.load()
-		failure(t, s.try(again), subscription.FaultEvent, "1062")
-		s.load()
-		s.commit(event{"", "a", `{"mail":"a@example.com"}`}, again)
+		sqlsinktest.WantFailure(t, s.Try(again), subscription.FaultTransient, "1690")
+		s.Reload()
+		sqlsinktest.WantFailure(t, s.Try(again), subscription.FaultEvent, "1062")
+		s.Reload()
+		s.Write(event{"", "a", `{"mail":"a@example.com"}`}, again)
 		db.expect("select id, mail from t order by id", "a | a@example.com; b | ann@example.com")
 	})
 }
@@ -198,11 +194,11 @@ func TestRowsAreFoundByTheirIndex(t *testing.T) {
 			}
 			return n
 		}
-		s.commit(event{"", "", `{"a": 1001, "b": "k", "v": 1}`})
+		s.Write(event{"", "", `{"a": 1001, "b": "k", "v": 1}`})
 		before := rowsScanned()
-		s.commit(event{"", "", `{"a": 1001, "b": "k", "v": 2}`})
-		s.commit(event{"Gone", "", `{"a": 1001, "b": "k", "v": 3}`})
-		s.commit(event{"", "", `{"a": 1002, "b": "k", "v": 2}`}, event{"", "", `{"a": 1003, "b": "k", "v": 2}`}, event{"Gone", "", `{"a": 1004, "b": "k", "v": 2}`})
+		s.Write(event{"", "", `{"a": 1001, "b": "k", "v": 2}`})
+		s.Write(event{"Gone", "", `{"a": 1001, "b": "k", "v": 3}`})
+		s.Write(event{"", "", `{"a": 1002, "b": "k", "v": 2}`}, event{"", "", `{"a": 1003, "b": "k", "v": 2}`}, event{"Gone", "", `{"a": 1004, "b": "k", "v": 2}`})
 		if n := rowsScanned() - before; n >= rows {
 			t.Errorf("%d rows were scanned", n)
 		}
@@ -213,8 +209,8 @@ func TestRowsAreFoundByTheirIndex(t *testing.T) {
 func TestNamesInCapitals(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
 		s := open(t, db.url, `{"table": "t", "upsert": {"id": "data.key.ID"}, "columns": "data.after"}`)
-		s.commit(event{"RowRead", "7", `{"key": {"ID": 7}, "after": {"ID": 7, "Note": "a"}}`})
-		s.commit(event{"RowUpdated", "7", `{"key": {"ID": 7}, "after": {"ID": 7, "NOTE": "b"}}`})
+		s.Write(event{"RowRead", "7", `{"key": {"ID": 7}, "after": {"ID": 7, "Note": "a"}}`})
+		s.Write(event{"RowUpdated", "7", `{"key": {"ID": 7}, "after": {"ID": 7, "NOTE": "b"}}`})
 		db.expect("select * from t", "7 | b")
 	})
 }
@@ -226,7 +222,7 @@ func TestKeysAlone(t *testing.T) {
 		for _, table := range []string{"made", "others"} {
 			s := openAs(t, db.url, `{"table": "`+table+`", "upsert": {"id": "key"}, "delete": "type == \"Gone\""}`, subscription.Lane{Subscription: table})
 			for range 2 {
-				s.commit(event{"", "a", `{}`}, event{"", "b", `{}`}, event{"Gone", "b", `{}`})
+				s.Write(event{"", "a", `{}`}, event{"", "b", `{}`}, event{"Gone", "b", `{}`})
 			}
 			db.expect("select id from "+table, "a")
 		}
@@ -235,64 +231,8 @@ func TestKeysAlone(t *testing.T) {
 		for i := range 2000 {
 			all = append(all, event{"", fmt.Sprint(i, strings.Repeat("x", 700)), `{"v": 1}`})
 		}
-		failure(t, s.try(all...), subscription.FaultSize, "") // exceeds the server's 1 MiB packet limit
-		s.commit(all[:1000]...)
-	})
-}
-
-func TestDeleteAndInsertInABatch(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
-		s := open(t, db.url, orders)
-		s.commit(event{"", "a", `{"total": 1}`}, event{"Gone", "a", `{}`}, event{"", "a", `{}`}, event{"", "b", `{"total": 2}`}, event{"", "c", `{"total": 3}`})
-		s.commit(event{"Gone", "b", `{}`}, event{"", "b", `{}`}, event{"", "c", `{"total": 4}`}, event{"Gone", "c", `{}`})
-		db.expect("select id, total from orders order by id", "a | null; b | null")
-	})
-}
-
-// copied is the mapping that replicates a captured table.
-const copied = `{"table": "orders", "upsert": {"id": "data.key.id"}, "columns": "data.after", "delete": "type == \"RowDeleted\""}`
-
-// A large value that a change lists as unchanged is preserved, even in a NOT NULL column.
-func TestCapturedRows(t *testing.T) {
-	for _, made := range []string{"", "create table orders (id int primary key, notes text not null, total decimal(9,0) not null)"} {
-		onBoth(t, func(t *testing.T, db *database) {
-			if made != "" {
-				db.exec(made)
-			}
-			s := open(t, db.url, copied)
-			s.commit(event{"TableTruncated", "", `{"table": "public.orders"}`})
-			s.commit(event{"RowRead", "7", `{"key": {"id": 7}, "after": {"id": 7, "notes": "long", "total": 1}}`},
-				event{"RowInserted", "8", `{"key": {"id": 8}, "after": {"id": 8, "notes": "longer", "total": 1}}`},
-				event{"RowUpdated", "8", `{"key": {"id": 8}, "after": {"id": 8, "total": 2}, "unchanged": ["notes"]}`})
-			s.commit(event{"RowUpdated", "7", `{"key": {"id": 7}, "after": {"id": 7, "total": 3}, "unchanged": ["notes"]}`},
-				event{"gesta.refused", "9", `{"key": {"id": 9}, "reason": "too large"}`})
-			db.expect("select id, notes, total from orders order by id", "7 | long | 3; 8 | longer | 2")
-		})
-	}
-}
-
-func TestVersion(t *testing.T) {
-	onBoth(t, func(t *testing.T, db *database) {
-		const declared = `{"table": "t", "upsert": {"id": "data.id", "part": "data.part"}, "columns": {"v": "data.v", "a": "data.a", "b": "data.b"}, "version": "v", "delete": "type == \"Gone\""}`
-		one, two := open(t, db.url, declared), openAs(t, db.url, declared, subscription.Lane{Subscription: "orders-1", Shard: 2})
-		one.commit(event{"", "", `{"id": "x", "part": 1, "v": 5, "a": 1}`})
-		two.commit(event{"", "", `{"id": "x", "part": 1, "v": 4, "a": 2, "b": 2}`}, event{"", "", `{"id": "x", "part": 1, "v": 6, "b": 3}`})
-		db.expect("select v, a, b from t", "6 | 1 | 3")
-		one.commit(event{"Gone", "", `{"id": "x", "part": 1, "v": 8}`})
-		two.commit(event{"", "", `{"id": "x", "part": 1, "v": 7, "a": 1}`}) // older than the deletion
-		db.expect("select * from t", "")
-		two.commit(event{"", "", `{"id": "x", "part": 1, "v": 8, "a": 9}`})
-		db.expect("select v, a, b, (select count(*) from gesta_deleted where `key` <> '') from t", "8 | 9 | null | 0")
-		failure(t, one.try(event{"", "", `{"id": "x", "part": 1, "a": 9}`}), subscription.FaultEvent, "")
-
-		// Times are stored in microseconds. In a tie, the later event wins.
-		by := openAs(t, db.url, `{"table": "r", "upsert": {"id": "key"}, "columns": {"a": "data.a"}, "version": "recorded"}`, subscription.Lane{Subscription: "r"})
-		by.commit(event{"", "k", `{"a": 1}`})
-		by.commit(event{"", "k", `{"a": 2}`})
-		db.expect("select a from r", "2")
-		db.exec("update r set recorded = '2027-01-01'")
-		by.commit(event{"", "k", `{"a": 3}`})
-		db.expect("select a from r", "2")
+		sqlsinktest.WantFailure(t, s.Try(all...), subscription.FaultSize, "") // exceeds the server's 1 MiB packet limit
+		s.Write(all[:1000]...)
 	})
 }
 
@@ -314,15 +254,15 @@ func TestStatements(t *testing.T) {
 			"Placed": {"sql": "insert into totals values (?, ?, ?, ?, ?, ?); ", "args": ["key", "data.total", "data.info", "tags", "recorded", "data.paid"]},
 			"Added": [{"sql": "update totals /* why? */ set total = total -? where id = ? and 'it''s?' <> \"?\\\"?\" -- really?", "args": ["data.n", "key"]},
 				{"sql": "update totals set info = null where id = ?", "args": ["key"]}]}}`)
-		s.commit(event{"Placed", "a", `{"total": 0.12345678901234567890, "info": "x\\'; drop table totals; -- ?", "paid": true}`}, event{"Other", "a", `{}`},
+		s.Write(event{"Placed", "a", `{"total": 0.12345678901234567890, "info": "x\\'; drop table totals; -- ?", "paid": true}`}, event{"Other", "a", `{}`},
 			event{"Placed", "b", `{"info": {"n": 1}, "paid": false}`}, event{"Added", "a", `{"n": -1}`})
 		db.expect("select id, total, info, json_extract(tags, '$[1]'), at, paid from totals order by id",
 			`a | 1.12345678901234567890 | null | "a\"b" | 2026-01-02 03:04:05.123456 | 1; b | null | {"n": 1} | "a\"b" | 2026-01-02 03:04:05.123456 | 0`)
-		if f := failure(t, s.try(event{"Placed", "a", `{}`}), subscription.FaultEvent, "1062"); !strings.Contains(f.Message, "to.mysql.statements.Placed") {
+		if f := sqlsinktest.WantFailure(t, s.Try(event{"Placed", "a", `{}`}), subscription.FaultEvent, "1062"); !strings.Contains(f.Message, "to.mysql.statements.Placed") {
 			t.Error(f.Message)
 		}
-		failure(t, s.try(event{"Added", "a", `{"n": 1}`}, event{"Placed", "a", `{}`}), subscription.FaultEvent, "1062")
-		s.commit(event{"Added", "a", `{"n": 1}`}) // the failed batch was rolled back
+		sqlsinktest.WantFailure(t, s.Try(event{"Added", "a", `{"n": 1}`}, event{"Placed", "a", `{}`}), subscription.FaultEvent, "1062")
+		s.Write(event{"Added", "a", `{"n": 1}`}) // the failed batch was rolled back
 		db.expect("select total from totals where id = 'a'", "0.12345678901234567890")
 	})
 }
@@ -362,7 +302,7 @@ func TestReach(t *testing.T) {
 				if err != nil {
 					t.Errorf("%s: %v", c.declared, err)
 				}
-			} else if f := failure(t, err, subscription.FaultSink, c.code); !strings.Contains(f.Message, c.words) {
+			} else if f := sqlsinktest.WantFailure(t, err, subscription.FaultSink, c.code); !strings.Contains(f.Message, c.words) {
 				t.Errorf("%s: %s", c.declared, f.Message)
 			}
 		}
@@ -373,7 +313,7 @@ func TestReach(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f := failure(t, l.Reach(t.Context()), subscription.FaultSink, "1142"); !strings.Contains(f.Message, "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON `"+db.name+"`.* TO 'guest'") {
+		if f := sqlsinktest.WantFailure(t, l.Reach(t.Context()), subscription.FaultSink, "1142"); !strings.Contains(f.Message, "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON `"+db.name+"`.* TO 'guest'") {
 			t.Error(f.Message)
 		}
 	})

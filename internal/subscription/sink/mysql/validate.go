@@ -13,34 +13,34 @@ import (
 
 // validateTable rejects a table whose engine, keys or triggers would prevent an event from being applied atomically and
 // exactly once.
-func (l *TxSink) validateTable(ctx context.Context, s session, t *table) error {
+func (d *dialect) validateTable(ctx context.Context, s *session, t *table) error {
 	switch {
 	case !t.exists:
 		return nil
 	case t.view:
-		return l.configFailure("%s is a view; specify the underlying table", l.target())
+		return d.configFailure("%s is a view; specify the underlying table", d.target())
 	case t.engine != engine:
-		return l.configFailure("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB",
-			l.target(), t.engine)
+		return d.configFailure("%s uses the non-transactional engine %s; run: ALTER TABLE %[1]s ENGINE=InnoDB",
+			d.target(), t.engine)
 	}
 	var keys []string
-	for _, k := range l.plan.Keys {
+	for _, k := range d.plan.Keys {
 		keys = append(keys, strings.ToLower(k.Name))
 		if c := t.find(k.Name); c != nil && (c.class == float || strings.HasPrefix(c.declared, "bit")) {
-			return l.configFailure("key column %s has type %s, which does not compare values exactly; "+
+			return d.configFailure("key column %s has type %s, which does not compare values exactly; "+
 				"use another column or type", quote(k.Name), c.declared)
 		}
 	}
 	t.keyIsPrimary = sameNames(t.unique["PRIMARY"], keys)
 	found := func(index []string) bool { return sameNames(index, keys) }
 	if !slices.ContainsFunc(slices.Collect(maps.Values(t.unique)), found) {
-		return l.configFailure("%s has no unique index on exactly the key columns %s; run: "+
+		return d.configFailure("%s has no unique index on exactly the key columns %s; run: "+
 			"ALTER TABLE %[1]s ADD PRIMARY KEY (%[2]s)",
-			l.target(), strings.Join(keys, ", "))
+			d.target(), strings.Join(keys, ", "))
 	}
 	t.otherUnique = len(t.unique) > 1
 	for name, trigger := range t.triggers {
-		if err := l.checkTransactional(ctx, s, "trigger "+quote(name), trigger); err != nil {
+		if err := d.checkTransactional(ctx, s, "trigger "+quote(name), trigger); err != nil {
 			return err
 		}
 	}
@@ -48,8 +48,8 @@ func (l *TxSink) validateTable(ctx context.Context, s session, t *table) error {
 }
 
 // configFailure returns a failure that an operator must fix in the definition or on the server.
-func (l *TxSink) configFailure(format string, args ...any) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultSink, Table: l.plan.Table, Message: fmt.Sprintf(format, args...)}
+func (d *dialect) configFailure(format string, args ...any) *subscription.Failure {
+	return &subscription.Failure{Fault: subscription.FaultSink, Table: d.plan.Table, Message: fmt.Sprintf(format, args...)}
 }
 
 // engine is the storage engine that supports rollback. With any other, a failed batch would be partially applied.
@@ -68,9 +68,9 @@ func sameNames(index, keys []string) bool {
 }
 
 // checkTransactional rejects a statement that refers to a non-transactional table.
-func (l *TxSink) checkTransactional(ctx context.Context, s session, who, statement string) error {
+func (d *dialect) checkTransactional(ctx context.Context, s *session, who, statement string) error {
 	results, err := s.query(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
-		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, text(l.database), engine))
+		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, text(d.database), engine))
 	if err != nil {
 		return err
 	}
@@ -78,9 +78,9 @@ func (l *TxSink) checkTransactional(ctx context.Context, s session, who, stateme
 		name := row[0].String
 		alone := regexp.MustCompile(`(?i)(^|[^\pL\pN_$])` + regexp.QuoteMeta(name) + `($|[^\pL\pN_$])`)
 		if alone.MatchString(statement) {
-			return l.configFailure("%s refers to table %s, which uses the non-transactional engine %s; run: "+
+			return d.configFailure("%s refers to table %s, which uses the non-transactional engine %s; run: "+
 				"ALTER TABLE %[2]s ENGINE=InnoDB",
-				who, l.qualified(name), row[1].String)
+				who, d.qualified(name), row[1].String)
 		}
 	}
 	return nil

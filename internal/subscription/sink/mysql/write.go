@@ -13,81 +13,66 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// writer converts row changes to SQL statements.
+// writer implements sqlsink.Writer by queuing statements on a session.
 type writer struct {
-	session
-	ctx    context.Context
-	target string
-	table  *table
-	keys   []*column
-	batch  *sqlsink.Batch
-	// open is set if the columns are derived from event fields.
-	open   bool
-	script *script
+	*dialect
+	session *session
+	table   *table
+	keys    []*column
+	// columns is parallel to the batch's columns.
+	columns []*column
 }
 
-// shape is a group of changes that set the same columns and can be written by one statement.
+func (d *dialect) writer(s *session, t *table, columns []string) *writer {
+	return &writer{dialect: d, session: s, table: t, keys: t.named(d.plan.KeyNames()), columns: t.named(columns)}
+}
+
+// shape is a sqlsink.Shape with the descriptions of its columns.
 type shape struct {
 	columns []*column // key columns first
 	at      []int     // index in the batch of each non-key column
 	changes []*sqlsink.Change
 }
 
-// statements adds the statements for the changes: first the deletes, then the writes.
-func (w *writer) statements(changes []*sqlsink.Change) error {
-	var gone [][]string
-	var shapes []*shape
-	by := map[string]*shape{}
-	for _, c := range changes {
-		if c.Clear {
-			gone = append(gone, c.Key)
-		}
-		if !c.Write {
-			continue
-		}
-		set, name := w.columns(c)
-		s := by[name]
-		if s == nil {
-			s = w.shape(set)
-			by[name], shapes = s, append(shapes, s)
-		}
-		s.changes = append(s.changes, c)
-	}
-	w.delete(gone)
-	for _, s := range shapes {
-		if err := w.write(s); err != nil {
-			return err
-		}
+// KeyEncoder returns the function that encodes keys for the given columns.
+func (w *writer) KeyEncoder(names []string) func(int, filter.Result) (string, error) {
+	columns := w.table.named(names)
+	return func(i int, value filter.Result) (string, error) { return columns[i].key(value) }
+}
+
+// DeleteMatching queues the statements that delete the rows with the given values.
+func (w *writer) DeleteMatching(_ context.Context, columns []string, keys [][]string) error {
+	if w.table.exists {
+		by := *w
+		by.keys = w.table.named(columns)
+		by.delete(keys)
 	}
 	return nil
 }
 
-// columns returns the indexes of the values that a change sets, and a map key for that set.
-func (w *writer) columns(c *sqlsink.Change) (set []int, name string) {
-	places := make([]byte, 0, 2*len(c.Values))
-	for i, v := range c.Values {
-		if v.Kind == filter.None {
-			continue
+// Apply queues the statements for the changes: first the deletes, then the writes.
+func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
+	deleted, shapes := sqlsink.Shapes(changes, w.omits)
+	w.delete(deleted)
+	for _, of := range shapes {
+		s := &shape{columns: slices.Clone(w.keys), at: of.Columns, changes: of.Changes}
+		for _, at := range s.at {
+			s.columns = append(s.columns, w.columns[at])
 		}
-		of := w.table.find(w.batch.Columns[i])
-		if of == nil && v.Kind == filter.Null && w.table.managed || of != nil && of.generated && w.open || slices.Contains(w.keys, of) {
-			continue // not created until it has a value, or already has one
+		if err := w.write(ctx, s); err != nil {
+			return err
 		}
-		set, places = append(set, i), append(places, byte(i), byte(i>>8))
 	}
-	return set, string(places)
+	w.recordDeletions(changes)
+	return w.checkCollisions(ctx, changes)
 }
 
-func (w *writer) shape(at []int) *shape {
-	s := &shape{columns: slices.Clone(w.keys), at: at}
-	for _, i := range at {
-		c := w.table.find(w.batch.Columns[i])
-		if c == nil {
-			c = &column{name: w.batch.Columns[i], scale: -1} // let the server report the missing column
-		}
-		s.columns = append(s.columns, c)
-	}
-	return s
+// omits reports whether a value is not written, because its column is generated, is a key column whose name differs in
+// case, or is not created until it has a value.
+func (w *writer) omits(i int, v filter.Result) bool {
+	c := w.columns[i]
+	return c.generated && w.plan.Open || slices.Contains(w.keys, c) ||
+		v.Kind == filter.Null && w.table.managed && w.table.find(c.name) == nil
 }
 
 // lacks reports whether the shape omits a column that an insert requires.
@@ -128,11 +113,11 @@ func (w *writer) row(dst []byte, s *shape, c *sqlsink.Change) (_ []byte, err err
 // fits rejects a row that exceeds the server's packet limit on its own.
 func (w *writer) fits(bytes int) error {
 	const others = 64 << 10 // reserved for the other statements
-	if bytes+others < w.info.packet {
+	if bytes+others < w.session.info.packet {
 		return nil
 	}
 	return &subscription.Failure{Fault: subscription.FaultEvent, Code: "1153", Message: fmt.Sprintf(
-		"the row has %d bytes, but the server's max_allowed_packet is %d; raise that setting", bytes, w.info.packet)}
+		"the row has %d bytes, but the server's max_allowed_packet is %d; raise that setting", bytes, w.session.info.packet)}
 }
 
 // upsert writes rows with multi-row INSERT ... ON DUPLICATE KEY UPDATE statements.
@@ -148,9 +133,9 @@ func (w *writer) upsert(s *shape) error {
 // different key. A unique index may have been added since the catalog was read, and the server would otherwise update
 // the wrong row.
 func (w *writer) sameRow() string {
-	same := joinColumns(w.keys, w.target+".? = values(?)", " and ")
+	same := joinColumns(w.keys, w.target()+".? = values(?)", " and ")
 	name := quote(w.keys[0].name)
-	was := w.target + "." + name
+	was := w.target() + "." + name
 	return fmt.Sprintf("%[1]s = if(%[2]s or 9223372036854775807 + length(values(%[1]s)) + 1 > 0, %[3]s, %[3]s)", name, same, was)
 }
 
@@ -158,7 +143,7 @@ func (w *writer) insert(s *shape, tail string) error {
 	if len(s.changes) == 0 {
 		return nil
 	}
-	head := fmt.Sprintf("insert into %s (%s) values ", w.target, joinColumns(s.columns, "?", ", "))
+	head := fmt.Sprintf("insert into %s (%s) values ", w.target(), joinColumns(s.columns, "?", ", "))
 	now := []byte(head)
 	for _, c := range s.changes {
 		begin := len(now)
@@ -172,25 +157,25 @@ func (w *writer) insert(s *shape, tail string) error {
 		if err := w.fits(len(now) - begin); err != nil {
 			return err
 		}
-		if len(now) > w.script.limit && begin > len(head) { // move the last row to a new statement
+		if len(now) > w.session.script.limit && begin > len(head) { // move the last row to a new statement
 			last := string(now[begin+1:])
-			w.script.add(string(now[:begin]) + tail)
+			w.session.script.add(string(now[:begin]) + tail)
 			now = append(append(now[:0], head...), last...)
 		}
 	}
-	w.script.add(string(now) + tail)
+	w.session.script.add(string(now) + tail)
 	return nil
 }
 
 // write writes the rows of a shape. An upsert is unsafe if the insert would be checked against constraints that the
 // full row satisfies but the partial change does not, or if it could conflict on another unique index. In those cases,
 // the keys are looked up first and missing rows are written with a plain INSERT.
-func (w *writer) write(s *shape) error {
+func (w *writer) write(ctx context.Context, s *shape) error {
 	single := w.table.strict || w.lacks(s)
 	if !single && !w.table.otherUnique {
 		return w.upsert(s)
 	}
-	there, err := w.lock(s.changes)
+	there, err := w.lock(ctx, s.changes)
 	if err != nil {
 		return err
 	}
@@ -218,7 +203,7 @@ func (w *writer) update(s *shape) (err error) {
 		return nil
 	}
 	for _, c := range s.changes {
-		set := []byte("update " + w.target + " set ")
+		set := []byte("update " + w.target() + " set ")
 		for i, at := range s.at {
 			set = append(append(set, quote(others[i].name)...), " = "...)
 			if set, err = others[i].write(set, c.Values[at]); err != nil {
@@ -229,16 +214,16 @@ func (w *writer) update(s *shape) (err error) {
 		if err := w.fits(len(set)); err != nil {
 			return err
 		}
-		w.script.add(string(set[:len(set)-1]) + " where " + w.in([][]string{c.Key}))
+		w.session.script.add(string(set[:len(set)-1]) + " where " + w.in([][]string{c.Key}))
 	}
 	return nil
 }
 
 // lock locks the existing rows among the changes and returns the set of their key names.
-func (w *writer) lock(changes []*sqlsink.Change) (map[string]bool, error) {
+func (w *writer) lock(ctx context.Context, changes []*sqlsink.Change) (map[string]bool, error) {
 	there := map[string]bool{}
 	for part := range slices.Chunk(changes, maxKeysPerQuery) {
-		found, err := w.find(part, " for update")
+		found, err := w.find(ctx, part, " for update")
 		if err != nil {
 			return nil, err
 		}
@@ -250,12 +235,12 @@ func (w *writer) lock(changes []*sqlsink.Change) (map[string]bool, error) {
 }
 
 // find selects the keys of the existing rows among the changes.
-func (w *writer) find(changes []*sqlsink.Change, how string) (result, error) {
+func (w *writer) find(ctx context.Context, changes []*sqlsink.Change, how string) (result, error) {
 	keys := make([][]string, len(changes))
 	for i, c := range changes {
 		keys[i] = c.Key
 	}
-	results, err := w.query(w.ctx, "select "+joinColumns(w.keys, "?", ", ")+" from "+w.target+" where "+w.in(keys)+how)
+	results, err := w.session.query(ctx, "select "+joinColumns(w.keys, "?", ", ")+" from "+w.target()+" where "+w.in(keys)+how)
 	if err != nil {
 		return nil, err
 	}
@@ -296,7 +281,7 @@ func (w *writer) delete(keys [][]string) {
 	folds := w.folds()
 	for part := range slices.Chunk(keys, maxKeysPerQuery) {
 		if !folds {
-			w.script.add("delete from " + w.target + " where " + w.in(part))
+			w.session.script.add("delete from " + w.target() + " where " + w.in(part))
 			continue
 		}
 		for _, key := range part { // keep rows whose keys match only under the collation
@@ -307,7 +292,7 @@ func (w *writer) delete(keys [][]string) {
 					condition += fmt.Sprintf(same, quote(c.name), text(key[i]))
 				}
 			}
-			w.script.add("delete from " + w.target + " where " + condition)
+			w.session.script.add("delete from " + w.target() + " where " + condition)
 		}
 	}
 }
@@ -327,23 +312,22 @@ func (w *writer) keyOf(row []sql.NullString) []string {
 
 // checkCollisions rejects a batch that wrote a key that equals another row's key under the column's collation. Only the
 // server can detect this, so the pending statements are executed first.
-func (w *writer) checkCollisions(changes []*sqlsink.Change) error {
+func (w *writer) checkCollisions(ctx context.Context, changes []*sqlsink.Change) error {
 	if !w.folds() {
 		return nil
 	}
-	w.script.flush()
-	if err := w.script.send(w.ctx, w.session); err != nil {
+	if err := w.session.sendQueued(ctx); err != nil {
 		return err
 	}
 	written := slices.DeleteFunc(slices.Clone(changes), func(c *sqlsink.Change) bool { return !c.Write })
-	there, err := w.lock(written)
+	there, err := w.lock(ctx, written)
 	if err != nil {
 		return err
 	}
 	for _, c := range written {
 		if !there[sqlsink.Name(c.Key)] {
 			const why = "key %.200q collides with another row's key under the column's collation; change the collation to %s"
-			return sqlsink.Refuse(w.keys[0].name, fmt.Errorf(why, c.Key, binaryCollation[w.info.maria]))
+			return sqlsink.Refuse(w.keys[0].name, fmt.Errorf(why, c.Key, binaryCollation[w.session.info.maria]))
 		}
 	}
 	return nil

@@ -9,12 +9,12 @@ import (
 )
 
 // parameters returns the parameter types of the custom statements, asking the server if they are not cached.
-func (l *TxSink) parameters(ctx context.Context, s session) (*[][]column, error) {
-	if known := l.paramTypes.Load(); known != nil {
+func (d *dialect) parameters(ctx context.Context, s *session) (*[][]column, error) {
+	if known := d.paramTypes.Load(); known != nil {
 		return known, nil
 	}
 	var all [][]uint32
-	for i, statement := range l.plan.Statements() {
+	for i, statement := range d.plan.Statements() {
 		of, err := s.Conn.Conn().PgConn().Prepare(ctx, "", statement.SQL, nil)
 		if err != nil {
 			return nil, &failedQuery{err, i + 1}
@@ -24,15 +24,15 @@ func (l *TxSink) parameters(ctx context.Context, s session) (*[][]column, error)
 		}
 		all = append(all, of.ParamOIDs)
 	}
-	paramTypes, err := l.types(ctx, s, all)
+	paramTypes, err := d.types(ctx, s, all)
 	if err == nil {
-		l.paramTypes.Store(&paramTypes)
+		d.paramTypes.Store(&paramTypes)
 	}
 	return &paramTypes, err
 }
 
 // types looks up the encoding class of each parameter type OID.
-func (l *TxSink) types(ctx context.Context, s session, all [][]uint32) ([][]column, error) {
+func (d *dialect) types(ctx context.Context, s *session, all [][]uint32) ([][]column, error) {
 	paramTypes := make([][]column, len(all))
 	for i, oids := range all {
 		paramTypes[i] = make([]column, len(oids))
@@ -49,38 +49,33 @@ func (l *TxSink) types(ctx context.Context, s session, all [][]uint32) ([][]colu
 	return paramTypes, nil
 }
 
-// Reach validates the subscription against the database, using the delivery code. It connects, creates any missing
-// tables, runs an empty batch and rolls everything back.
-func (l *TxSink) Reach(ctx context.Context) error {
-	s, err := l.session(ctx)
-	if err != nil {
-		return l.failure(err)
+// PrepareCalls returns the function that queues the custom statements. It reads their parameter types first if they are
+// not cached.
+func (d *dialect) PrepareCalls(ctx context.Context, s *session) (_ sqlsink.Caller, ended bool, err error) {
+	paramTypes := d.paramTypes.Load()
+	if ended = paramTypes == nil; ended {
+		s.Rollback()
+		paramTypes, err = d.parameters(ctx, s)
 	}
-	defer s.release()
-	return l.failure(l.check(ctx, s))
+	return func(_ context.Context, w *sqlsink.Work) error { return queueCalls(s, w.Calls, *paramTypes) }, ended, err
 }
 
-func (l *TxSink) check(ctx context.Context, s session) error {
-	results, err := s.run(ctx, append(begin(), l.internalTablesQuery(), l.describe())...)
-	if err != nil {
-		return err
-	}
-	if _, err := s.run(ctx, append(l.internalDDL(results[len(results)-2]), query{sql: "select"})...); err != nil {
-		return l.addGrantHint(err)
-	}
-	if l.plan.Custom() {
-		_, err := l.parameters(ctx, s)
-		return err
-	}
-	t := parseTable(results[len(results)-1])
-	if t.oid == "" {
-		if l.to.NoCreate {
-			return sqlsink.Missing(l.plan.Table, l.target())
+// queueCalls queues custom statements, with each argument encoded for its parameter type.
+func queueCalls(s *session, calls []sqlsink.Call, paramTypes [][]column) error {
+	for _, call := range calls {
+		q := query{sql: call.SQL, custom: call.Number() + 1}
+		for i, arg := range call.Args {
+			value, null, err := paramTypes[call.Number()][i].write(arg)
+			if err != nil {
+				return err
+			}
+			p := param{}
+			if !null {
+				p.value = []byte(value)
+			}
+			q.params = append(q.params, p)
 		}
-		if results, err = s.run(ctx, append(l.create(l.assumeText()), l.describe())...); err != nil {
-			return l.addGrantHint(err)
-		}
-		t = parseTable(results[len(results)-1])
+		s.queue(q)
 	}
-	return l.tryWrite(ctx, s, t)
+	return nil
 }

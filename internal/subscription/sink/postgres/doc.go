@@ -1,11 +1,8 @@
-// Package postgres implements the transactional sink for PostgreSQL. Delivery is exactly-once, because the checkpoint
-// is a row in the same database and is updated in the same transaction as the data. Package sqlsink maps events to row
-// changes. Start with TxSink.Commit in txsink.go.
+// Package postgres is the PostgreSQL dialect of the SQL sink. Package sqlsink implements the delivery protocol and maps
+// events to row changes. Start with Pools.Open in txsink.go.
 //
 // # Guarantees
 //
-//   - A batch first locks the checkpoint row, and proceeds only if the row's counter, table and pause flag are as
-//     expected. If two workers compete, one detects the other, and nothing is written twice.
 //   - Only the command tag COMMIT is a success. Without a response, the outcome is unknown, and Load waits for the old
 //     session's lock.
 //   - Tables are created before a batch, never within one. A new column has its configured type, or else the type of

@@ -2,11 +2,13 @@ package postgres
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // faults classifies SQLSTATE codes by their longest matching prefix.
@@ -36,26 +38,26 @@ func faultOf(e *pgconn.PgError) subscription.Fault {
 	return subscription.FaultUnclear
 }
 
-// failure classifies an error. If the server is read-only, it also resets the pool's connections.
-func (l *TxSink) failure(err error) error {
+// Failure classifies an error. If the server is read-only, it also resets the pool's connections.
+func (d *dialect) Failure(err error) error {
 	if subscription.Classified(err) {
 		return err
 	}
-	f := &subscription.Failure{Fault: subscription.FaultSink, Message: l.pool.secrets.Redact(reason(err))}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Message: d.pool.secrets.Redact(reason(err))}
 	var dbErr *pgconn.PgError
 	if errors.As(err, &dbErr) {
 		f.Fault, f.Code, f.Table, f.Column = faultOf(dbErr), dbErr.Code, dbErr.TableName, dbErr.ColumnName
-		f.Message = l.pool.secrets.Redact(errorText(dbErr))
+		f.Message = d.pool.secrets.Redact(errorText(dbErr))
 	}
-	if f.Code == "42703" && l.plan.Open { // a single bad event may name an unknown column
+	if f.Code == "42703" && d.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
 	}
 	if f.Code == "25006" {
-		l.pool.Reset()
+		d.pool.Reset()
 	}
 	var at *failedQuery
 	if errors.As(err, &at) && at.custom > 0 {
-		f.Message = l.plan.Statements()[at.custom-1].Field + ": " + f.Message
+		f.Message = d.plan.Statements()[at.custom-1].Field + ": " + f.Message
 	}
 	return f
 }
@@ -84,4 +86,17 @@ func errorText(e *pgconn.PgError) string {
 func outcomeUnknown(err error) bool {
 	var dbErr *pgconn.PgError
 	return !errors.As(err, &dbErr) || dbErr.SeverityUnlocalized == "FATAL" || dbErr.SeverityUnlocalized == "PANIC"
+}
+
+// addGrantHint adds the required GRANT statement to a permission error.
+func (d *dialect) addGrantHint(err error) error {
+	var dbErr *pgconn.PgError
+	if errors.As(err, &dbErr) && dbErr.Code == "42501" {
+		schema, _ := sqlsink.SplitName(d.plan.Table)
+		if schema == "" {
+			schema = "public"
+		}
+		dbErr.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", quote(schema), quote(d.pool.user))
+	}
+	return err
 }

@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/redact"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // defaultMaxConns is how many connections a node opens per URL, for all shards and subscriptions together. Databases
@@ -19,8 +19,7 @@ const defaultMaxConns = 4
 
 // Pools holds one connection pool per database URL. The zero value is ready to use.
 type Pools struct {
-	mu    sync.Mutex
-	pools map[string]*pool
+	pools sqlsink.Pools[*pool]
 }
 
 // pool is shared by all sinks with the same URL.
@@ -28,18 +27,11 @@ type pool struct {
 	*pgxpool.Pool
 	user    string
 	secrets redact.Redactor
-	users   int
 }
 
-// open returns the pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors, not
-// only its password.
-func (p *Pools) open(url string, secretURL bool) (*pool, error) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if of := p.pools[url]; of != nil {
-		of.users++
-		return of, nil
-	}
+// openPool returns a pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors,
+// not only its password.
+func openPool(url string, secretURL bool) (*pool, error) {
 	words := redact.Of(redact.Passwords(url)...)
 	if secretURL {
 		words = redact.Of(url)
@@ -64,35 +56,10 @@ func (p *Pools) open(url string, secretURL bool) (*pool, error) {
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %s", words.Redact(err.Error()))
 	}
-	of := &pool{Pool: opened, user: config.ConnConfig.User, secrets: words, users: 1}
-	if p.pools == nil {
-		p.pools = map[string]*pool{}
-	}
-	p.pools[url] = of
-	return of, nil
-}
-
-// release drops a reference to a pool, and closes the pool after the last one.
-func (p *Pools) release(url string) {
-	p.mu.Lock()
-	of := p.pools[url]
-	of.users--
-	last := of.users == 0
-	if last {
-		delete(p.pools, url)
-	}
-	p.mu.Unlock()
-	if last {
-		of.Close()
-	}
+	return &pool{Pool: opened, user: config.ConnConfig.User, secrets: words}, nil
 }
 
 // Connections returns the number of open connections in all pools.
-func (p *Pools) Connections() (n int) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	for _, of := range p.pools {
-		n += int(of.Stat().TotalConns())
-	}
-	return n
+func (p *Pools) Connections() int {
+	return int(p.pools.Sum(func(of *pool) int64 { return int64(of.Stat().TotalConns()) }))
 }

@@ -8,29 +8,30 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// recheckFailure rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
+// Diagnose rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
 // becomes transient or ErrMoved, so that the batch is written again. For a single event, it also identifies the column,
 // which the server reports for only a few errors.
-func (l *TxSink) recheckFailure(ctx context.Context, s session, e *effects, err error) error {
+func (d *dialect) Diagnose(ctx context.Context, s *session, w *sqlsink.Work, err error) error {
 	var f *subscription.Failure
-	if errors.As(err, &f) && f.Code == "57014" && e.events == 1 {
+	if errors.As(err, &f) && f.Code == "57014" && w.Events == 1 {
 		f.Fault = subscription.FaultUnclear // the batch cannot shrink, and the server may be slow in general
 	}
 	if !errors.As(err, &f) || f.Code == "" || f.Fault == subscription.FaultTransient || f.Fault == subscription.FaultSize {
 		return err
 	}
-	s.rollback()
-	switch l.detectSchemaChange(ctx, s) {
+	s.Rollback()
+	switch d.detectSchemaChange(ctx, s) {
 	case replacedTable:
 		return subscription.ErrMoved
 	case columnsChanged:
 		f.Fault = subscription.FaultTransient
 		return f
 	}
-	if f.Fault == subscription.FaultEvent && f.Column == "" && e.batch != nil && e.events == 1 {
-		f.Column = e.findRejectedColumn(ctx, s, f.Code)
+	if f.Fault == subscription.FaultEvent && f.Column == "" && w.Batch != nil && w.Events == 1 {
+		f.Column = d.findRejectedColumn(ctx, s, w.Batch, f.Code)
 	}
 	return f
 }
@@ -45,17 +46,17 @@ const (
 )
 
 // detectSchemaChange rereads the catalog and compares it with the cache. A replaced table is left for Load to handle.
-func (l *TxSink) detectSchemaChange(ctx context.Context, s session) schemaChange {
-	if paramTypes := l.paramTypes.Swap(nil); paramTypes != nil {
-		if now, err := l.parameters(ctx, s); err == nil && !reflect.DeepEqual(paramTypes, now) {
+func (d *dialect) detectSchemaChange(ctx context.Context, s *session) schemaChange {
+	if paramTypes := d.paramTypes.Swap(nil); paramTypes != nil {
+		if now, err := d.parameters(ctx, s); err == nil && !reflect.DeepEqual(paramTypes, now) {
 			return columnsChanged
 		}
 	}
-	known := l.known.Load()
+	known := d.known.Load()
 	if known == nil || known.oid == "" {
 		return schemaUnchanged
 	}
-	results, err := s.run(ctx, l.describe())
+	results, err := s.run(ctx, d.describe())
 	if err != nil {
 		return schemaUnchanged
 	}
@@ -63,7 +64,7 @@ func (l *TxSink) detectSchemaChange(ctx context.Context, s session) schemaChange
 	if now.oid != known.oid {
 		return replacedTable
 	}
-	l.known.Store(now)
+	d.known.Store(now)
 	if reflect.DeepEqual(known, now) {
 		return schemaUnchanged
 	}
@@ -72,10 +73,13 @@ func (l *TxSink) detectSchemaChange(ctx context.Context, s session) schemaChange
 
 // findRejectedColumn returns the column whose value fails with the given SQLSTATE. It has the server convert each value
 // separately.
-func (e *effects) findRejectedColumn(ctx context.Context, s session, code string) string {
-	t := e.batch.Touches[0]
-	for i, value := range t.Values {
-		c := e.table.find(e.batch.Columns[i])
+func (d *dialect) findRejectedColumn(ctx context.Context, s *session, b *sqlsink.Batch, code string) string {
+	t := d.known.Load()
+	if t == nil || len(b.Touches) == 0 {
+		return ""
+	}
+	for i, value := range b.Touches[0].Values {
+		c := t.find(b.Columns[i])
 		if c == nil {
 			continue
 		}
@@ -83,7 +87,7 @@ func (e *effects) findRejectedColumn(ctx context.Context, s session, code string
 		if err != nil || null {
 			continue
 		}
-		read := query{sql: "select jsonb_populate_record(null::" + e.target() + ", jsonb_build_object($1::text, $2::text))", params: []param{text(c.name), text(written)}}
+		read := query{sql: "select jsonb_populate_record(null::" + d.target() + ", jsonb_build_object($1::text, $2::text))", params: []param{text(c.name), text(written)}}
 		if c.class == document {
 			read = query{sql: "select $1::text::" + c.cast, params: []param{text(written)}}
 		}

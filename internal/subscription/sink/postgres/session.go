@@ -4,11 +4,14 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"strconv"
 	"time"
 
 	"github.com/jackc/pgx/v5/pgconn"
 	"github.com/jackc/pgx/v5/pgxpool"
+
+	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // query is a statement with its parameters.
@@ -78,6 +81,9 @@ func (t *textArray) param() param {
 // session is a connection that runs one transaction at a time.
 type session struct {
 	*pgxpool.Conn
+	pool *pool
+	// queued holds the statements that are sent together with COMMIT.
+	queued []query
 }
 
 // failedQuery is an error together with the custom statement that caused it, if any.
@@ -89,7 +95,7 @@ type failedQuery struct {
 func (f *failedQuery) Unwrap() error { return f.error }
 
 // run sends statements in one pipeline and returns their results. It stops at the first error.
-func (s session) run(ctx context.Context, all ...query) ([]*pgconn.Result, error) {
+func (s *session) run(ctx context.Context, all ...query) ([]*pgconn.Result, error) {
 	pipeline := s.Conn.Conn().PgConn().StartPipeline(ctx)
 	for _, q := range all {
 		values, oids, formats := make([][]byte, len(q.params)), make([]uint32, len(q.params)), make([]int16, len(q.params))
@@ -135,19 +141,50 @@ func collect(pipeline *pgconn.Pipeline, all []query) ([]*pgconn.Result, error) {
 	return results, nil
 }
 
-// rollback rolls back any open transaction.
-func (s session) rollback() {
+func (s *session) queue(all ...query) { s.queued = append(s.queued, all...) }
+
+// flush sends the queued statements followed by more, and returns the result of the last one.
+func (s *session) flush(ctx context.Context, more query) (*pgconn.Result, error) {
+	all := append(s.queued, more)
+	s.queued = nil
+	results, err := s.run(ctx, all...)
+	if err != nil {
+		return nil, err
+	}
+	return results[len(results)-1], nil
+}
+
+// Commit sends the queued statements and COMMIT in one round trip.
+func (s *session) Commit(ctx context.Context) error {
+	result, err := s.flush(ctx, query{sql: "commit"})
+	switch {
+	case err != nil && outcomeUnknown(err):
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, s.pool.secrets.Redact(err.Error()))
+	case replaced(err):
+		return subscription.ErrMoved
+	case err != nil:
+		return err
+	}
+	if tag := result.CommandTag.String(); tag != "COMMIT" {
+		return fmt.Errorf("the transaction was not committed: the server returned %s", tag)
+	}
+	return nil
+}
+
+// Rollback discards the queued statements and rolls back any open transaction.
+func (s *session) Rollback() {
+	s.queued = nil
 	if c := s.Conn.Conn(); !c.IsClosed() && c.PgConn().TxStatus() != 'I' {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		_, _ = s.run(ctx, query{sql: "rollback"}) // Release closes a connection that is still in a transaction
+		_, _ = s.run(ctx, query{sql: "rollback"}) // the pool closes a connection that is still in a transaction
 	}
 }
 
-// release returns the connection to the pool.
-func (s session) release() {
-	s.rollback()
-	s.Release()
+// Release returns the connection to the pool.
+func (s *session) Release() {
+	s.Rollback()
+	s.Conn.Release()
 }
 
 // begin returns the statements that start a transaction and set its local timeouts. A dead leader holds its locks for

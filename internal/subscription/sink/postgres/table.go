@@ -1,7 +1,6 @@
 package postgres
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,7 +8,6 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -45,34 +43,36 @@ func (t *table) find(name string) *column {
 	return &t.columns[i]
 }
 
-func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
-
-// splitName splits a table name into its schema and table parts.
-func splitName(declared string) (schema, name string) {
-	schema, name, ok := strings.Cut(declared, ".")
-	if !ok {
-		return "", declared
+// named returns the columns with the given names. A missing one gets a placeholder, so that the server reports it.
+func (t *table) named(names []string) []*column {
+	columns := make([]*column, len(names))
+	for i, name := range names {
+		if columns[i] = t.find(name); columns[i] == nil {
+			columns[i] = &column{name: name, cast: "text"}
+		}
 	}
-	return schema, name
+	return columns
 }
 
+func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
 // qualified returns the quoted name of a table in the target table's schema.
-func (l *TxSink) qualified(name string) string {
-	if schema, _ := splitName(l.plan.Table); schema != "" {
+func (d *dialect) qualified(name string) string {
+	if schema, _ := sqlsink.SplitName(d.plan.Table); schema != "" {
 		return quote(schema) + "." + quote(name)
 	}
 	return quote(name)
 }
 
 // target returns the quoted name of the target table.
-func (l *TxSink) target() string {
-	_, name := splitName(l.plan.Table)
-	return l.qualified(name)
+func (d *dialect) target() string {
+	_, name := sqlsink.SplitName(d.plan.Table)
+	return d.qualified(name)
 }
 
 // checkNames rejects names that the server would truncate.
 func checkNames(p *sqlsink.Plan, at string) error {
-	schema, name := splitName(p.Table)
+	schema, name := sqlsink.SplitName(p.Table)
 	all := map[string]string{schema: "table", name: "table"}
 	for _, c := range slices.Concat(p.Keys, p.Columns) {
 		all[c.Name] = "columns." + c.Name
@@ -84,6 +84,19 @@ func checkNames(p *sqlsink.Plan, at string) error {
 	}
 	return nil
 }
+
+// checkFieldNames rejects event fields whose names are not valid column names.
+func checkFieldNames(names []string) error {
+	for _, name := range names {
+		if name == "" || len(name) > maxNameLength || strings.Contains(name, "\x00") || slices.Contains(systemColumns, name) {
+			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: PostgreSQL column names have 1 to %d bytes and must not be system column names", name, maxNameLength))
+		}
+	}
+	return nil
+}
+
+// systemColumns lists the hidden columns that every table has.
+var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 
 // describe is the catalog query for a table. The cast types omit lengths, because a cast to varchar(3) would truncate a
 // string that an assignment rejects.
@@ -97,7 +110,7 @@ select c.oid::text, a.attname, format_type(a.atttypid, -1), case t.typtype when 
 from pg_class c left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped left join pg_type t on t.oid = a.atttypid
 where c.oid = to_regclass($1) order by a.attnum`
 
-func (l *TxSink) describe() query { return describeTable(l.target()) }
+func (d *dialect) describe() query { return describeTable(d.target()) }
 
 func describeTable(name string) query {
 	return query{sql: describe, params: []param{text(name)}}
@@ -115,139 +128,4 @@ func parseTable(r *pgconn.Result) *table {
 		}
 	}
 	return t
-}
-
-// typeOf returns the type for a new column, or "" if it is not known yet.
-func typeOf(c *sqlsink.Column, seen filter.Kind) string {
-	kind := c.Kind
-	if kind == filter.None {
-		kind = seen
-	}
-	switch {
-	case c.Type != "":
-		return c.Type
-	case c.Document:
-		return "json" // accepts values that text and jsonb reject
-	case c.Whole:
-		return "bigint"
-	}
-	return map[filter.Kind]string{filter.Bool: "boolean", filter.Number: "numeric", filter.Text: "text", filter.Time: "timestamptz",
-		filter.Bytes: "bytea", filter.JSON: "jsonb"}[kind]
-}
-
-// managedComment marks tables that this package created. describe matches its prefix.
-const managedComment = "Made by Gesta, which adds columns as events bring them until one is removed"
-
-// create returns the statements that create the table, with the columns whose types are known. It returns nil if the
-// type of a key column is not known yet.
-func (l *TxSink) create(seen sqlsink.Kinds) []query {
-	var columns, keys []string
-	for _, c := range l.plan.Keys {
-		of := typeOf(&c, seen[c.Name])
-		if of == "" {
-			return nil
-		}
-		columns, keys = append(columns, quote(c.Name)+" "+of+" not null"), append(keys, quote(c.Name))
-	}
-	others := l.plan.Columns
-	for _, name := range seen.Names() {
-		named := func(c sqlsink.Column) bool { return c.Name == name }
-		if !slices.ContainsFunc(l.plan.Keys, named) && !slices.ContainsFunc(others, named) {
-			// a column derived from event fields
-			others = append(others[:len(others):len(others)], sqlsink.Column{Name: name})
-		}
-	}
-	for _, c := range others {
-		if of := typeOf(&c, seen[c.Name]); of != "" {
-			columns = append(columns, quote(c.Name)+" "+of)
-		}
-	}
-	return []query{
-		{sql: fmt.Sprintf("create table %s (%s, primary key (%s))", l.target(), strings.Join(columns, ", "), strings.Join(keys, ", "))},
-		{sql: fmt.Sprintf("comment on table %s is '%s'", l.target(), managedComment)},
-	}
-}
-
-// add returns a statement that adds a batch's new columns. A column without a configured type gets the type of its
-// first value.
-func (l *TxSink) add(t *table, seen sqlsink.Kinds) []query {
-	var add []string
-	for _, name := range seen.Names() {
-		c := sqlsink.Column{Name: name}
-		if i := slices.IndexFunc(l.plan.Columns, func(c sqlsink.Column) bool { return c.Name == name }); i >= 0 {
-			c = l.plan.Columns[i]
-		}
-		if t.find(name) == nil {
-			add = append(add, fmt.Sprintf("add column if not exists %s %s", quote(name), typeOf(&c, seen[name])))
-		}
-	}
-	if len(add) == 0 {
-		return nil
-	}
-	return []query{{sql: "alter table " + l.target() + " " + strings.Join(add, ", ")}}
-}
-
-// prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
-// the table only if its types do not depend on events.
-func (l *TxSink) prepare(ctx context.Context, s session, b *sqlsink.Batch) (*table, error) {
-	t := l.known.Load()
-	if t == nil || t.oid == "" {
-		results, err := s.run(ctx, l.describe())
-		if err != nil {
-			return nil, err
-		}
-		t = parseTable(results[0])
-	}
-	if change := l.neededDDL(t, b); len(change) > 0 {
-		made, err := l.runDDL(ctx, s, t.oid == "", change)
-		if err != nil {
-			return nil, err
-		}
-		t = made
-	}
-	l.known.Store(t)
-	return t, nil
-}
-
-func (l *TxSink) neededDDL(t *table, b *sqlsink.Batch) []query {
-	switch {
-	case l.live != "" && t.oid == "":
-		return l.copyTable()
-	case l.to.NoCreate || t.oid != "" && (b == nil || !t.managed):
-		return nil
-	}
-	absent := func(name string) bool { return t.find(name) == nil }
-	if t.oid != "" {
-		if !slices.ContainsFunc(b.Columns, absent) {
-			return nil
-		}
-		return l.add(t, b.Kinds(l.plan, absent))
-	}
-	if b == nil {
-		b = &sqlsink.Batch{}
-	}
-	return l.create(b.Kinds(l.plan, absent))
-}
-
-// runDDL creates or alters the target table in a separate transaction. Workers are serialized, so a later one sees that
-// the table already exists.
-func (l *TxSink) runDDL(ctx context.Context, s session, create bool, change []query) (*table, error) {
-	results, err := s.run(ctx, append(begin(), l.tableLock(), l.describe())...)
-	if err != nil {
-		return nil, err
-	}
-	if last := results[len(results)-1]; create && len(last.Rows) > 0 {
-		change = nil
-	}
-	results, err = s.run(ctx, append(change, l.describe(), query{sql: "commit"})...)
-	if err != nil {
-		return nil, l.addGrantHint(err)
-	}
-	return parseTable(results[len(change)]), nil
-}
-
-// tableLock returns a statement that takes a transaction-level advisory lock. It serializes DDL on the table, and also
-// writes if the table has a version column.
-func (l *TxSink) tableLock() query {
-	return query{sql: "select pg_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta " + l.target())}}
 }

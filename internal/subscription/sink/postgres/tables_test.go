@@ -1,22 +1,12 @@
 package postgres
 
 import (
-	"errors"
 	"strings"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 )
-
-// failure asserts that err is a Failure with the given fault and code.
-func failure(t testing.TB, err error, fault subscription.Fault, code string) *subscription.Failure {
-	t.Helper()
-	var f *subscription.Failure
-	if !errors.As(err, &f) || f.Fault != fault || f.Code != code {
-		t.Fatalf("%#v, want fault %d, code %s", err, fault, code)
-	}
-	return f
-}
 
 func TestColumnTypesAreInferred(t *testing.T) {
 	db := fresh(t)
@@ -25,8 +15,8 @@ func TestColumnTypesAreInferred(t *testing.T) {
 	if got := db.rows("select to_regclass('\"Order Log\"') is null as none"); got != `[{"none":true}]` {
 		t.Errorf("the key's type is known with the first event: %s", got)
 	}
-	s.commit(event{"A", "k", `{"id": 7, "user": "Ada", "n": 1.50, "paid": true, "items": [1], "price": 3.1, "later": null}`})
-	s.commit(event{"A", "k", `{"id": 7, "later": "x", "nul": "\u0000\ud800"}`})
+	s.Write(event{"A", "k", `{"id": 7, "user": "Ada", "n": 1.50, "paid": true, "items": [1], "price": 3.1, "later": null}`})
+	s.Write(event{"A", "k", `{"id": 7, "later": "x", "nul": "\u0000\ud800"}`})
 	want := `[{"c":"id","t":"numeric"},{"c":"at","t":"timestamp with time zone"},{"c":"items","t":"jsonb"},{"c":"n","t":"numeric"},{"c":"paid","t":"boolean"},{"c":"price","t":"numeric(8,2)"},{"c":"rev","t":"bigint"},{"c":"userId","t":"text"},{"c":"whole","t":"json"},{"c":"later","t":"text"}]`
 	if got := db.rows(`select attname as c, format_type(atttypid, atttypmod) as t from pg_attribute where attrelid = '"Order Log"'::regclass and attnum > 0 order by attnum`); got != want {
 		t.Errorf("%s, want\n%s", got, want)
@@ -36,8 +26,8 @@ func TestColumnTypesAreInferred(t *testing.T) {
 	}
 	// A dropped column is not recreated.
 	db.exec(`alter table "Order Log" drop column later`)
-	s.load()
-	failure(t, s.try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultSink, "42703")
+	s.Reload()
+	sqlsinktest.WantFailure(t, s.Try(event{"A", "k", `{"id": 7, "later": "y"}`}), subscription.FaultSink, "42703")
 }
 
 func TestARowForEachEvent(t *testing.T) {
@@ -46,29 +36,10 @@ func TestARowForEachEvent(t *testing.T) {
 	if got := db.rows("select * from log"); got != "[]" {
 		t.Error(got)
 	}
-	s.commit(event{"A", "k", `{"n": 1.0, "zero": "\u0000"}`}, event{"B", "k", `text`})
+	s.Write(event{"A", "k", `{"n": 1.0, "zero": "\u0000"}`}, event{"B", "k", `text`})
 	want := `[{"shard":1,"offset":1,"topic":"orders","key":"k","revision":1,"id":"e1","type":"A","schema_version":0,"time":null,"source":"","content_type":"","tags":["eu","a\"b"],"metadata":{},"data":{"n": 1.0, "zero": "\u0000"}},`
 	if got := db.rows(`select shard, "offset", topic, key, revision, id, type, schema_version, time, source, content_type, tags, metadata, data from log order by 2`); !strings.HasPrefix(strings.ReplaceAll(got, `"eu", `, `"eu",`), want) || !strings.HasSuffix(got, `"data":"text"}]`) {
 		t.Errorf("%s, want\n%s", got, want)
-	}
-}
-
-// TestRemovedStreams checks that a tombstone deletes all rows of its stream and no others.
-func TestRemovedStreams(t *testing.T) {
-	db := fresh(t)
-	lines := open(t, db.url, `{"table": "lines", "upsert": {"id": {"value": "key", "type": "int"}, "line": "data.line"}, "columns": {"n": "data.n"}}`)
-	log := openAs(t, db.url, `{"table": "log"}`, subscription.Lane{Subscription: "log", Shard: 1})
-	for _, s := range []*sink{lines, log} {
-		s.commit(event{"gesta.deleted", "1", ""}) // before the table exists
-		s.commit(event{"A", "1", `{"line": 1, "n": 1}`}, event{"A", "1", `{"line": 2, "n": 2}`}, event{"A", "2", `{"line": 1, "n": 3}`})
-		s.commit(event{"A", "1", `{"line": 3, "n": 4}`}, event{"gesta.deleted", "1", ""}, event{"A", "1", `{"line": 2, "n": 5}`}, event{"A", "2", `{"line": 2, "n": 6}`})
-		s.commit(event{"gesta.deleted", "none", ""})
-	}
-	if got := db.rows("select id, line, n from lines order by n"); got != `[{"id":2,"line":1,"n":3},{"id":1,"line":2,"n":5},{"id":2,"line":2,"n":6}]` {
-		t.Error(got)
-	}
-	if got := db.rows(`select array_agg("offset" order by "offset") as left from log`); got != `[{"left":[4,6,7,8,9]}]` {
-		t.Error(got)
 	}
 }
 
@@ -80,8 +51,8 @@ func TestExistingTables(t *testing.T) {
 			tags text[], info jsonb, at timestamp, token uuid, raw bytea, feeling mood, zip plz, n int, twice int generated always as (n * 2) stored, check (total is null or customer <> 'x'))`)
 	s := open(t, db.url, `{"table": "sales.orders", "upsert": {"id": "key"}, "columns": "data"}`)
 	db.exec(`insert into sales.orders (id, customer) values (1, 'Ada')`)
-	s.commit(event{"", "1", `{"total": 1}`}) // customer is NOT NULL, but the row exists
-	s.commit(event{"", "2", `{"customer": "Bob", "tags": ["a b", "c\"d\\", null, 5], "info": "text", "at": "2026-01-02T03:04:05.9999999+02:00", "token": "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11",
+	s.Write(event{"", "1", `{"total": 1}`}) // customer is NOT NULL, but the row exists
+	s.Write(event{"", "2", `{"customer": "Bob", "tags": ["a b", "c\"d\\", null, 5], "info": "text", "at": "2026-01-02T03:04:05.9999999+02:00", "token": "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11",
 		"raw": "\\x00ff", "feeling": "ok", "zip": "123", "n": 1e2, "twice": 7}`})
 	want := `[{"id":1,"customer":"Ada","total":1.00,"note":null,"mail":null,"tags":null,"info":null,"at":null,"token":null,"raw":null,"feeling":null,"zip":null,"n":null,"twice":null},` +
 		`{"id":2,"customer":"Bob","total":9.50,"note":null,"mail":null,"tags":["a b","c\"d\\",null,"5"],"info":"text","at":"2026-01-02T01:04:05.999999","token":"a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11","raw":"\\x00ff","feeling":"ok","zip":"123","n":100,"twice":200}]`
@@ -108,14 +79,14 @@ func TestExistingTables(t *testing.T) {
 		{"007", `{"customer": "c"}`, "", subscription.FaultEvent},
 		{"x", `{"customer": "c"}`, "", subscription.FaultEvent},
 	} {
-		f := failure(t, s.try(event{"", c.key, c.data}), c.fault, c.code)
+		f := sqlsinktest.WantFailure(t, s.Try(event{"", c.key, c.data}), c.fault, c.code)
 		if c.fault == subscription.FaultEvent && c.code != "23514" && f.Column == "" {
 			t.Errorf("%s %s: no column is named: %v", c.key, c.data, f)
 		}
 	}
 	// A second unique column is not a key. The conflicting row is left unchanged.
-	s.commit(event{"", "2", `{"mail": "b@x"}`})
-	failure(t, s.try(event{"", "1", `{"mail": "b@x"}`}), subscription.FaultEvent, "23505")
+	s.Write(event{"", "2", `{"mail": "b@x"}`})
+	sqlsinktest.WantFailure(t, s.Try(event{"", "1", `{"mail": "b@x"}`}), subscription.FaultEvent, "23505")
 	if got := db.rows("select id, mail from sales.orders order by id"); got != `[{"id":1,"mail":null},{"id":2,"mail":"b@x"}]` {
 		t.Error(got)
 	}
@@ -126,81 +97,21 @@ func TestKeysThatAreTheSameRow(t *testing.T) {
 	db.exec(`create table n (id numeric primary key, v int); create table u (id uuid primary key, v int);
 		create collation nocase (provider = icu, locale = 'und-u-ks-level2', deterministic = false); create table c (id text collate nocase primary key, v int)`)
 	s := open(t, db.url, `{"table": "n", "upsert": {"id": "data.id"}, "columns": {"v": "data.v"}}`)
-	s.commit(event{"", "", `{"id": 1.50, "v": 1}`}, event{"", "", `{"id": 1.5, "v": 2}`}, event{"", "", `{"id": "1.500", "v": 3}`})
+	s.Write(event{"", "", `{"id": 1.50, "v": 1}`}, event{"", "", `{"id": 1.5, "v": 2}`}, event{"", "", `{"id": "1.500", "v": 3}`})
 	u := openAs(t, db.url, `{"table": "u", "upsert": {"id": "data.id"}, "columns": {"v": "data.v"}}`, subscription.Lane{Subscription: "u"})
-	u.commit(event{"", "", `{"id": "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11", "v": 1}`}, event{"", "", `{"id": "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11", "v": 2}`})
+	u.Write(event{"", "", `{"id": "A0EEBC99-9C0B-4EF8-BB6D-6BB9BD380A11", "v": 1}`}, event{"", "", `{"id": "a0eebc99-9c0b-4ef8-bb6d-6bb9bd380a11", "v": 2}`})
 	if got := db.rows("select v from n union all select v from u"); got != `[{"v":3},{"v":2}]` {
 		t.Error(got)
 	}
 	// A collision that only the server can detect splits the batch.
 	c := openAs(t, db.url, `{"table": "c", "upsert": {"id": "data.id"}, "columns": {"v": "data.v"}}`, subscription.Lane{Subscription: "c"})
-	failure(t, c.try(event{"", "", `{"id": "a", "v": 1}`}, event{"", "", `{"id": "A", "v": 2}`}), subscription.FaultSize, "21000")
+	sqlsinktest.WantFailure(t, c.Try(event{"", "", `{"id": "a", "v": 1}`}, event{"", "", `{"id": "A", "v": 2}`}), subscription.FaultSize, "21000")
 	db.exec("alter table c add check (v > 0)") // forces UPDATE first, which would pick either row
-	c.load()
-	failure(t, c.try(event{"", "", `{"id": "a", "v": 1}`}, event{"", "", `{"id": "A", "v": 2}`}), subscription.FaultSize, "21000")
-	c.commit(event{"", "", `{"id": "a", "v": 1}`}, event{"", "", `{"id": "b", "v": 2}`})
-	c.commit(event{"", "", `{"id": "a", "v": 1}`})
-	c.commit(event{"", "", `{"id": "A", "v": 2}`})
-}
-
-func TestDeleteAndInsertInABatch(t *testing.T) {
-	db := fresh(t)
-	s := open(t, db.url, orders)
-	s.commit(event{"", "a", `{"total": 1}`}, event{"Gone", "a", `{}`}, event{"", "a", `{}`}, event{"", "b", `{"total": 2}`}, event{"", "c", `{"total": 3}`})
-	s.commit(event{"Gone", "b", `{}`}, event{"", "b", `{}`}, event{"", "c", `{"total": 4}`}, event{"Gone", "c", `{}`})
-	if got := db.rows("select id, total from orders order by id"); got != `[{"id":"a","total":null},{"id":"b","total":null}]` {
-		t.Error(got)
-	}
-}
-
-// copied is the mapping that replicates a captured table.
-const copied = `{"table": "orders", "upsert": {"id": "data.key.id"}, "columns": "data.after", "delete": "type == \"RowDeleted\""}`
-
-// A large value that a change lists as unchanged is preserved, even in a NOT NULL column.
-func TestCapturedRows(t *testing.T) {
-	for _, made := range []string{"", "create table orders (id int primary key, notes text not null, total numeric not null)"} {
-		db := fresh(t)
-		db.exec(made)
-		s := open(t, db.url, copied)
-		s.commit(event{"TableTruncated", "", `{"table": "public.orders"}`})
-		s.commit(event{"RowRead", "7", `{"key": {"id": 7}, "after": {"id": 7, "notes": "long", "total": 1}}`},
-			event{"RowInserted", "8", `{"key": {"id": 8}, "after": {"id": 8, "notes": "longer", "total": 1}}`},
-			event{"RowUpdated", "8", `{"key": {"id": 8}, "after": {"id": 8, "total": 2}, "unchanged": ["notes"]}`})
-		s.commit(event{"RowUpdated", "7", `{"key": {"id": 7}, "after": {"id": 7, "total": 3}, "unchanged": ["notes"]}`},
-			event{"gesta.refused", "9", `{"key": {"id": 9}, "reason": "too large"}`})
-		if got := db.rows("select id, notes, total from orders order by id"); got != `[{"id":7,"notes":"long","total":3},{"id":8,"notes":"longer","total":2}]` {
-			t.Errorf("%q: %s", made, got)
-		}
-	}
-}
-
-func TestVersion(t *testing.T) {
-	db := fresh(t)
-	const declared = `{"table": "t", "upsert": {"id": "data.id", "part": "data.part"}, "columns": {"v": "data.v", "a": "data.a", "b": "data.b"}, "version": "v", "delete": "type == \"Gone\""}`
-	one, two := open(t, db.url, declared), openAs(t, db.url, declared, subscription.Lane{Subscription: "orders-1", Shard: 2})
-	one.commit(event{"", "", `{"id": "x", "part": 1, "v": 5, "a": 1}`})
-	two.commit(event{"", "", `{"id": "x", "part": 1, "v": 4, "a": 2, "b": 2}`}, event{"", "", `{"id": "x", "part": 1, "v": 6, "b": 3}`})
-	if got := db.rows("select v, a, b from t"); got != `[{"v":6,"a":1,"b":3}]` {
-		t.Error(got)
-	}
-	one.commit(event{"Gone", "", `{"id": "x", "part": 1, "v": 8}`})
-	two.commit(event{"", "", `{"id": "x", "part": 1, "v": 7, "a": 1}`}) // older than the deletion
-	if got := db.rows("select * from t"); got != `[]` {
-		t.Error(got)
-	}
-	two.commit(event{"", "", `{"id": "x", "part": 1, "v": 8, "a": 9}`})
-	if got := db.rows("select v, a, b, (select count(*) from gesta_deleted) as deleted from t"); got != `[{"v":8,"a":9,"b":null,"deleted":0}]` {
-		t.Error(got)
-	}
-	failure(t, one.try(event{"", "", `{"id": "x", "part": 1, "a": 9}`}), subscription.FaultEvent, "")
-
-	// Times are stored in microseconds. In a tie, the later event wins.
-	by := openAs(t, db.url, `{"table": "r", "upsert": {"id": "key"}, "columns": {"a": "data.a"}, "version": "recorded"}`, subscription.Lane{Subscription: "r"})
-	by.commit(event{"", "k", `{"a": 1}`})
-	by.commit(event{"", "k", `{"a": 2}`})
-	if got := db.rows("select a from r"); got != `[{"a":2}]` {
-		t.Error(got)
-	}
+	c.Reload()
+	sqlsinktest.WantFailure(t, c.Try(event{"", "", `{"id": "a", "v": 1}`}, event{"", "", `{"id": "A", "v": 2}`}), subscription.FaultSize, "21000")
+	c.Write(event{"", "", `{"id": "a", "v": 1}`}, event{"", "", `{"id": "b", "v": 2}`})
+	c.Write(event{"", "", `{"id": "a", "v": 1}`})
+	c.Write(event{"", "", `{"id": "A", "v": 2}`})
 }
 
 func TestStatements(t *testing.T) {
@@ -209,15 +120,15 @@ func TestStatements(t *testing.T) {
 	s := open(t, db.url, `{"statements": {
 		"Placed": {"sql": "insert into totals values ($1, $2, $3, $4, $5)", "args": ["key", "data.total", "data.info", "tags", "recorded"]},
 		"Added": [{"sql": "update totals set total = total + $2 where id = $1", "args": ["key", "data.n"]}, {"sql": "update totals set info = null where id = $1", "args": ["key"]}]}}`)
-	s.commit(event{"Placed", "a", `{"total": 0.12345678901234567890, "info": "x"}`}, event{"Other", "a", `{}`}, event{"Placed", "b", `{"info": {"n": 1}}`}, event{"Added", "a", `{"n": 1}`})
+	s.Write(event{"Placed", "a", `{"total": 0.12345678901234567890, "info": "x"}`}, event{"Other", "a", `{}`}, event{"Placed", "b", `{"info": {"n": 1}}`}, event{"Added", "a", `{"n": 1}`})
 	want := `[{"id":"a","total":1.12345678901234567890,"info":null,"tags":["eu","a\"b"],"at":"2026-01-02T03:04:05.123456"},{"id":"b","total":null,"info":{"n": 1},"tags":["eu","a\"b"],"at":"2026-01-02T03:04:05.123456"}]`
 	if got := db.rows("select id, total, info, tags, at at time zone 'UTC' as at from totals order by id"); got != want {
 		t.Errorf("%s, want\n%s", got, want)
 	}
-	if f := failure(t, s.try(event{"Placed", "a", `{}`}), subscription.FaultEvent, "23505"); !strings.Contains(f.Message, "to.postgres.statements.Placed") {
+	if f := sqlsinktest.WantFailure(t, s.Try(event{"Placed", "a", `{}`}), subscription.FaultEvent, "23505"); !strings.Contains(f.Message, "to.postgres.statements.Placed") {
 		t.Error(f.Message)
 	}
-	s.commit(event{"Added", "a", `{"n": 1}`}) // the failed batch was rolled back
+	s.Write(event{"Added", "a", `{"n": 1}`}) // the failed batch was rolled back
 }
 
 func TestReach(t *testing.T) {
@@ -247,7 +158,7 @@ func TestReach(t *testing.T) {
 			if err != nil {
 				t.Errorf("%s: %v", c.declared, err)
 			}
-		} else if f := failure(t, err, subscription.FaultSink, c.code); !strings.Contains(f.Message, c.words) {
+		} else if f := sqlsinktest.WantFailure(t, err, subscription.FaultSink, c.code); !strings.Contains(f.Message, c.words) {
 			t.Errorf("%s: %s", c.declared, f.Message)
 		}
 	}
@@ -259,7 +170,7 @@ func TestReach(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if f := failure(t, l.Reach(t.Context()), subscription.FaultSink, "42501"); !strings.Contains(f.Message, `GRANT USAGE, CREATE ON SCHEMA "public" TO`) {
+	if f := sqlsinktest.WantFailure(t, l.Reach(t.Context()), subscription.FaultSink, "42501"); !strings.Contains(f.Message, `GRANT USAGE, CREATE ON SCHEMA "public" TO`) {
 		t.Error(f.Message)
 	}
 }
@@ -277,9 +188,9 @@ func TestNamesTooLong(t *testing.T) {
 func TestMembersNamedLikeSystemColumns(t *testing.T) {
 	db := fresh(t)
 	s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`)
-	failure(t, s.try(event{"", "a", `{"n": 1, "xmin": 5}`}), subscription.FaultEvent, "")
-	s.load()
-	s.commit(event{"", "b", `{"n": 2, "XMIN": 6}`})
+	sqlsinktest.WantFailure(t, s.Try(event{"", "a", `{"n": 1, "xmin": 5}`}), subscription.FaultEvent, "")
+	s.Reload()
+	s.Write(event{"", "b", `{"n": 2, "XMIN": 6}`})
 	if got := db.rows("select * from t"); got != `[{"id":"b","XMIN":6,"n":2}]` {
 		t.Error(got)
 	}

@@ -38,15 +38,15 @@ func BenchmarkUpsert(b *testing.B) {
 				totals = append(totals, float64(total)+0.5)
 				events = append(events, event{"Placed", fmt.Sprint("order-", random.IntN(keys)), fmt.Sprintf(`{"customer": "c-1", "total": %d.50, "items": [{"sku": "a", "n": 1}]}`, total)})
 			}
-			ready := s.events(events...)
+			ready := s.Events(events...)
 			count += batch
 			for turn := range 2 { // alternate, since the first pays for the setup's garbage
 				begin := time.Now()
 				if turn == round%2 {
-					if err := s.Commit(b.Context(), s.lane, s.row, nil, ready); err != nil {
+					if err := s.Commit(b.Context(), s.Lane, s.Row, nil, ready); err != nil {
 						b.Fatal(err)
 					}
-					s.row.Counter++
+					s.Row.Counter++
 					ledger += time.Since(begin)
 					continue
 				}

@@ -5,6 +5,7 @@ import (
 	"database/sql"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // internalDDL creates the internal tables that this package maintains.
@@ -13,62 +14,68 @@ const internalDDL = `create table if not exists gesta_cursors (subscription text
 create table if not exists gesta_deleted (mark text not null, key text not null, version text not null, primary key (mark, key)) strict;
 create table if not exists gesta_columns (mark text not null, name text not null collate nocase, primary key (mark, name)) strict`
 
-func createInternalTables(ctx context.Context, tx *sql.Tx) error {
-	_, err := tx.ExecContext(ctx, internalDDL)
-	return err
-}
-
-// lockedRow is a lane's checkpoint row, locked by the current transaction.
-type lockedRow struct {
-	subscription.Row
-	mark sql.NullString
-}
-
-// identity returns the value that identifies the table in the checkpoint row: its mark, or nil if it does not exist.
-func (t *table) identity() any {
-	if !t.exists {
-		return nil
-	}
-	return t.mark
-}
-
-// lost reports whether the checkpoint's table has been dropped or replaced.
-func (r *lockedRow) lost(t *table) bool {
-	return r.mark.Valid && (!t.exists || t.mark != r.mark.String)
-}
-
 const whereLane = " where subscription = ?1 and shard = ?2 and lane = ?3"
 
 func laneArgs(lane subscription.Lane) []any { return []any{lane.Subscription, lane.Shard, lane.Number} }
 
-// lock returns the lane's row, creating it if necessary, and the description of the target table.
-func (l *TxSink) lock(ctx context.Context, tx *sql.Tx, lane subscription.Lane) (*lockedRow, *table, error) {
-	if err := createInternalTables(ctx, tx); err != nil {
-		return nil, nil, err
+// LoadCheckpoint takes the file's write lock and returns the lane's row, creating it if necessary.
+func (d *dialect) LoadCheckpoint(ctx context.Context, s *session, lane subscription.Lane) (*sqlsink.Checkpoint, error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, err
 	}
-	if _, err := tx.ExecContext(ctx, "insert into gesta_cursors (subscription, shard, lane) values (?, ?, ?) on conflict do nothing", laneArgs(lane)...); err != nil {
-		return nil, nil, err
+	const ensure = "insert into gesta_cursors (subscription, shard, lane) values (?, ?, ?) on conflict do nothing"
+	if _, err := s.tx.ExecContext(ctx, ensure, laneArgs(lane)...); err != nil {
+		return nil, err
 	}
-	r, t := &lockedRow{}, &table{}
-	err := tx.QueryRowContext(ctx, "select counter, cursor, paused, mark from gesta_cursors"+whereLane, laneArgs(lane)...).Scan(&r.Counter, &r.Cursor, &r.Paused, &r.mark)
-	if err == nil && l.plan.Table != "" {
-		t, err = l.describe(ctx, tx)
+	r, mark := &sqlsink.Checkpoint{}, sql.NullString{}
+	row := s.tx.QueryRowContext(ctx, "select counter, cursor, paused, mark from gesta_cursors"+whereLane, laneArgs(lane)...)
+	if err := row.Scan(&r.Counter, &r.Cursor, &r.Paused, &mark); err != nil {
+		return nil, err
 	}
-	return r, t, err
-}
-
-// moved reports whether the row differs from the worker's copy or does not permit a batch.
-func (r *lockedRow) moved(known subscription.Row, t *table, batch bool) bool {
-	return r.Counter != known.Counter || r.Paused && batch || r.lost(t) && !known.Lost
-}
-
-// Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.
-func (l *TxSink) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
-	return l.transaction(ctx, true, func(tx *sql.Tx) error {
-		if _, _, err := l.lock(ctx, tx, lane); err != nil {
-			return err
+	r.Stored = sqlsink.TableID{Exists: mark.Valid, Mark: mark.String}
+	if d.plan.Table != "" {
+		t, err := d.describe(ctx, s.tx)
+		if err != nil {
+			return nil, err
 		}
-		_, err := tx.ExecContext(ctx, "update gesta_cursors set counter = counter + 1, paused = ?4"+whereLane+" and (paused or ?4)", append(laneArgs(lane), paused)...)
+		r.Current = t.id()
+	}
+	s.target = r.Current
+	return r, nil
+}
+
+// LockCheckpoint calls meanwhile before it takes the file's write lock, so that lanes map their events in parallel.
+func (d *dialect) LockCheckpoint(ctx context.Context, s *session, lane subscription.Lane,
+	meanwhile func()) (*sqlsink.Checkpoint, error) {
+	meanwhile()
+	if err := d.file.await(ctx, lane.Subscription); err != nil {
+		return nil, err
+	}
+	return d.LoadCheckpoint(ctx, s, lane)
+}
+
+// SaveCheckpoint writes the checkpoint at the end of a batch, which may have created the table.
+func (d *dialect) SaveCheckpoint(ctx context.Context, s *session, lane subscription.Lane, _ *sqlsink.Checkpoint,
+	next []byte) error {
+	const save = "update gesta_cursors set counter = counter + 1, cursor = ?4, table_name = ?5, mark = ?6" + whereLane
+	mark := sql.NullString{String: s.target.Mark, Valid: s.target.Exists}
+	_, err := s.tx.ExecContext(ctx, save, append(laneArgs(lane), append([]byte{}, next...), d.plan.Table, mark)...)
+	return err
+}
+
+// ResetCheckpoint moves the checkpoint to the start.
+func (*dialect) ResetCheckpoint(ctx context.Context, s *session, lane subscription.Lane) error {
+	const reset = "update gesta_cursors set counter = counter + 1, cursor = x'', mark = null" + whereLane
+	_, err := s.tx.ExecContext(ctx, reset, laneArgs(lane)...)
+	return err
+}
+
+// PauseCheckpoint takes the file's write lock and sets or clears the pause flag.
+func (d *dialect) PauseCheckpoint(ctx context.Context, s *session, lane subscription.Lane, paused bool) error {
+	if _, err := d.LoadCheckpoint(ctx, s, lane); err != nil {
 		return err
-	})
+	}
+	const pause = "update gesta_cursors set counter = counter + 1, paused = ?4" + whereLane + " and (paused or ?4)"
+	_, err := s.tx.ExecContext(ctx, pause, append(laneArgs(lane), paused)...)
+	return err
 }

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"context"
 	"regexp"
 	"strings"
 
@@ -20,8 +21,12 @@ func checkSingleStatement(s *sqlsink.Statement) error {
 	return nil
 }
 
-// callAll runs the custom statements.
-func (w *writer) callAll(calls []sqlsink.Call) error {
+// PrepareCalls returns the function that runs the custom statements.
+func (d *dialect) PrepareCalls(_ context.Context, s *session) (_ sqlsink.Caller, ended bool, err error) {
+	return func(ctx context.Context, w *sqlsink.Work) error { return d.runCalls(ctx, s, w.Calls) }, false, nil
+}
+
+func (d *dialect) runCalls(ctx context.Context, s *session, calls []sqlsink.Call) error {
 	plain := &column{}
 	for _, call := range calls {
 		args := make([]any, len(call.Args))
@@ -31,7 +36,7 @@ func (w *writer) callAll(calls []sqlsink.Call) error {
 				return err
 			}
 		}
-		if _, err := w.run(call.SQL, args...); err != nil {
+		if _, err := d.run(ctx, s, call.SQL, args...); err != nil {
 			return inStatement(call.Statement, err)
 		}
 	}
@@ -39,11 +44,11 @@ func (w *writer) callAll(calls []sqlsink.Call) error {
 }
 
 // tryCalls has SQLite compile each custom statement with its number of arguments.
-func (w *writer) tryCalls() error {
-	for _, s := range w.plan.Statements() {
-		found, err := w.tx.QueryContext(w.ctx, "explain "+s.SQL, make([]any, s.Args())...)
+func (d *dialect) tryCalls(ctx context.Context, s *session) error {
+	for _, statement := range d.plan.Statements() {
+		found, err := s.tx.QueryContext(ctx, "explain "+statement.SQL, make([]any, statement.Args())...)
 		if err != nil {
-			return inStatement(s, failure(err, false))
+			return inStatement(statement, failure(err, false))
 		}
 		found.Close()
 	}

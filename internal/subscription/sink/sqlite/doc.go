@@ -1,6 +1,5 @@
-// Package sqlite implements the transactional sink for SQLite files. Delivery is exactly-once, because the checkpoint
-// is a row in the same file and is updated in the same transaction as the data. Package sqlsink maps events to row
-// changes. Start with TxSink.Commit in txsink.go.
+// Package sqlite is the SQLite dialect of the SQL sink. Package sqlsink implements the delivery protocol and maps events
+// to row changes. Start with Files.Open in txsink.go.
 //
 // # Guarantees
 //

@@ -1,7 +1,9 @@
 package sqlite
 
 import (
+	"context"
 	"errors"
+	"fmt"
 	"regexp"
 	"strconv"
 
@@ -9,6 +11,7 @@ import (
 	lib "modernc.org/sqlite/lib"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // faults classifies primary result codes. All others are FaultSink.
@@ -43,3 +46,18 @@ func failure(err error, running bool) error {
 	}
 	return f
 }
+
+// commitFailure classifies an error from COMMIT. Only SQLITE_BUSY proves that nothing was committed.
+func commitFailure(err error) error {
+	var dbErr *driver.Error
+	if err == nil || errors.As(err, &dbErr) && dbErr.Code()&0xff == lib.SQLITE_BUSY {
+		return failure(err, false)
+	}
+	return fmt.Errorf("%w: %w", subscription.ErrUnknown, err)
+}
+
+// Failure classifies an error. If the columns are derived from event fields, a single bad event may name an unknown one.
+func (d *dialect) Failure(err error) error { return failure(err, d.plan.Open) }
+
+// Diagnose returns err, because the schema cannot have changed during the batch.
+func (*dialect) Diagnose(_ context.Context, _ *session, _ *sqlsink.Work, err error) error { return err }

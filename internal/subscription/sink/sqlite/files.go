@@ -13,6 +13,7 @@ import (
 	_ "modernc.org/sqlite" // registers the "sqlite" driver
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
 // settings applies to each connection. The write-ahead log is truncated to 64 MiB after it has been checkpointed.
@@ -25,17 +26,15 @@ type Files struct {
 	// Dir is the directory. It is created together with the first file.
 	Dir string
 
-	mu   sync.Mutex
-	open map[string]*file
+	open sqlsink.Pools[*file]
 }
 
 // file is an open database with a single connection, because SQLite allows one writer at a time.
 type file struct {
 	*sql.DB
-	path   string
-	users  int
-	idle   *time.Timer
-	opened os.FileInfo // the file that the connection has open; guarded by holding the connection
+	name, path string
+	idle       *time.Timer
+	opened     os.FileInfo // the file that the connection has open; guarded by holding the connection
 	// held maps each blocked subscription to a channel that is closed when it may write again.
 	held sync.Map
 }
@@ -68,12 +67,10 @@ func (f *file) await(ctx context.Context, sub string) error {
 const idleAfter = 5 * time.Second
 
 func (f *Files) acquire(name string) (*file, error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if of := f.open[name]; of != nil {
-		of.users++
-		return of, nil
-	}
+	return f.open.Acquire(name, func() (*file, error) { return f.openFile(name) })
+}
+
+func (f *Files) openFile(name string) (*file, error) {
 	if f.Dir == "" {
 		return nil, errs.New(errs.Invalid, "no directory is configured for SQLite files; set one with the node's sqlite setting").With("field", "to.sqlite.file")
 	}
@@ -83,17 +80,13 @@ func (f *Files) acquire(name string) (*file, error) {
 	if err := os.MkdirAll(f.Dir, 0o750); err != nil {
 		return nil, errs.New(errs.Unavailable, "cannot create the directory for SQLite files: %w", err)
 	}
-	of := &file{path: filepath.Join(f.Dir, name), users: 1}
+	of := &file{name: name, path: filepath.Join(f.Dir, name)}
 	var err error
 	if of.DB, err = sql.Open("sqlite", dataSourceName(of.path, settings)); err != nil {
 		return nil, errs.New(errs.Unavailable, "cannot open %s: %w", of.path, err)
 	}
 	of.SetMaxOpenConns(1)
 	of.idle = time.AfterFunc(idleAfter, of.truncateWAL)
-	if f.open == nil {
-		f.open = map[string]*file{}
-	}
-	f.open[name] = of
 	return of, nil
 }
 
@@ -129,12 +122,16 @@ func (f *file) reopenIfReplaced(ctx context.Context) error {
 	return nil
 }
 
-func (f *Files) release(name string) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	of := f.open[name]
-	if of.users--; of.users == 0 {
-		delete(f.open, name)
+// connect waits for the file's connection.
+func (f *file) connect(ctx context.Context) (*sql.Conn, error) {
+	if err := f.reopenIfReplaced(ctx); err != nil {
+		return nil, err
+	}
+	return f.Conn(ctx)
+}
+
+func (f *Files) release(of *file) {
+	if f.open.Release(of.name) {
 		of.idle.Stop()
 		_ = of.Close() // everything is committed
 	}
@@ -146,15 +143,13 @@ func (f *Files) Reader(name string) (*sql.DB, error) {
 }
 
 // Size returns the disk usage of the open files, including their write-ahead logs.
-func (f *Files) Size() (bytes int64) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	for _, of := range f.open {
+func (f *Files) Size() int64 {
+	return f.open.Sum(func(of *file) (bytes int64) {
 		for _, part := range []string{"", "-wal", "-shm"} {
 			if info, err := os.Stat(of.path + part); err == nil {
 				bytes += info.Size()
 			}
 		}
-	}
-	return bytes
+		return bytes
+	})
 }

@@ -2,36 +2,34 @@ package sqlite
 
 import (
 	"database/sql"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 )
 
-// sink is the TxSink under test, with one lane.
+// sink is the TxSink under test, with the worker for one lane.
 type sink struct {
 	*TxSink
-	t    testing.TB
-	lane subscription.Lane
-	row  subscription.Row
-	next uint64
+	*sqlsinktest.Worker
+	t testing.TB
+}
+
+const fileName = "a b%?#.db"
+
+func definition(table resource.Table) *resource.Subscription {
+	return &resource.Subscription{To: &resource.To{SQLite: &resource.SQLite{File: fileName, Table: table}}, WithState: true}
 }
 
 func try(t testing.TB, files *Files, declared string) (*TxSink, error) {
 	t.Helper()
-	to := &resource.SQLite{File: "a b%?#.db"}
-	if err := json.Unmarshal([]byte(declared), &to.Table); err != nil {
-		t.Fatal(err)
-	}
-	l, err := files.Open(&resource.Subscription{To: &resource.To{SQLite: to}, WithState: true})
+	l, err := files.Open(definition(sqlsinktest.Table(t, declared)))
 	if err == nil {
 		t.Cleanup(l.Close)
 	}
@@ -44,58 +42,14 @@ func open(t testing.TB, files *Files, declared, sub string) *sink {
 	if err != nil {
 		t.Fatal(err)
 	}
-	s := &sink{TxSink: l, t: t, lane: subscription.Lane{Subscription: sub, Shard: 1}}
-	s.load()
-	return s
+	return &sink{l, sqlsinktest.NewWorker(t, l, sqlsinktest.Lane(sub)), t}
 }
 
-func (s *sink) load() {
-	s.t.Helper()
-	row, err := s.Load(s.t.Context(), s.lane)
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	s.row = row
-}
-
-type event [3]string
-
-func (s *sink) events(all ...event) (out []subscription.Event) {
-	for _, e := range all {
-		s.next++
-		of := eventwire.Event{ID: fmt.Sprint("e", s.next), Type: e[0], Data: []byte(e[2]), Tags: []string{"eu"}}
-		if of.Type == "gesta.deleted" { // also deletes the stream's history
-			of.Data, of.Metadata = nil, map[string]string{"removes_history": "true"}
-		}
-		recorded := time.Date(2026, 1, 2, 3, 4, 5, 123456789, time.UTC).Add(time.Duration(s.next))
-		d := subscription.Event{Recorded: eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), s.next, s.next, []byte("orders"), []byte(e[1]), recorded.UnixNano())}
-		if err := eventwire.ViewRecorded(d.Recorded, &d.View); err != nil {
-			s.t.Fatal(err)
-		}
-		out = append(out, d)
-	}
-	return out
-}
-
-func (s *sink) try(all ...event) error {
-	next := fmt.Append(nil, "at ", s.next+uint64(len(all)))
-	err := s.Commit(s.t.Context(), s.lane, s.row, next, s.events(all...))
-	if err == nil {
-		s.row = subscription.Row{Counter: s.row.Counter + 1, Cursor: next}
-	}
-	return err
-}
-
-func (s *sink) commit(all ...event) {
-	s.t.Helper()
-	if err := s.try(all...); err != nil {
-		s.t.Fatal(err)
-	}
-}
+type event = sqlsinktest.Event
 
 func (s *sink) exec(text string) {
 	s.t.Helper()
-	if _, err := s.file.Exec(text); err != nil {
+	if _, err := s.dialect.file.Exec(text); err != nil {
 		s.t.Fatalf("%s: %v", text, err)
 	}
 }
@@ -103,7 +57,7 @@ func (s *sink) exec(text string) {
 // rows returns a query's typed values, as an embedding program sees them through Files.Reader.
 func (s *sink) rows(text string) string {
 	s.t.Helper()
-	db, err := s.files.Reader(s.to.File)
+	db, err := s.dialect.files.Reader(fileName)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -144,58 +98,40 @@ func TestUpsert(t *testing.T) {
 	if got := s.rows(`select count(*) from "Order s"`); got != "{0}" {
 		t.Errorf("the table is there from the start: %s", got)
 	}
-	s.commit(event{"", "007", `{"total": 0.12345678901234567890}`}, event{"", "7", `{"total": 9007199254740993}`}, event{"Paid", "007", `{}`}, event{"", "x", `{"total": 0.1}`},
+	s.Write(event{"", "007", `{"total": 0.12345678901234567890}`}, event{"", "7", `{"total": 9007199254740993}`}, event{"Paid", "007", `{}`}, event{"", "x", `{"total": 0.1}`},
 		event{"", "y", `{"total": 123456789012345678901234567890}`}, event{"", "z", `{"total": "t"}`}, event{"", "zz", `{"total": true}`})
 	want := `{"007", "0.12345678901234567890", "2026-01-02T03:04:05.123456Z"} {"7", 9007199254740993, "2026-01-02T03:04:05.123456Z"} {"x", 0.1, "2026-01-02T03:04:05.123456Z"} ` +
 		`{"y", "123456789012345678901234567890", "2026-01-02T03:04:05.123456Z"} {"z", "t", "2026-01-02T03:04:05.123456Z"} {"zz", 1, "2026-01-02T03:04:05.123456Z"}`
 	if got := s.rows(`select id, total, paid_at from "Order s" order by id`); got != want {
 		t.Errorf("%s, want\n%s", got, want)
 	}
-	s.commit(event{"Gone", "x", `{}`}, event{"", "x", `{}`}, event{"Gone", "y", `{}`}, event{"", "7", `{"total": null}`}, event{"Gone", "z", ``}, event{"Gone", "zz", ``})
+	s.Write(event{"Gone", "x", `{}`}, event{"", "x", `{}`}, event{"Gone", "y", `{}`}, event{"", "7", `{"total": null}`}, event{"Gone", "z", ``}, event{"Gone", "zz", ``})
 	if got := s.rows(`select id, total, strftime('%Y', paid_at) from "Order s" order by id`); got != `{"007", "0.12345678901234567890", "2026"} {"7", interface {}(nil), "2026"} {"x", interface {}(nil), "2026"}` {
 		t.Error(got)
 	}
-	s.load()
-	if string(s.row.Cursor) != "at 13" || s.row.Counter != 2 {
-		t.Errorf("%+v", s.row)
+	s.Reload()
+	if string(s.Row.Cursor) != "at 13" || s.Row.Counter != 2 {
+		t.Errorf("%+v", s.Row)
 	}
 }
 
 func TestARowForEachEvent(t *testing.T) {
 	s := open(t, &Files{Dir: t.TempDir()}, `{"table": "log"}`, "o")
-	s.commit(event{"A", "k", `{"n": 1.0}`}, event{"B", "k", "text"})
-	want := `{1, 1, "orders", "k", 1, "e1", "A", 0, "2026-01-02T03:04:05.123456Z", interface {}(nil), "", "", "[\"eu\"]", "{}", "{\"n\": 1.0}"}`
+	s.Write(event{"A", "k", `{"n": 1.0}`}, event{"B", "k", "text"})
+	want := `{1, 1, "orders", "k", 1, "e1", "A", 0, "2026-01-02T03:04:05.123456Z", interface {}(nil), "", "", "[\"eu\",\"a\\\"b\"]", "{}", "{\"n\": 1.0}"}`
 	if got := s.rows("select * from log"); !strings.HasPrefix(got, want) || !strings.HasSuffix(got, `"text"}`) {
 		t.Errorf("%s, want\n%s", got, want)
 	}
 }
 
-// TestRemovedStreams checks that a tombstone deletes all rows of its stream and no others.
-func TestRemovedStreams(t *testing.T) {
-	files := &Files{Dir: t.TempDir()}
-	lines := open(t, files, `{"table": "lines", "upsert": {"id": {"value": "key", "type": "integer"}, "line": "data.line"}, "columns": {"n": "data.n"}}`, "lines")
-	log := open(t, files, `{"table": "log"}`, "log")
-	for _, s := range []*sink{lines, log} {
-		s.commit(event{"A", "1", `{"line": 1, "n": 1}`}, event{"A", "1", `{"line": 2, "n": 2}`}, event{"A", "2", `{"line": 1, "n": 3}`})
-		s.commit(event{"A", "1", `{"line": 3, "n": 4}`}, event{"gesta.deleted", "1", ""}, event{"A", "1", `{"line": 2, "n": 5}`}, event{"A", "2", `{"line": 2, "n": 6}`})
-		s.commit(event{"gesta.deleted", "none", ""})
-	}
-	if got := lines.rows("select id, line, n from lines order by n"); got != `{2, "1", 3} {1, "2", 5} {2, "2", 6}` {
-		t.Error(got)
-	}
-	if got := log.rows(`select "offset", type from log order by 1`); got != `{3, "A"} {5, "gesta.deleted"} {6, "A"} {7, "A"} {8, "gesta.deleted"}` {
-		t.Error(got)
-	}
-}
-
 func TestMembers(t *testing.T) {
 	s := open(t, &Files{Dir: t.TempDir()}, `{"table": "t", "upsert": {"id": "data.key.id"}, "columns": "data.after", "delete": "type == \"Gone\""}`, "o")
-	s.commit(event{"", "", `{"key": {"id": 7}, "after": {"id": 7, "a": 1}}`}, event{"", "", `{"key": {"id": 7}, "after": {"b": "x"}, "unchanged": ["a"]}`})
+	s.Write(event{"", "", `{"key": {"id": 7}, "after": {"id": 7, "a": 1}}`}, event{"", "", `{"key": {"id": 7}, "after": {"b": "x"}, "unchanged": ["a"]}`})
 	if got := s.rows("select id, a, b from t"); got != `{"7", 1, "x"}` {
 		t.Error(got)
 	}
-	failure1(t, s.try(event{"", "", `{"key": {"id": 7}, "after": {"c": "x", "C": "y"}}`}), subscription.FaultEvent, "C")
-	failure1(t, s.try(event{"", "", `{"key": {"id": 7}, "after": {"": "x"}}`}), subscription.FaultEvent, "")
+	failure1(t, s.Try(event{"", "", `{"key": {"id": 7}, "after": {"c": "x", "C": "y"}}`}), subscription.FaultEvent, "C")
+	failure1(t, s.Try(event{"", "", `{"key": {"id": 7}, "after": {"": "x"}}`}), subscription.FaultEvent, "")
 }
 
 func TestExistingTables(t *testing.T) {
@@ -204,12 +140,12 @@ func TestExistingTables(t *testing.T) {
 	s.exec(`create table customers (id text primary key, name text not null, mail text unique, n integer, check (n is null or n > 0));
 		create table bad (id decimal primary key); create table whole (id integer primary key, v int); create table plain (id text, v int)`)
 	c := open(t, files, `{"table": "customers", "upsert": {"id": "key"}, "columns": "data"}`, "c")
-	c.commit(event{"", "a", `{"name": "Ada", "mail": "a@x"}`})
-	c.commit(event{"", "a", `{"n": 5}`}, event{"", "b", `{"name": "Bob"}`})
-	failure1(t, c.try(event{"", "c", `{"n": 5}`}), subscription.FaultEvent, "name")
-	failure1(t, c.try(event{"", "b", `{"mail": "a@x"}`}), subscription.FaultEvent, "mail")
-	failure1(t, c.try(event{"", "b", `{"n": -1}`}), subscription.FaultEvent, "")
-	failure1(t, c.try(event{"", "b", `{"other": -1}`}), subscription.FaultUnclear, "")
+	c.Write(event{"", "a", `{"name": "Ada", "mail": "a@x"}`})
+	c.Write(event{"", "a", `{"n": 5}`}, event{"", "b", `{"name": "Bob"}`})
+	failure1(t, c.Try(event{"", "c", `{"n": 5}`}), subscription.FaultEvent, "name")
+	failure1(t, c.Try(event{"", "b", `{"mail": "a@x"}`}), subscription.FaultEvent, "mail")
+	failure1(t, c.Try(event{"", "b", `{"n": -1}`}), subscription.FaultEvent, "")
+	failure1(t, c.Try(event{"", "b", `{"other": -1}`}), subscription.FaultUnclear, "")
 	if got := c.rows("select * from customers"); got != `{"a", "Ada", "a@x", 5} {"b", "Bob", interface {}(nil), interface {}(nil)}` {
 		t.Error(got)
 	}
@@ -240,8 +176,8 @@ func TestExistingTables(t *testing.T) {
 		t.Errorf("a check leaves nothing: %s", got)
 	}
 	w := open(t, files, `{"table": "whole", "upsert": {"id": {"value": "key", "type": "integer"}}, "columns": {"v": "data.v"}}`, "w")
-	w.commit(event{"", "7", `{"v": 1}`})
-	failure1(t, w.try(event{"", "007", `{"v": 1}`}), subscription.FaultEvent, "id")
+	w.Write(event{"", "7", `{"v": 1}`})
+	failure1(t, w.Try(event{"", "007", `{"v": 1}`}), subscription.FaultEvent, "id")
 }
 
 // TestPeek checks that Peek creates no file and sees the committed checkpoint.
@@ -259,9 +195,9 @@ func TestPeek(t *testing.T) {
 		t.Errorf("it made %v %v", made, err)
 	}
 	s := open(t, files, `{"table":"orders"}`, "s")
-	s.commit(event{"Paid", "a", `{}`})
-	if row, err := l.Peek(t.Context(), lane); err != nil || string(row.Cursor) != "at 1" || row.Counter != s.row.Counter {
-		t.Errorf("%+v %v, not %+v", row, err, s.row)
+	s.Write(event{"Paid", "a", `{}`})
+	if row, err := l.Peek(t.Context(), lane); err != nil || string(row.Cursor) != "at 1" || row.Counter != s.Row.Counter {
+		t.Errorf("%+v %v, not %+v", row, err, s.Row)
 	}
 	if row, err := l.Peek(t.Context(), subscription.Lane{Subscription: "other", Shard: 1}); err != nil || len(row.Cursor) > 0 {
 		t.Errorf("of another subscription: %+v %v", row, err)
@@ -272,8 +208,8 @@ func TestStatements(t *testing.T) {
 	files := &Files{Dir: t.TempDir()}
 	open(t, files, `{"table": "log"}`, "x").exec("create table totals (id text primary key, total any) strict")
 	s := open(t, files, `{"statements": {"Placed": {"sql": "insert into totals values ($1, $2)", "args": ["key", "data.total"]}, "Added": {"sql": "update totals set total = total + ?2 where id = ?1", "args": ["key", "data.n"]}}}`, "s")
-	s.commit(event{"Placed", "a", `{"total": 1.5}`}, event{"Added", "a", `{"n": 2}`}, event{"Other", "a", `{}`})
-	if f := failure1(t, s.try(event{"Added", "a", `{"n": 2}`}, event{"Placed", "a", `{}`}), subscription.FaultEvent, "id"); !strings.Contains(f.Message, "to.sqlite.statements.Placed") {
+	s.Write(event{"Placed", "a", `{"total": 1.5}`}, event{"Added", "a", `{"n": 2}`}, event{"Other", "a", `{}`})
+	if f := failure1(t, s.Try(event{"Added", "a", `{"n": 2}`}, event{"Placed", "a", `{}`}), subscription.FaultEvent, "id"); !strings.Contains(f.Message, "to.sqlite.statements.Placed") {
 		t.Error(f.Message)
 	}
 	if got := s.rows("select * from totals"); got != `{"a", 3.5}` {
@@ -281,84 +217,10 @@ func TestStatements(t *testing.T) {
 	}
 }
 
-func TestVersion(t *testing.T) {
-	s := open(t, &Files{Dir: t.TempDir()}, `{"table": "t", "upsert": {"id": "data.id"}, "columns": {"v": "data.v", "a": "data.a"}, "version": "v", "delete": "type == \"Gone\""}`, "o")
-	s.commit(event{"", "", `{"id": 1, "v": 5, "a": 1}`})
-	s.commit(event{"", "", `{"id": 1, "v": 4, "a": 2}`})
-	if got := s.rows("select v, a from t"); got != "{5, 1}" {
-		t.Error(got)
-	}
-	s.commit(event{"Gone", "", `{"id": 1, "v": 8}`})
-	s.commit(event{"", "", `{"id": 1, "v": 7, "a": 1}`})
-	if got := s.rows("select v, a from t"); got != "" {
-		t.Error(got)
-	}
-	s.commit(event{"", "", `{"id": 1, "v": 8, "a": 9}`})
-	if got := s.rows("select v, a, (select count(*) from gesta_deleted) from t"); got != "{8, 9, 0}" {
-		t.Error(got)
-	}
-}
-
-func TestTwoWorkersAndAPause(t *testing.T) {
-	files := &Files{Dir: t.TempDir()}
-	old, replacement := open(t, files, orders, "o"), open(t, files, orders, "o")
-	old.commit(event{"", "a", `{}`})
-	if err := replacement.try(); !errors.Is(err, subscription.ErrMoved) {
-		t.Fatal(err)
-	}
-	if err := old.Pause(t.Context(), old.lane, true); err != nil {
-		t.Fatal(err)
-	}
-	old.load()
-	if err := old.try(event{"", "a", `{}`}); !errors.Is(err, subscription.ErrMoved) || !old.row.Paused {
-		t.Fatal(err)
-	}
-	old.commit() // an operator moves the checkpoint
-	if err := old.Pause(t.Context(), old.lane, false); err != nil {
-		t.Fatal(err)
-	}
-	old.load()
-	old.commit()
-}
-
-func TestATableThatIsLost(t *testing.T) {
-	files := &Files{Dir: t.TempDir()}
-	s := open(t, files, orders, "o")
-	s.commit(event{"", "a", `{}`})
-	for _, lose := range []string{`drop table "Order s"`, `create table "Order s" (id text primary key, total any, paid_at text)`} {
-		s.exec(lose)
-		if err := s.try(event{"", "b", `{}`}); !errors.Is(err, subscription.ErrMoved) {
-			t.Fatal(err)
-		}
-		row, err := s.Load(t.Context(), s.lane)
-		if failure1(t, err, subscription.FaultStop, ""); string(row.Cursor) != "at 1" {
-			t.Errorf("%+v", row)
-		}
-		s.row = row
-	}
-	if err := s.Pause(t.Context(), s.lane, false); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.try(event{"", "b", `{}`}); !errors.Is(err, subscription.ErrMoved) {
-		t.Fatal(err)
-	}
-	s.exec(`drop table "Order s"`)
-	s.row.Lost = true
-	s.commit(event{"", "b", `{}`})
-	s.load()
-	s.commit()
-	again := open(t, files, strings.Replace(orders, "{", `{"on_loss": "refill", `, 1), "o")
-	again.exec(`drop table "Order s"`)
-	if again.load(); len(again.row.Cursor) > 0 {
-		t.Errorf("%+v", again.row)
-	}
-	again.commit(event{"", "c", `{}`})
-}
-
 func TestAnotherProgramHoldsTheFile(t *testing.T) {
 	files := &Files{Dir: t.TempDir()}
 	s := open(t, files, orders, "o")
-	other, err := sql.Open("sqlite", dataSourceName(s.file.path, map[string][]string{"_txlock": {"immediate"}}))
+	other, err := sql.Open("sqlite", dataSourceName(s.dialect.file.path, map[string][]string{"_txlock": {"immediate"}}))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -368,22 +230,22 @@ func TestAnotherProgramHoldsTheFile(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.exec("pragma busy_timeout = 10")
-	failure1(t, s.try(event{"", "a", `{}`}), subscription.FaultTransient, "")
+	failure1(t, s.Try(event{"", "a", `{}`}), subscription.FaultTransient, "")
 	if err := tx.Rollback(); err != nil {
 		t.Fatal(err)
 	}
-	s.commit(event{"", "a", `{}`})
+	s.Write(event{"", "a", `{}`})
 }
 
 func TestWALIsTruncated(t *testing.T) {
 	files := &Files{Dir: t.TempDir()}
 	s := open(t, files, orders, "o")
 	for range 20 {
-		s.commit(event{"", "a", `{"total": "` + strings.Repeat("x", 1<<16) + `"}`})
+		s.Write(event{"", "a", `{"total": "` + strings.Repeat("x", 1<<16) + `"}`})
 	}
 	before := files.Size()
-	s.file.truncateWAL()
-	if info, err := os.Stat(s.file.path + "-wal"); err != nil || info.Size() > 0 || files.Size() >= before {
+	s.dialect.file.truncateWAL()
+	if info, err := os.Stat(s.dialect.file.path + "-wal"); err != nil || info.Size() > 0 || files.Size() >= before {
 		t.Errorf("%v %v: %d bytes, and %d before", info, err, files.Size(), before)
 	}
 }
@@ -401,14 +263,14 @@ func TestInvalidFiles(t *testing.T) {
 
 func TestManagedTableColumns(t *testing.T) {
 	files := &Files{Dir: t.TempDir()}
-	open(t, files, `{"table": "t", "upsert": {"id": "key"}, "columns": {"a": "data.a"}}`, "o").commit(event{"E", "1", `{"a": 1, "b": 2}`})
+	open(t, files, `{"table": "t", "upsert": {"id": "key"}, "columns": {"a": "data.a"}}`, "o").Write(event{"E", "1", `{"a": 1, "b": 2}`})
 	more := open(t, files, `{"table": "t", "upsert": {"id": "key"}, "columns": {"a": "data.a", "b": "data.b"}}`, "o")
-	more.commit(event{"E", "2", `{"a": 1, "b": 2}`})
+	more.Write(event{"E", "2", `{"a": 1, "b": 2}`})
 	if got, want := more.rows("select id, b from t order by id"), `{"1", interface {}(nil)} {"2", 2}`; got != want {
 		t.Errorf("newly configured column: %s, want %s", got, want)
 	}
 	more.exec("alter table t drop column b")
-	failure1(t, more.try(event{"E", "3", `{"b": 3}`}), subscription.FaultSink, "")
+	failure1(t, more.Try(event{"E", "3", `{"b": 3}`}), subscription.FaultSink, "")
 	if err := more.Reach(t.Context()); err == nil {
 		t.Error("want a failure for a dropped column")
 	}
@@ -417,19 +279,19 @@ func TestManagedTableColumns(t *testing.T) {
 func TestFileRemovedMeanwhile(t *testing.T) {
 	files := &Files{Dir: t.TempDir()}
 	s := open(t, files, orders, "o")
-	s.commit(event{"Placed", "1", `{"total": 1}`})
+	s.Write(event{"Placed", "1", `{"total": 1}`})
 	for _, part := range []string{"", "-wal", "-shm"} {
-		if err := os.Remove(s.file.path + part); err != nil {
+		if err := os.Remove(s.dialect.file.path + part); err != nil {
 			t.Fatal(err)
 		}
 	}
-	if err := s.try(event{"Placed", "2", `{"total": 2}`}); !errors.Is(err, subscription.ErrMoved) {
+	if err := s.Try(event{"Placed", "2", `{"total": 2}`}); !errors.Is(err, subscription.ErrMoved) {
 		t.Fatalf("%v: the file has no cursor", err)
 	}
-	if s.load(); len(s.row.Cursor) > 0 {
-		t.Fatalf("%+v", s.row)
+	if s.Reload(); len(s.Row.Cursor) > 0 {
+		t.Fatalf("%+v", s.Row)
 	}
-	s.commit(event{"Placed", "1", `{"total": 1}`}, event{"Placed", "2", `{"total": 2}`})
+	s.Write(event{"Placed", "1", `{"total": 1}`}, event{"Placed", "2", `{"total": 2}`})
 	if got := s.rows(`select count(*) from "Order s"`); got != "{2}" {
 		t.Error(got)
 	}

@@ -31,6 +31,8 @@ type column struct {
 	required bool
 }
 
+func (t *table) id() sqlsink.TableID { return sqlsink.TableID{Exists: t.exists, Mark: t.mark} }
+
 func (t *table) find(name string) *column {
 	// SQLite ignores case in names
 	i := slices.IndexFunc(t.columns, func(c column) bool { return strings.EqualFold(c.name, name) })
@@ -40,6 +42,17 @@ func (t *table) find(name string) *column {
 	return &t.columns[i]
 }
 
+// named returns the columns with the given names. A missing one gets a placeholder, so that SQLite reports it.
+func (t *table) named(names []string) []*column {
+	columns := make([]*column, len(names))
+	for i, name := range names {
+		if columns[i] = t.find(name); columns[i] == nil {
+			columns[i] = &column{name: name}
+		}
+	}
+	return columns
+}
+
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 var (
@@ -47,8 +60,8 @@ var (
 	checks = regexp.MustCompile(`(?i)\bcheck\s*\(`)
 )
 
-func (l *TxSink) describe(ctx context.Context, tx *sql.Tx) (*table, error) {
-	return describe(ctx, tx, l.plan.Table)
+func (d *dialect) describe(ctx context.Context, tx *sql.Tx) (*table, error) {
+	return describe(ctx, tx, d.plan.Table)
 }
 
 func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
@@ -96,28 +109,49 @@ func typeOf(c *sqlsink.Column) string {
 	return "any"
 }
 
-// ensureTable creates the table, or adds the columns that are new in the definition or the batch, if permitted.
-func (l *TxSink) ensureTable(ctx context.Context, tx *sql.Tx, names []string) (*table, error) {
+// EnsureTable creates the table or adds newly configured columns, if permitted.
+func (d *dialect) EnsureTable(ctx context.Context, s *session, _ *sqlsink.Checkpoint) error {
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	if _, err := d.prepare(ctx, s.tx, nil); err != nil {
+		return err
+	}
+	return s.Commit(ctx)
+}
+
+// Prepare returns the writer for a batch. Any DDL is part of the batch's transaction.
+func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ sqlsink.Writer, ended bool, err error) {
+	t, err := d.prepare(ctx, s.tx, b.Columns)
+	if err != nil {
+		return nil, false, err
+	}
+	s.target = t.id()
+	return d.writer(s, t, b.Columns), false, nil
+}
+
+// prepare creates the table, or adds the columns that are new in the definition or the batch, if permitted.
+func (d *dialect) prepare(ctx context.Context, tx *sql.Tx, names []string) (*table, error) {
 	if err := checkFieldNames(names); err != nil {
 		return nil, err
 	}
-	t, err := l.describe(ctx, tx)
-	if err == nil && l.live != "" && !t.exists {
-		t, err = l.copyTable(ctx, tx)
+	t, err := d.describe(ctx, tx)
+	if err == nil && d.live != "" && !t.exists {
+		t, err = d.copyTable(ctx, tx)
 	}
-	if err != nil || l.to.NoCreate || t.exists && t.mark == "" {
+	if err != nil || d.plan.NoCreate || t.exists && t.mark == "" {
 		return t, err
 	}
 	made := !t.exists
 	if made {
-		if _, err := tx.ExecContext(ctx, l.create()); err != nil {
+		if _, err := tx.ExecContext(ctx, d.create()); err != nil {
 			return nil, err
 		}
-		if t, err = l.describe(ctx, tx); err != nil {
+		if t, err = d.describe(ctx, tx); err != nil {
 			return nil, err
 		}
 	}
-	columns := slices.Clone(l.plan.Columns)
+	columns := slices.Clone(d.plan.Columns)
 	for _, name := range names[min(len(columns), len(names)):] { // columns derived from event fields
 		columns = append(columns, sqlsink.Column{Name: name})
 	}
@@ -126,7 +160,7 @@ func (l *TxSink) ensureTable(ctx context.Context, tx *sql.Tx, names []string) (*
 		if there := t.find(c.Name) != nil; there && !made {
 			continue
 		}
-		added, err := l.add(ctx, tx, t, &c)
+		added, err := d.add(ctx, tx, t, &c)
 		if err != nil {
 			return nil, err
 		}
@@ -135,12 +169,12 @@ func (l *TxSink) ensureTable(ctx context.Context, tx *sql.Tx, names []string) (*
 	if !changed {
 		return t, nil
 	}
-	return l.describe(ctx, tx)
+	return d.describe(ctx, tx)
 }
 
 // add records a column in gesta_columns and creates it if it is missing. A column that was recorded earlier has been
 // dropped by the user and is not recreated.
-func (l *TxSink) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Column) (added bool, err error) {
+func (d *dialect) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Column) (added bool, err error) {
 	noted, err := tx.ExecContext(ctx, "insert into gesta_columns values (?, ?) on conflict do nothing", t.mark, c.Name)
 	if err != nil || t.find(c.Name) != nil {
 		return false, err
@@ -148,7 +182,7 @@ func (l *TxSink) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Colum
 	if n, err := noted.RowsAffected(); n == 0 || err != nil {
 		return false, err
 	}
-	_, err = tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", quote(l.plan.Table), quote(c.Name), typeOf(c)))
+	_, err = tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", quote(d.plan.Table), quote(c.Name), typeOf(c)))
 	return true, err
 }
 
@@ -165,29 +199,29 @@ func checkFieldNames(names []string) error {
 	return nil
 }
 
-func (l *TxSink) create() string {
+func (d *dialect) create() string {
 	var columns, keys []string
-	for _, c := range l.plan.Keys {
+	for _, c := range d.plan.Keys {
 		of := typeOf(&c)
 		if of == "any" {
 			of = "text"
 		}
 		columns, keys = append(columns, quote(c.Name)+" "+of+" not null"), append(keys, quote(c.Name))
 	}
-	for _, c := range l.plan.Columns {
+	for _, c := range d.plan.Columns {
 		columns = append(columns, quote(c.Name)+" "+typeOf(&c))
 	}
-	return fmt.Sprintf("create table %s ( /* made by Gesta: %s */ %s, primary key (%s)) strict", quote(l.plan.Table), rand.Text(), strings.Join(columns, ", "), strings.Join(keys, ", "))
+	return fmt.Sprintf("create table %s ( /* made by Gesta: %s */ %s, primary key (%s)) strict", quote(d.plan.Table), rand.Text(), strings.Join(columns, ", "), strings.Join(keys, ", "))
 }
 
 // checkKeys rejects a table whose key column would convert the values that it is given.
-func (l *TxSink) checkKeys(t *table) error {
-	for _, k := range l.plan.Keys {
+func (d *dialect) checkKeys(t *table) error {
+	for _, k := range d.plan.Keys {
 		c := t.find(k.Name)
 		if c == nil || t.mark != "" || c.affinity == text || c.affinity == blob || c.affinity == integer && (k.Whole || k.Type != "") {
 			continue
 		}
-		return &subscription.Failure{Fault: subscription.FaultSink, Table: l.plan.Table, Column: k.Name, Message: fmt.Sprintf(
+		return &subscription.Failure{Fault: subscription.FaultSink, Table: d.plan.Table, Column: k.Name, Message: fmt.Sprintf(
 			"key column %s is not a text column, so SQLite would treat 007 as 7; change it to text, or specify an integer key with {value: …, type: integer}", quote(k.Name))}
 	}
 	return nil

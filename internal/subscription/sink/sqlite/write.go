@@ -11,128 +11,100 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// writer applies one batch.
+// writer implements sqlsink.Writer. It writes one row at a time, with one prepared statement per set of columns.
 type writer struct {
-	ctx        context.Context
-	tx         *sql.Tx
-	plan       *sqlsink.Plan
-	table      *table
-	statements map[string]*sql.Stmt
+	*dialect
+	session *session
+	table   *table
+	keys    []*column
+	// columns is parallel to the batch's columns.
+	columns []*column
+	remove  string
+	upserts map[string]*upsert
 }
 
-// run executes a statement, preparing it once per batch.
-func (w *writer) run(text string, args ...any) (sql.Result, error) {
-	s := w.statements[text]
-	if s == nil {
+func (d *dialect) writer(s *session, t *table, columns []string) *writer {
+	w := &writer{dialect: d, session: s, table: t, keys: t.named(d.plan.KeyNames()), columns: t.named(columns)}
+	w.remove = fmt.Sprintf("delete from %s where %s", quote(d.plan.Table), joinColumns(w.keys, "? = %", " and "))
+	w.upserts = map[string]*upsert{}
+	return w
+}
+
+// run executes a statement, preparing it once per transaction.
+func (d *dialect) run(ctx context.Context, s *session, text string, args ...any) (sql.Result, error) {
+	statement := s.statements[text]
+	if statement == nil {
 		var err error
-		if s, err = w.tx.PrepareContext(w.ctx, text); err != nil {
-			return nil, failure(err, w.plan.Open)
+		if statement, err = s.tx.PrepareContext(ctx, text); err != nil {
+			return nil, d.Failure(err)
 		}
-		w.statements[text] = s
+		s.statements[text] = statement
 	}
-	result, err := s.ExecContext(w.ctx, args...)
+	result, err := statement.ExecContext(ctx, args...)
 	return result, failure(err, true)
 }
 
-func (w *writer) keyColumns() []*column {
-	names := make([]string, len(w.plan.Keys))
-	for i, k := range w.plan.Keys {
-		names[i] = k.Name
-	}
-	return w.columns(names)
-}
-
-func (w *writer) columns(names []string) []*column {
-	columns := make([]*column, len(names))
-	for i, name := range names {
-		if columns[i] = w.table.find(name); columns[i] == nil {
-			columns[i] = &column{name: name} // let SQLite report the missing column
-		}
-	}
-	return columns
+// KeyEncoder returns the function that encodes keys for the given columns.
+func (w *writer) KeyEncoder(names []string) func(int, filter.Result) (string, error) {
+	columns := w.table.named(names)
+	return func(i int, value filter.Result) (string, error) { return columns[i].key(value) }
 }
 
 // clearBatchSize is the number of streams per DELETE statement. Most tables have no index for this lookup.
 const clearBatchSize = 500
 
-// clear deletes all rows that belong to deleted streams.
-func (w *writer) clear(b *sqlsink.Batch) error {
+// DeleteMatching deletes the rows with the given values.
+func (w *writer) DeleteMatching(ctx context.Context, names []string, keys [][]string) error {
 	if !w.table.exists {
 		return nil
 	}
-	columns := w.columns(b.OfStream)
-	keys := b.GoneKeys(func(i int, value filter.Result) (string, error) { return columns[i].key(value) })
+	columns := w.table.named(names)
 	for part := range slices.Chunk(keys, clearBatchSize) {
 		one := "(" + joinColumns(columns, "%", ", ") + ")"
 		text := fmt.Sprintf("delete from %s where (%s) in (values %s)", quote(w.plan.Table), joinColumns(columns, "?", ", "), strings.Repeat(one+", ", len(part)-1)+one)
-		if _, err := w.tx.ExecContext(w.ctx, text, anyOf(slices.Concat(part...))...); err != nil {
+		if _, err := w.session.tx.ExecContext(ctx, text, anyOf(slices.Concat(part...))...); err != nil {
 			return failure(err, true)
 		}
 	}
 	return nil
 }
 
-func (w *writer) write(b *sqlsink.Batch) error {
-	columns := w.keyColumns()
-	keys, err := b.Key(func(i int, value filter.Result) (string, error) { return columns[i].key(value) })
-	if err != nil {
-		return err
-	}
-	known, err := w.versions(keys)
-	if err != nil {
-		return err
-	}
-	changes, err := b.Changes(keys, w.plan.Version, known)
-	if err != nil {
-		return err
-	}
-	if err := w.clear(b); err != nil {
-		return err
-	}
-	u := newUpsert(w, b, columns)
-	ctx := w.ctx
-	w.ctx = context.WithoutCancel(ctx) // the driver starts a goroutine for each cancelable statement
-	defer func() { w.ctx = ctx }()
+// Apply writes the changes in order.
+func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
+	uncanceled := context.WithoutCancel(ctx) // the driver starts a goroutine for each cancelable statement
 	for _, c := range changes {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
-		if err := u.change(c); err != nil {
+		if err := w.change(uncanceled, c); err != nil {
 			return err
 		}
 	}
-	return w.recordDeletions(changes)
+	return w.recordDeletions(uncanceled, changes)
 }
 
-// versions reads the versions of the existing and deleted rows that the batch touches.
-func (w *writer) versions(keys [][]string) (map[string]*sqlsink.Version, error) {
+// Versions reads the versions of existing and deleted rows.
+func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sqlsink.Version, error) {
 	known := map[string]*sqlsink.Version{}
-	if w.plan.Version == "" {
-		return known, nil
-	}
-	row, err := w.tx.PrepareContext(w.ctx, fmt.Sprintf("select %s from %s where %s", quote(w.plan.Version), quote(w.plan.Table), joinColumns(w.keyColumns(), "? = %", " and ")))
+	row, err := w.session.tx.PrepareContext(ctx, fmt.Sprintf("select %s from %s where %s", quote(w.plan.Version), quote(w.plan.Table), joinColumns(w.keys, "? = %", " and ")))
 	if err != nil {
 		return nil, err
 	}
-	gone, err := w.tx.PrepareContext(w.ctx, "select version from gesta_deleted where mark = ? and key = ?")
+	gone, err := w.session.tx.PrepareContext(ctx, "select version from gesta_deleted where mark = ? and key = ?")
 	if err != nil {
 		return nil, err
 	}
 	for _, key := range keys {
-		name := sqlsink.Name(key)
-		if _, seen := known[name]; seen {
-			continue
-		}
 		var text sql.NullString
-		if err := row.QueryRowContext(w.ctx, anyOf(key)...).Scan(&text); err == sql.ErrNoRows {
-			err = gone.QueryRowContext(w.ctx, w.mark(), sqlsink.KeyText(key)).Scan(&text)
+		if err := row.QueryRowContext(ctx, anyOf(key)...).Scan(&text); err == sql.ErrNoRows {
+			err = gone.QueryRowContext(ctx, w.mark(), sqlsink.KeyText(key)).Scan(&text)
 			if err != nil && err != sql.ErrNoRows {
 				return nil, err
 			}
 		} else if err != nil {
 			return nil, err
 		}
-		known[name] = sqlsink.ReadVersion(text.String)
+		known[sqlsink.Name(key)] = sqlsink.ReadVersion(text.String)
 	}
 	return known, nil
 }
@@ -150,15 +122,15 @@ func anyOf(key []string) []any {
 }
 
 // recordDeletions stores the versions of deleted rows, and removes the entries of rows that exist again.
-func (w *writer) recordDeletions(changes []*sqlsink.Change) (err error) {
+func (w *writer) recordDeletions(ctx context.Context, changes []*sqlsink.Change) (err error) {
 	if w.plan.Version == "" {
 		return nil
 	}
 	for _, c := range changes {
 		if c.Write {
-			_, err = w.run("delete from gesta_deleted where mark = ? and key = ?", w.mark(), sqlsink.KeyText(c.Key))
+			_, err = w.run(ctx, w.session, "delete from gesta_deleted where mark = ? and key = ?", w.mark(), sqlsink.KeyText(c.Key))
 		} else {
-			_, err = w.run("insert into gesta_deleted values (?, ?, ?) on conflict (mark, key) do update set version = excluded.version", w.mark(), sqlsink.KeyText(c.Key), c.Version.String())
+			_, err = w.run(ctx, w.session, "insert into gesta_deleted values (?, ?, ?) on conflict (mark, key) do update set version = excluded.version", w.mark(), sqlsink.KeyText(c.Key), c.Version.String())
 		}
 		if err != nil {
 			return err
@@ -167,33 +139,32 @@ func (w *writer) recordDeletions(changes []*sqlsink.Change) (err error) {
 	return nil
 }
 
-// upsert writes row changes, with one prepared statement per set of columns.
+// upsert holds the statements that write a set of columns. Their arguments are the values followed by the key.
 type upsert struct {
-	*writer
-	keys    []*column
-	columns []*column // the batch's columns
-	remove  string
-	update  map[string]string
-	insert  map[string]string
-	simple  map[string]bool
+	update, insert string
+	// updateFirst is set if an insert would be checked against more than the column types, so that an existing row must
+	// not be written by the insert's ON CONFLICT clause.
+	updateFirst bool
 }
 
-func newUpsert(w *writer, b *sqlsink.Batch, keys []*column) *upsert {
-	u := &upsert{writer: w, keys: keys, update: map[string]string{}, insert: map[string]string{}, simple: map[string]bool{}}
-	for _, name := range b.Columns {
-		c := w.table.find(name)
-		if c == nil {
-			c = &column{name: name} // let SQLite report the missing column
-		}
-		u.columns = append(u.columns, c)
+func (w *writer) newUpsert(set []*column) *upsert {
+	table, all := quote(w.plan.Table), slices.Concat(set, w.keys)
+	conflict, change := "nothing", joinColumns(w.keys, "? = ?", ", ")
+	if len(set) > 0 {
+		change = joinColumns(set, "? = %", ", ")
+		conflict = "update set " + joinColumns(set, "? = excluded.?", ", ")
 	}
-	u.remove = fmt.Sprintf("delete from %s where %s", quote(w.plan.Table), joinColumns(keys, "? = %", " and "))
-	return u
+	return &upsert{
+		update: fmt.Sprintf("update %s set %s where %s", table, change, joinColumns(w.keys, "? = %", " and ")),
+		insert: fmt.Sprintf("insert into %s (%s) values (%s) on conflict (%s) do %s",
+			table, joinColumns(all, "?", ", "), joinColumns(all, "%", ", "), joinColumns(w.keys, "?", ", "), conflict),
+		updateFirst: w.table.strict || w.table.lacks(all),
+	}
 }
 
-func (u *upsert) change(c *sqlsink.Change) error {
+func (w *writer) change(ctx context.Context, c *sqlsink.Change) error {
 	if c.Clear {
-		if _, err := u.run(u.remove, anyOf(c.Key)...); err != nil {
+		if _, err := w.run(ctx, w.session, w.remove, anyOf(c.Key)...); err != nil {
 			return err
 		}
 	}
@@ -206,23 +177,24 @@ func (u *upsert) change(c *sqlsink.Change) error {
 		if v.Kind == filter.None {
 			continue
 		}
-		value, err := u.columns[i].write(v)
+		value, err := w.columns[i].write(v)
 		if err != nil {
 			return err
 		}
-		name[i], args, set = 1, append(args, value), append(set, u.columns[i])
+		name[i], args, set = 1, append(args, value), append(set, w.columns[i])
 	}
-	return u.put(string(name), set, append(args, anyOf(c.Key)...))
+	u := w.upserts[string(name)]
+	if u == nil {
+		u = w.newUpsert(set)
+		w.upserts[string(name)] = u
+	}
+	return w.put(ctx, u, append(args, anyOf(c.Key)...))
 }
 
-// put updates a row if it exists and inserts it otherwise. A single upsert does both if inserts are checked only
-// against column types.
-func (u *upsert) put(name string, set []*column, args []any) error {
-	if u.insert[name] == "" {
-		u.prepare(name, set)
-	}
-	if !u.simple[name] {
-		result, err := u.run(u.update[name], args...)
+// put updates a row if it exists and inserts it otherwise.
+func (w *writer) put(ctx context.Context, u *upsert, args []any) error {
+	if u.updateFirst {
+		result, err := w.run(ctx, w.session, u.update, args...)
 		if err != nil {
 			return err
 		}
@@ -230,21 +202,8 @@ func (u *upsert) put(name string, set []*column, args []any) error {
 			return err
 		}
 	}
-	_, err := u.run(u.insert[name], args...)
+	_, err := w.run(ctx, w.session, u.insert, args...)
 	return err
-}
-
-func (u *upsert) prepare(name string, set []*column) {
-	table, keys := quote(u.plan.Table), joinColumns(u.keys, "?", ", ")
-	all := append(append([]*column(nil), set...), u.keys...)
-	conflict, change := "nothing", joinColumns(u.keys, "? = ?", ", ")
-	if len(set) > 0 {
-		change = joinColumns(set, "? = %", ", ")
-		conflict = "update set " + joinColumns(set, "? = excluded.?", ", ")
-	}
-	u.simple[name] = !u.table.strict && !u.table.lacks(all)
-	u.update[name] = fmt.Sprintf("update %s set %s where %s", table, change, joinColumns(u.keys, "? = %", " and "))
-	u.insert[name] = fmt.Sprintf("insert into %s (%s) values (%s) on conflict (%s) do %s", table, joinColumns(all, "?", ", "), joinColumns(all, "%", ", "), keys, conflict)
 }
 
 // lacks reports whether columns omits a column that an insert requires.
@@ -276,17 +235,15 @@ func joinColumns(columns []*column, format, between string) string {
 }
 
 // tryWrite has SQLite compile the statements of a batch.
-func (w *writer) tryWrite() error {
-	b := &sqlsink.Batch{}
-	var set []*column
-	for _, c := range w.plan.Columns {
-		b.Columns = append(b.Columns, c.Name)
+func (d *dialect) tryWrite(ctx context.Context, s *session, t *table) error {
+	var names []string
+	for _, c := range d.plan.Columns {
+		names = append(names, c.Name)
 	}
-	u := newUpsert(w, b, w.keyColumns())
-	set = u.columns
-	u.prepare("", set)
-	for _, text := range []string{u.update[""], u.insert[""], u.remove} {
-		if _, err := w.tx.PrepareContext(w.ctx, text); err != nil {
+	w := d.writer(s, t, names)
+	u := w.newUpsert(w.columns)
+	for _, text := range []string{u.update, u.insert, w.remove} {
+		if _, err := s.tx.PrepareContext(ctx, text); err != nil {
 			return err
 		}
 	}

@@ -1,14 +1,27 @@
-// Package sqlsink maps events to row changes. It holds the logic that the PostgreSQL, MySQL and SQLite sinks share.
-// Compile builds a Plan, Plan.Touches maps a batch of events, and Batch.Changes merges the result by row.
+// Package sqlsink implements the transactional sink for SQL databases. Delivery is exactly-once, because the checkpoint
+// is a row in the same database and is updated in the same transaction as the data. Start with Sink.Commit in sink.go.
+//
+// The package generates no SQL and links no driver. The sibling packages postgres, mysql and sqlite each implement
+// Dialect, and package sqlsinktest checks that they behave alike.
+//
+// # Writing a batch
+//
+//  1. The dialect begins a transaction and locks the lane's checkpoint. Meanwhile, Plan.Touches maps the events.
+//  2. Target.Prepare runs any DDL. If that ends the transaction, the checkpoint is locked and checked again.
+//  3. Batch.Changes merges the events by row, and a Writer applies the result.
+//  4. The checkpoint is saved, and the Conn sends what it has queued and commits.
+//
+// Only steps 2 and 3 concern a table, and neither commits. They can be repeated for several targets on one connection.
 //
 // # Guarantees
 //
+//   - A batch proceeds only if the checkpoint's counter, table and pause flag are as expected. If two workers compete,
+//     one detects the other, and nothing is written twice.
 //   - A batch becomes one change per row, merged column by column in event order, including deletions. Applying the
 //     changes yields the same table as applying the events one by one.
 //   - A column keeps its value if the event has none for it or lists it in data.unchanged. A null writes NULL.
 //   - With a version column, an event with a lower version than the row has no effect. In a tie, the later event wins.
 //   - Deleting a stream deletes its rows, provided that each row has columns that identify the stream.
 //   - An event that cannot be mapped is rejected as a whole, with FaultEvent and the name of the column.
-//
-// The package does not generate SQL and knows nothing about column types or connections. The caller encodes the values.
+//   - A rebuild replaces the live table's rows and checkpoints in one transaction, once it has caught up.
 package sqlsink

@@ -22,6 +22,8 @@ type Plan struct {
 	Open bool
 	// Version is the name of the version column, or "".
 	Version string
+	// NoCreate forbids DDL on the table. Refill is set if a dropped or replaced table is filled again from the start.
+	NoCreate, Refill bool
 
 	// stream lists the columns that identify a row's stream, as indexes into Keys followed by Columns.
 	stream     []int
@@ -51,6 +53,7 @@ type Column struct {
 func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 	c := compiler{language: filter.NewValues(withState), at: at}
 	p := &Plan{Table: t.Table, Version: t.Version, Open: t.Columns.Members != ""}
+	p.NoCreate, p.Refill = t.NoCreate, t.OnLoss == "refill"
 	switch {
 	case len(t.Statements) > 0:
 		c.statements(p, t.Statements)
@@ -67,6 +70,41 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 		c.version(p)
 	}
 	return p, c.err
+}
+
+// KeyNames returns the names of the key columns.
+func (p *Plan) KeyNames() []string {
+	names := make([]string, len(p.Keys))
+	for i, c := range p.Keys {
+		names[i] = c.Name
+	}
+	return names
+}
+
+// Column returns the configured definition of a column. A column that is derived from an event field has only a name.
+func (p *Plan) Column(name string) Column {
+	for _, c := range slices.Concat(p.Keys, p.Columns) {
+		if c.Name == name {
+			return c
+		}
+	}
+	return Column{Name: name}
+}
+
+// WithTable returns a copy of the plan for another table.
+func (p *Plan) WithTable(name string) *Plan {
+	other := *p
+	other.Table = name
+	return &other
+}
+
+// SplitName splits a table name into its schema (or database) and table parts.
+func SplitName(configured string) (schema, name string) {
+	schema, name, ok := strings.Cut(configured, ".")
+	if !ok {
+		return "", configured
+	}
+	return schema, name
 }
 
 // streamColumns returns the indexes of the columns that identify a row's stream, or nil if none of them is the stream

@@ -29,8 +29,8 @@ func (p *Progress) Add(subscription, lane string, cursor []byte, table string) {
 	p.rebuilt[lane], p.Done = cursor, p.Done || table == p.Table
 }
 
-// Behind returns the rebuild's largest lag over all lanes, in events.
-func (p *Progress) Behind() (maxLag uint64, err error) {
+// behind returns the rebuild's largest lag over all lanes, in events.
+func (p *Progress) behind() (maxLag uint64, err error) {
 	if len(p.rebuilt) == 0 {
 		maxLag = 1
 	}
@@ -45,20 +45,20 @@ func (p *Progress) Behind() (maxLag uint64, err error) {
 }
 
 const (
-	// ReplaceTimeout is how long the live table may be blocked while the rebuild catches up.
-	ReplaceTimeout  = 5 * time.Second
+	// replaceTimeout is how long the live table may be blocked while the rebuild catches up.
+	replaceTimeout  = 5 * time.Second
 	replaceInterval = 20 * time.Millisecond
 )
 
-// CatchUp polls the progress until the rebuild has caught up or the switch has happened. It returns ErrBehind after
-// ReplaceTimeout.
-func CatchUp(ctx context.Context, poll func() (*Progress, error)) (*Progress, error) {
-	for until := time.Now().Add(ReplaceTimeout); ; time.Sleep(replaceInterval) {
+// catchUp polls the progress until the rebuild has caught up or the switch has happened. It returns ErrBehind after
+// replaceTimeout.
+func catchUp(ctx context.Context, poll func() (*Progress, error)) (*Progress, error) {
+	for until := time.Now().Add(replaceTimeout); ; time.Sleep(replaceInterval) {
 		p, err := poll()
 		if err != nil || p.Done {
 			return p, err
 		}
-		switch behind, err := p.Behind(); {
+		switch behind, err := p.behind(); {
 		case err != nil || behind == 0:
 			return p, err
 		case time.Now().After(until) || ctx.Err() != nil:

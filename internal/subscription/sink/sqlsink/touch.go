@@ -291,10 +291,3 @@ func (c *Column) last() string {
 	}
 	return ""
 }
-
-// Refuse returns the failure for an event that cannot be mapped.
-func Refuse(column string, why error) *subscription.Failure {
-	f := subscription.EventFailure(why)
-	f.Column = column
-	return f
-}

@@ -1,0 +1,57 @@
+package mysql
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
+)
+
+// suite returns the database in the form that the conformance suite uses.
+func (d *database) suite(t *testing.T) *sqlsinktest.Database {
+	pools := new(Pools)
+	open := func(table resource.Table) (sqlsinktest.Sink, error) { return pools.Open(definition(table), d.url) }
+	return &sqlsinktest.Database{T: t, DB: d.DB, Open: open, Connections: pools.Connections}
+}
+
+func TestConformance(t *testing.T) {
+	for _, p := range products {
+		t.Run(p.kind, func(t *testing.T) {
+			sqlsinktest.Run(t, func(t *testing.T) *sqlsinktest.Database { return p.fresh(t).suite(t) })
+		})
+	}
+}
+
+func TestRoundTrips(t *testing.T) {
+	onBoth(t, func(t *testing.T, db *database) {
+		sqlsinktest.CheckRoundTrips(t, db.url, func(url, mapping string) *sqlsinktest.Worker {
+			return open(t, url, mapping).Worker
+		})
+	})
+}
+
+func TestRebuildKeepsForeignKeys(t *testing.T) {
+	onBoth(t, func(t *testing.T, d *database) {
+		db, all := d.suite(t), []event{{"", "a", `{"total": 1}`}, {"", "b", `{"total": 4.5}`}}
+		db.Worker(orders, "o").Advance(all...)
+		db.Exec("create table items (of_order varchar(768) collate "+binaryCollation[d.maria]+
+			" primary key, foreign key (of_order) references orders (id))",
+			"insert into items values ('a')", "update orders set total = 2")
+		if notes, err := db.Sink(orders).Rebuildable(t.Context()); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "items") {
+			t.Errorf("Rebuildable returned %q, %v", notes, err)
+		}
+		r := db.Rebuild(orders, "o", "orders_rebuild")
+		r.Advance(all...)
+		r.Switch()
+		db.Expect("select total from orders order by id", "1.00; 4.50")
+	})
+}
+
+func TestRebuildInAnotherDatabase(t *testing.T) {
+	onBoth(t, func(t *testing.T, db *database) {
+		db.exec("create database " + db.name + "_other")
+		table := db.name + "_other.orders"
+		db.suite(t).CheckRebuild(table, strings.Replace(orders, "orders", table, 1))
+	})
+}

@@ -1,0 +1,58 @@
+package postgres
+
+import (
+	"database/sql"
+	"strings"
+	"testing"
+
+	"github.com/jackc/pgx/v5"
+	"github.com/jackc/pgx/v5/stdlib"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
+)
+
+func openSQL(t *testing.T, url string) *sql.DB {
+	config, err := pgx.ParseConfig(url)
+	if err != nil {
+		t.Fatal(err)
+	}
+	config.DefaultQueryExecMode = pgx.QueryExecModeSimpleProtocol // a cached statement would not survive ALTER TABLE
+	db := stdlib.OpenDB(*config)
+	t.Cleanup(func() { _ = db.Close() })
+	return db
+}
+
+func suiteDatabase(t *testing.T) *sqlsinktest.Database {
+	url, pools := fresh(t).url, new(Pools)
+	open := func(table resource.Table) (sqlsinktest.Sink, error) { return pools.Open(definition(table), url) }
+	return &sqlsinktest.Database{T: t, DB: openSQL(t, url), Open: open, Connections: pools.Connections}
+}
+
+func TestConformance(t *testing.T) { sqlsinktest.Run(t, suiteDatabase) }
+
+func TestRoundTrips(t *testing.T) {
+	sqlsinktest.CheckRoundTrips(t, fresh(t).url, func(url, mapping string) *sqlsinktest.Worker {
+		return open(t, url, mapping).Worker
+	})
+}
+
+func TestRebuildKeepsGrantsAndForeignKeys(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Worker(orders, "o").Advance(event{"", "a", `{"total": 1}`})
+	db.Exec("create table items (of text references orders)", "insert into items values ('a')",
+		"grant select on orders to public", "update orders set total = 2")
+	if notes, err := db.Sink(orders).Rebuildable(t.Context()); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "items") {
+		t.Errorf("Rebuildable returned %q, %v", notes, err)
+	}
+	r := db.Rebuild(orders, "o", "orders_rebuild")
+	r.Advance(event{"", "a", `{"total": 1}`})
+	r.Switch()
+	db.Expect("select total from orders where has_table_privilege('public', 'orders', 'select')", "1")
+}
+
+func TestRebuildInAnotherSchema(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Exec("create schema shop")
+	db.CheckRebuild("shop.orders", strings.Replace(orders, "orders", "shop.orders", 1))
+}

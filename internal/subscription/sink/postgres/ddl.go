@@ -1,0 +1,166 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// typeOf returns the type for a new column, or "" if it is not known yet.
+func typeOf(c *sqlsink.Column, seen filter.Kind) string {
+	kind := c.Kind
+	if kind == filter.None {
+		kind = seen
+	}
+	switch {
+	case c.Type != "":
+		return c.Type
+	case c.Document:
+		return "json" // accepts values that text and jsonb reject
+	case c.Whole:
+		return "bigint"
+	}
+	return map[filter.Kind]string{filter.Bool: "boolean", filter.Number: "numeric", filter.Text: "text", filter.Time: "timestamptz",
+		filter.Bytes: "bytea", filter.JSON: "jsonb"}[kind]
+}
+
+// managedComment marks tables that this package created. describe matches its prefix.
+const managedComment = "Made by Gesta, which adds columns as events bring them until one is removed"
+
+// create returns the statements that create the table, with the columns whose types are known. It returns nil if the
+// type of a key column is not known yet.
+func (d *dialect) create(seen sqlsink.Kinds) []query {
+	var columns, keys []string
+	for _, c := range d.plan.Keys {
+		of := typeOf(&c, seen[c.Name])
+		if of == "" {
+			return nil
+		}
+		columns, keys = append(columns, quote(c.Name)+" "+of+" not null"), append(keys, quote(c.Name))
+	}
+	others := d.plan.Columns
+	for _, name := range seen.Names() {
+		named := func(c sqlsink.Column) bool { return c.Name == name }
+		if !slices.ContainsFunc(d.plan.Keys, named) && !slices.ContainsFunc(others, named) {
+			// a column derived from event fields
+			others = append(others[:len(others):len(others)], sqlsink.Column{Name: name})
+		}
+	}
+	for _, c := range others {
+		if of := typeOf(&c, seen[c.Name]); of != "" {
+			columns = append(columns, quote(c.Name)+" "+of)
+		}
+	}
+	return []query{
+		{sql: fmt.Sprintf("create table %s (%s, primary key (%s))", d.target(), strings.Join(columns, ", "), strings.Join(keys, ", "))},
+		{sql: fmt.Sprintf("comment on table %s is '%s'", d.target(), managedComment)},
+	}
+}
+
+// add returns a statement that adds a batch's new columns. A column without a configured type gets the type of its
+// first value.
+func (d *dialect) add(t *table, seen sqlsink.Kinds) []query {
+	var add []string
+	for _, name := range seen.Names() {
+		if c := d.plan.Column(name); t.find(name) == nil {
+			add = append(add, fmt.Sprintf("add column if not exists %s %s", quote(name), typeOf(&c, seen[name])))
+		}
+	}
+	if len(add) == 0 {
+		return nil
+	}
+	return []query{{sql: "alter table " + d.target() + " " + strings.Join(add, ", ")}}
+}
+
+// EnsureTable creates a missing table if its types do not depend on events.
+func (d *dialect) EnsureTable(ctx context.Context, s *session, loaded *sqlsink.Checkpoint) (err error) {
+	if !loaded.Current.Exists {
+		_, err = d.prepare(ctx, s, nil)
+	}
+	return err
+}
+
+// Prepare returns the writer for a batch. Unless the cached catalog data is sufficient, it ends the transaction first,
+// because DDL runs before a batch, never within one.
+func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ sqlsink.Writer, ended bool, err error) {
+	if err := checkFieldNames(b.Columns[len(d.plan.Columns):]); err != nil {
+		return nil, false, err
+	}
+	t := d.known.Load()
+	if ended = t == nil || t.oid == "" || len(d.neededDDL(t, b)) > 0; ended {
+		s.Rollback()
+		if t, err = d.prepare(ctx, s, b); err != nil {
+			return nil, true, err
+		}
+	}
+	return d.writer(s, t, b.Columns), ended, nil
+}
+
+// prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
+// the table only if its types do not depend on events.
+func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*table, error) {
+	t := d.known.Load()
+	if t == nil || t.oid == "" {
+		results, err := s.run(ctx, d.describe())
+		if err != nil {
+			return nil, err
+		}
+		t = parseTable(results[0])
+	}
+	if change := d.neededDDL(t, b); len(change) > 0 {
+		made, err := d.runDDL(ctx, s, t.oid == "", change)
+		if err != nil {
+			return nil, err
+		}
+		t = made
+	}
+	d.known.Store(t)
+	return t, nil
+}
+
+func (d *dialect) neededDDL(t *table, b *sqlsink.Batch) []query {
+	switch {
+	case d.live != "" && t.oid == "":
+		return d.copyTable()
+	case d.plan.NoCreate || t.oid != "" && (b == nil || !t.managed):
+		return nil
+	}
+	absent := func(name string) bool { return t.find(name) == nil }
+	if t.oid != "" {
+		if !slices.ContainsFunc(b.Columns, absent) {
+			return nil
+		}
+		return d.add(t, b.Kinds(d.plan, absent))
+	}
+	if b == nil {
+		b = &sqlsink.Batch{}
+	}
+	return d.create(b.Kinds(d.plan, absent))
+}
+
+// runDDL creates or alters the target table in a separate transaction. Workers are serialized, so a later one sees that
+// the table already exists.
+func (d *dialect) runDDL(ctx context.Context, s *session, create bool, change []query) (*table, error) {
+	results, err := s.run(ctx, append(begin(), d.tableLock(), d.describe())...)
+	if err != nil {
+		return nil, err
+	}
+	if last := results[len(results)-1]; create && len(last.Rows) > 0 {
+		change = nil
+	}
+	results, err = s.run(ctx, append(change, d.describe(), query{sql: "commit"})...)
+	if err != nil {
+		return nil, d.addGrantHint(err)
+	}
+	return parseTable(results[len(change)]), nil
+}
+
+// tableLock returns a statement that takes a transaction-level advisory lock. It serializes DDL on the table, and also
+// writes if the table has a version column.
+func (d *dialect) tableLock() query {
+	return query{sql: "select pg_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta " + d.target())}}
+}

@@ -1,0 +1,86 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// Versions reads the versions of existing and deleted rows. It takes a lock that serializes workers until the
+// transaction ends.
+func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sqlsink.Version, error) {
+	if w.table.oid == "" {
+		return nil, nil // the write reports the missing table
+	}
+	results, err := w.session.run(ctx, w.versionQueries(keys)...)
+	if err != nil {
+		return nil, err
+	}
+	known := map[string]*sqlsink.Version{}
+	for _, row := range results[1].Rows {
+		key := make([]string, len(row)-1)
+		for i := range key {
+			key[i] = string(row[i])
+		}
+		if v, ok := sqlsink.NumberVersion(string(row[len(key)])); ok {
+			known[sqlsink.Name(key)] = v
+		}
+	}
+	for _, row := range results[2].Rows {
+		if v, ok := sqlsink.NumberVersion(string(row[1])); ok {
+			known[sqlsink.Name(sqlsink.ReadKey(string(row[0])))] = v
+		}
+	}
+	return known, nil
+}
+
+// versionQueries returns the lock, the query for existing rows and the query for deleted rows.
+func (w *writer) versionQueries(keys [][]string) []query {
+	var names textArray
+	for _, key := range keys {
+		names.add(sqlsink.KeyText(key))
+	}
+	version := "t." + quote(w.plan.Version) + "::text"
+	if c := w.table.find(w.plan.Version); c != nil && c.class == instant {
+		version = "(extract(epoch from t." + quote(w.plan.Version) + ") * 1000000)::text"
+	}
+	from, params := keyRows(w.keys, keys).fromClause()
+	var key []string
+	for i := range w.keys {
+		key = append(key, "n."+rawColumn(i))
+	}
+	existing := fmt.Sprintf("select %s, %s from %s as t join %s on %s",
+		strings.Join(key, ", "), version, w.target(), from, joinColumns(w.keys, "t.? = n.?", " and "))
+	deleted := "select key, version::text from " + w.qualified(internalTables[1].name) +
+		" where table_oid = $1::oid and key = any($2)"
+	return []query{
+		w.tableLock(),
+		{sql: existing, params: params},
+		{sql: deleted, params: []param{text(w.table.oid), names.param()}},
+	}
+}
+
+// recordDeletions returns statements that store the versions of deleted rows and remove the entries of rows that exist
+// again.
+func (w *writer) recordDeletions(changes []*sqlsink.Change) []query {
+	if w.plan.Version == "" {
+		return nil
+	}
+	var gone, versions, back textArray
+	for _, c := range changes {
+		if c.Write {
+			back.add(sqlsink.KeyText(c.Key))
+		} else {
+			gone.add(sqlsink.KeyText(c.Key))
+			versions.add(c.Version.String())
+		}
+	}
+	deleted := w.qualified(internalTables[1].name)
+	return []query{
+		{sql: "delete from " + deleted + " where table_oid = $1::oid and key = any($2)", params: []param{text(w.table.oid), back.param()}},
+		{sql: "insert into " + deleted + " select $1::oid, k, v::numeric from unnest($2, $3) as u(k, v) on conflict (table_oid, key) do update set version = excluded.version",
+			params: []param{text(w.table.oid), gone.param(), versions.param()}},
+	}
+}

@@ -1,0 +1,44 @@
+package sqlite
+
+import (
+	"database/sql"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
+)
+
+func suiteDatabase(t *testing.T) *sqlsinktest.Database {
+	files := &Files{Dir: t.TempDir()}
+	options := map[string][]string{"_pragma": {"busy_timeout(10000)", "journal_mode(wal)"}}
+	db, err := sql.Open("sqlite", dataSourceName(filepath.Join(files.Dir, fileName), options))
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = db.Close() })
+	return &sqlsinktest.Database{
+		T: t, DB: db,
+		Open: func(table resource.Table) (sqlsinktest.Sink, error) { return files.Open(definition(table)) },
+		Connections: func() int {
+			return int(files.open.Sum(func(f *file) int64 { return int64(f.Stats().OpenConnections) }))
+		},
+	}
+}
+
+func TestConformance(t *testing.T) { sqlsinktest.Run(t, suiteDatabase) }
+
+func TestRebuildKeepsTriggers(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Worker(orders, "o").Advance(event{"", "a", `{"total": 1}`})
+	db.Exec(`update "Order s" set total = 2`, "create table audit (total)",
+		`create trigger audited after update on "Order s" begin insert into audit values (new.total); end`)
+	if notes, err := db.Sink(orders).Rebuildable(t.Context()); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "audited") {
+		t.Errorf("Rebuildable returned %q, %v", notes, err)
+	}
+	r := db.Rebuild(orders, "o", "orders_rebuild")
+	r.Advance(event{"", "a", `{"total": 1}`})
+	r.Switch()
+	db.Expect("select total from audit", "1")
+}

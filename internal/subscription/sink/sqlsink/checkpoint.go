@@ -1,0 +1,48 @@
+package sqlsink
+
+import (
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// TableID distinguishes a table from an earlier one with the same name. The zero value means that there is no table.
+type TableID struct {
+	Exists bool
+	// Mark is an OID or a random identifier. It is empty if the table is known only by name.
+	Mark string
+}
+
+// Checkpoint is a lane's row, locked by the current transaction.
+type Checkpoint struct {
+	subscription.Row
+	// Stored is the table that the checkpoint belongs to, and Current the table that now has the configured name.
+	Stored, Current TableID
+}
+
+// TableLost reports whether the checkpoint's table has been dropped or replaced.
+func (r *Checkpoint) TableLost() bool { return r.Stored.Exists && r.Stored != r.Current }
+
+// check returns ErrMoved if the row differs from the worker's copy or does not permit the work.
+func (r *Checkpoint) check(known subscription.Row, w *Work) error {
+	if r.Counter != known.Counter || r.Paused && w.Events > 0 || r.TableLost() && !known.Lost {
+		return subscription.ErrMoved
+	}
+	return nil
+}
+
+// Overlap runs lock in the background while it calls meanwhile, so that events are mapped during a round trip. It waits
+// for lock even if meanwhile panics, because the connection must be idle before it is released.
+func Overlap(lock func() (*Checkpoint, error), meanwhile func()) (*Checkpoint, error) {
+	var r *Checkpoint
+	var err error
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		defer errs.Recover(&err)
+		r, err = lock()
+	}()
+	defer func() { <-done }()
+	meanwhile()
+	<-done
+	return r, err
+}
