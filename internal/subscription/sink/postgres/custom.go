@@ -31,18 +31,24 @@ func (d *dialect) parameters(ctx context.Context, s *session) (*[][]column, erro
 	return &paramTypes, err
 }
 
+const describeType = "select " + typeColumns + " from pg_type t" + joinBaseType + " where t.oid = $1::oid"
+
 // types looks up the encoding class of each parameter type OID.
 func (d *dialect) types(ctx context.Context, s *session, all [][]uint32) ([][]column, error) {
 	paramTypes := make([][]column, len(all))
 	for i, oids := range all {
 		paramTypes[i] = make([]column, len(oids))
 		for k, oid := range oids {
-			results, err := s.run(ctx, query{sql: "select format_type($1::oid, -1), typcategory = 'A' from pg_type where oid = $1::oid", params: []param{number(oid)}})
+			results, err := s.run(ctx, query{sql: describeType, params: []param{number(oid)}})
 			if err != nil {
 				return nil, err
 			}
 			for _, row := range results[0].Rows {
-				paramTypes[i][k] = column{cast: string(row[0]), class: classOf(string(row[0]), string(row[1]) == "t")}
+				c := parseType(row)
+				if c.class != array {
+					c.class = classes[c.cast] // a domain receives the value's text unchanged
+				}
+				paramTypes[i][k] = c
 			}
 		}
 	}

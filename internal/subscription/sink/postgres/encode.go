@@ -24,14 +24,10 @@ const (
 	uuid
 )
 
-func classOf(base string, isArray bool) class {
-	if isArray {
-		return array
-	}
-	return map[string]class{
-		"smallint": integer, "integer": integer, "bigint": integer, "numeric": decimal, "json": document, "jsonb": document,
-		"timestamp with time zone": instant, "timestamp without time zone": instant, "bytea": bytea, "uuid": uuid,
-	}[base]
+// classes maps base types to their classes. All others are plain.
+var classes = map[string]class{
+	"smallint": integer, "integer": integer, "bigint": integer, "numeric": decimal, "json": document, "jsonb": document,
+	"timestamp with time zone": instant, "timestamp without time zone": instant, "bytea": bytea, "uuid": uuid,
 }
 
 // inUTC is the layout for timestamps. It includes the zone, which the server ignores for a column without one.
@@ -48,7 +44,7 @@ func (c *column) write(v filter.Result) (s string, null bool, err error) {
 	case document:
 		return string(v.AppendJSON(nil)), false, nil
 	case array:
-		return arrayOf(v), false, nil
+		return c.arrayLiteral(v, c.arrays), false, nil
 	case integer:
 		return sqlsink.Integer(v), false, nil
 	case instant:
@@ -92,25 +88,30 @@ func micros(s string) string {
 	return s[:integer] + "Z"
 }
 
-// arrayOf converts a JSON array to an array literal.
-func arrayOf(v filter.Result) string {
+var escapeElement = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+
+// arrayLiteral converts a JSON list to the literal for an array type that is nested the given number of times. A nested
+// list is another dimension, unless the element type can hold a list itself. Any other value is passed unchanged.
+func (c *column) arrayLiteral(v filter.Result, arrays int) string {
 	if v.Kind != filter.JSON || v.IsObject() {
 		return v.Text
 	}
 	var parts []string
 	for _, element := range v.Members() {
-		switch element.Kind {
-		case filter.Null:
+		s := element.Text
+		switch {
+		case element.Kind == filter.Null:
 			parts = append(parts, "NULL")
-		case filter.JSON:
-			if !element.IsObject() {
-				parts = append(parts, arrayOf(element))
-				continue
-			}
-			fallthrough
-		default:
-			parts = append(parts, `"`+strings.NewReplacer(`\`, `\\`, `"`, `\"`).Replace(element.Text)+`"`)
+			continue
+		case arrays > 1:
+			s = c.arrayLiteral(element, arrays-1)
+		case c.element == document:
+			s = string(element.AppendJSON(nil))
+		case element.Kind == filter.JSON && !element.IsObject():
+			parts = append(parts, c.arrayLiteral(element, arrays))
+			continue
 		}
+		parts = append(parts, `"`+escapeElement.Replace(s)+`"`)
 	}
-	return "{" + strings.Join(parts, ",") + "}"
+	return "{" + strings.Join(parts, c.delimiter) + "}"
 }

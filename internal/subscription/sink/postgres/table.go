@@ -3,6 +3,7 @@ package postgres
 import (
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -29,6 +30,10 @@ type table struct {
 type column struct {
 	name, cast string
 	class      class
+	// element is the class of an array's innermost elements. arrays exceeds 1 for an array of a domain over an array.
+	element   class
+	arrays    int
+	delimiter string
 	// required is set if an insert must supply a value. generated is set if the server computes it.
 	required, generated bool
 	// folds is set if different strings can denote the same value.
@@ -101,14 +106,42 @@ var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 // describe is the catalog query for a table. The cast types omit lengths, because a cast to varchar(3) would truncate a
 // string that an assignment rejects.
 const describe = `
-select c.oid::text, a.attname, format_type(a.atttypid, -1), case t.typtype when 'd' then format_type(t.typbasetype, -1) else format_type(a.atttypid, -1) end,
-	t.typcategory = 'A', a.attnotnull and not a.atthasdef and a.attidentity = '',
-	exists (select from pg_constraint where conrelid = c.oid and contype = 'c') or exists (select from pg_trigger where tgrelid = c.oid and not tgisinternal)
-		or exists (select from pg_attribute d join pg_type on pg_type.oid = d.atttypid and typtype = 'd' where d.attrelid = c.oid) or c.relkind not in ('r', 'p'),
-	a.attgenerated <> '', coalesce((select not collisdeterministic from pg_collation l where l.oid = a.attcollation), false),
-	coalesce(obj_description(c.oid, 'pg_class') like 'Made by Gesta%', false) and not exists (select from pg_attribute d where d.attrelid = c.oid and d.attisdropped)
-from pg_class c left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped left join pg_type t on t.oid = a.atttypid
+select c.oid::text,
+	exists (select from pg_constraint where conrelid = c.oid and contype = 'c')
+		or exists (select from pg_trigger where tgrelid = c.oid and not tgisinternal)
+		or exists (select from pg_attribute d join pg_type on pg_type.oid = d.atttypid and typtype = 'd' where d.attrelid = c.oid)
+		or c.relkind not in ('r', 'p'),
+	coalesce(obj_description(c.oid, 'pg_class') like 'Made by Gesta%', false),
+	exists (select from pg_attribute d where d.attrelid = c.oid and d.attisdropped),
+	a.attname, ` + typeColumns + `,
+	a.attnotnull and not a.atthasdef and a.attidentity = '',
+	a.attgenerated <> '',
+	coalesce((select not collisdeterministic from pg_collation l where l.oid = a.attcollation), false)
+from pg_class c
+	left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
+	left join pg_type t on t.oid = a.atttypid` + joinBaseType + `
 where c.oid = to_regclass($1) order by a.attnum`
+
+// joinBaseType resolves the type t through any number of domains and arrays. base.arrays counts the arrays.
+const joinBaseType = `
+	left join lateral (
+		with recursive chain(oid, step, arrays) as (
+			select t.oid, 0, 0
+			union all
+			select case p.typtype when 'd' then p.typbasetype else p.typelem end, step + 1, arrays + (p.typtype <> 'd')::int
+			from chain join pg_type p on p.oid = chain.oid where p.typtype = 'd' or p.typcategory = 'A')
+		select * from chain order by step desc limit 1) base on true`
+
+// typeColumns selects the values that parseType reads.
+const typeColumns = `format_type(t.oid, -1), format_type(base.oid, -1), base.arrays, t.typdelim`
+
+func parseType(row [][]byte) column {
+	c := column{cast: string(row[0]), class: classes[string(row[1])], delimiter: string(row[3])}
+	if c.arrays, _ = strconv.Atoi(string(row[2])); c.arrays > 0 {
+		c.class, c.element = array, c.class
+	}
+	return c
+}
 
 func (d *dialect) describe() query { return describeTable(d.target()) }
 
@@ -120,10 +153,12 @@ func parseTable(r *pgconn.Result) *table {
 	t := &table{}
 	for _, row := range r.Rows {
 		yes := func(i int) bool { return string(row[i]) == "t" }
-		t.oid, t.strict, t.managed = string(row[0]), yes(6), yes(9)
-		if row[1] != nil {
-			c := column{name: string(row[1]), cast: string(row[2]), class: classOf(string(row[3]), yes(4)), required: yes(5), generated: yes(7)}
-			c.folds = yes(8) || !slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
+		t.oid, t.strict, t.managed = string(row[0]), yes(1), yes(2) && !yes(3)
+		if row[4] != nil {
+			c := parseType(row[5:9])
+			c.name, c.required, c.generated = string(row[4]), yes(9), yes(10)
+			c.folds = yes(11) ||
+				!slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
 			t.columns = append(t.columns, c)
 		}
 	}

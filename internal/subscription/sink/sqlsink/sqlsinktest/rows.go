@@ -2,7 +2,6 @@ package sqlsinktest
 
 import (
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -65,7 +64,7 @@ func testRemovedStreams(_ *testing.T, db *Database) {
 func testCapturedRows(_ *testing.T, db *Database) {
 	db.Exec("create table existing (id int primary key, notes text not null, total int not null)")
 	for _, table := range []string{"created", "existing"} {
-		w := db.Worker(strings.Replace(Copied, "orders", table, 1), table)
+		w := db.Worker(CopyTo(table), table)
 		w.Write(Event{"TableTruncated", "", `{"table": "public.orders"}`})
 		w.Write(Event{"RowRead", "7", `{"key": {"id": 7}, "after": {"id": 7, "notes": "long", "total": 1}}`},
 			Event{"RowInserted", "8", `{"key": {"id": 8}, "after": {"id": 8, "notes": "longer", "total": 1}}`},

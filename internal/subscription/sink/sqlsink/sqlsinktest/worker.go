@@ -17,9 +17,16 @@ import (
 const Orders = `{"table": "orders", "upsert": {"id": "key"}, "columns": {"total": "data.total", "paid_at": "recorded"},
 	"delete": "type == \"Gone\""}`
 
-// Copied is the table mapping that replicates a captured table.
-const Copied = `{"table": "orders", "upsert": {"id": "data.key.id"}, "columns": "data.after",
-	"delete": "type == \"RowDeleted\""}`
+// CopyTo returns the table mapping that replicates a captured table whose key is id.
+func CopyTo(table string) string {
+	return `{"table": "` + table + `", "upsert": {"id": "data.key.id"}, "columns": "data.after",
+		"delete": "type == \"RowDeleted\""}`
+}
+
+// Captured returns a change event. id is a JSON value, and fields lists the JSON members for the other columns.
+func Captured(typ, id, fields string) Event {
+	return Event{typ, id, `{"key": {"id": ` + id + `}, "after": {"id": ` + id + `, ` + fields + `}}`}
+}
 
 // Lane returns the first lane of a subscription on shard 1.
 func Lane(sub string) subscription.Lane { return subscription.Lane{Subscription: sub, Shard: 1} }
