@@ -222,7 +222,7 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 		return nil, false, err
 	}
 	t := d.known.Load()
-	if ended = t == nil || !t.exists || len(d.neededDDL(t, b, s.info.maria)) > 0; ended {
+	if ended = t == nil || !t.exists || t.writesJSONNull(b) || len(d.neededDDL(t, b, s.info.maria)) > 0; ended {
 		s.Rollback()
 		if t, err = d.prepare(ctx, s, b); err != nil {
 			return nil, true, err

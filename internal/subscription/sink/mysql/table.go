@@ -48,6 +48,8 @@ type column struct {
 	required, generated bool
 	// folds is set if the collation treats some different strings as equal.
 	folds bool
+	// notNull is set if the column does not accept NULL, even if it has a default.
+	notNull bool
 	// textual is set for a JSON column that is stored as text, as in MariaDB. Values captured from such columns arrive
 	// as strings.
 	textual bool
@@ -60,6 +62,15 @@ func (t *table) find(name string) *column {
 		return nil
 	}
 	return &t.columns[i]
+}
+
+// jsonNull reports whether c is a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
+func (c *column) jsonNull() bool { return c.class == document && c.notNull }
+
+// writesJSONNull reports whether a batch has a null that the table stores as the JSON value. The server would accept
+// that even after NOT NULL has been dropped, so such a batch must not rely on cached catalog data.
+func (t *table) writesJSONNull(b *sqlsink.Batch) bool {
+	return b.HasNull(func(name string) bool { c := t.find(name); return c != nil && c.jsonNull() })
 }
 
 // named returns the columns with the given names. A missing one gets a placeholder, so that the server reports it.
@@ -167,7 +178,7 @@ func (d *dialect) describe(name string, maria bool) string {
 		"select table_type <> 'BASE TABLE', coalesce(engine, ''), table_comment from information_schema.tables" + usual,
 		`select column_name, data_type, column_type, coalesce(datetime_precision, 0), coalesce(collation_name, ''),
 			is_nullable = 'NO' and column_default is null and extra not like '%auto_increment%',
-			coalesce(generation_expression, '') <> '', column_comment
+			coalesce(generation_expression, '') <> '', column_comment, is_nullable = 'NO'
 			from information_schema.columns` + usual + " order by ordinal_position",
 		`select index_name, concat(coalesce(column_name, ''), coalesce(concat(' ', sub_part), ''))
 			from information_schema.statistics` + usual + " and non_unique = 0 order by index_name, seq_in_index",
@@ -200,7 +211,7 @@ func parseTable(results []result) *table {
 	commented := 0
 	for i, row := range results[1] {
 		c := column{name: row[0].String, declared: row[2].String, class: classes[row[1].String], scale: -1}
-		c.required, c.generated = yes(results[1], i, 5), yes(results[1], i, 6)
+		c.required, c.generated, c.notNull = yes(results[1], i, 5), yes(results[1], i, 6), yes(results[1], i, 8)
 		c.precision, _ = strconv.Atoi(row[3].String)
 		collation := row[4].String
 		c.folds = collation != "" && collation != "utf8mb4_0900_bin" && collation != "utf8mb4_nopad_bin"

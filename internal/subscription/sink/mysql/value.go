@@ -48,7 +48,7 @@ var (
 
 // write appends a value as a literal for the column.
 func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
-	if v.Kind <= filter.Null {
+	if v.Kind <= filter.Null && !c.jsonNull() {
 		return append(dst, "null"...), nil
 	}
 	if c.class == document {

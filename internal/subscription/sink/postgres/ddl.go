@@ -91,6 +91,16 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 		return nil, false, err
 	}
 	t := d.known.Load()
+	if t != nil && t.writesJSONNull(b) {
+		results, err := s.run(ctx, d.describe())
+		if err != nil {
+			return nil, false, err
+		}
+		if now := parseTable(results[0]); now.oid == t.oid {
+			t = now
+			d.known.Store(t)
+		}
+	}
 	if ended = t == nil || t.oid == "" || len(d.neededDDL(t, b)) > 0; ended {
 		s.Rollback()
 		if t, err = d.prepare(ctx, s, b); err != nil {

@@ -37,7 +37,7 @@ var errZero = errors.New("the string contains U+0000 or an unpaired surrogate, w
 
 // write returns a value in the column's input format. null is true for SQL NULL.
 func (c *column) write(v filter.Result) (s string, null bool, err error) {
-	if v.Kind <= filter.Null {
+	if v.Kind <= filter.Null && !c.jsonNull {
 		return "", true, nil
 	}
 	switch c.class {

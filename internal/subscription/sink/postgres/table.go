@@ -36,6 +36,8 @@ type column struct {
 	delimiter string
 	// required is set if an insert must supply a value. generated is set if the server computes it.
 	required, generated bool
+	// jsonNull is set for a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
+	jsonNull bool
 	// folds is set if different strings can denote the same value.
 	folds bool
 }
@@ -46,6 +48,12 @@ func (t *table) find(name string) *column {
 		return nil
 	}
 	return &t.columns[i]
+}
+
+// writesJSONNull reports whether a batch has a null that the table stores as the JSON value. The server would accept
+// that even after NOT NULL has been dropped, so such a batch must not rely on cached catalog data.
+func (t *table) writesJSONNull(b *sqlsink.Batch) bool {
+	return b.HasNull(func(name string) bool { c := t.find(name); return c != nil && c.jsonNull })
 }
 
 // named returns the columns with the given names. A missing one gets a placeholder, so that the server reports it.
@@ -116,7 +124,8 @@ select c.oid::text,
 	a.attname, ` + typeColumns + `,
 	a.attnotnull and not a.atthasdef and a.attidentity = '',
 	a.attgenerated <> '',
-	coalesce((select not collisdeterministic from pg_collation l where l.oid = a.attcollation), false)
+	coalesce((select not collisdeterministic from pg_collation l where l.oid = a.attcollation), false),
+	a.attnotnull or base.not_null
 from pg_class c
 	left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
 	left join pg_type t on t.oid = a.atttypid` + joinBaseType + `
@@ -125,10 +134,11 @@ where c.oid = to_regclass($1) order by a.attnum`
 // joinBaseType resolves the type t through any number of domains and arrays. base.arrays counts the arrays.
 const joinBaseType = `
 	left join lateral (
-		with recursive chain(oid, step, arrays) as (
-			select t.oid, 0, 0
+		with recursive chain(oid, step, arrays, not_null) as (
+			select t.oid, 0, 0, false
 			union all
-			select case p.typtype when 'd' then p.typbasetype else p.typelem end, step + 1, arrays + (p.typtype <> 'd')::int
+			select case p.typtype when 'd' then p.typbasetype else p.typelem end, step + 1, arrays + (p.typtype <> 'd')::int,
+				not_null or p.typnotnull
 			from chain join pg_type p on p.oid = chain.oid where p.typtype = 'd' or p.typcategory = 'A')
 		select * from chain order by step desc limit 1) base on true`
 
@@ -157,6 +167,7 @@ func parseTable(r *pgconn.Result) *table {
 		if row[4] != nil {
 			c := parseType(row[5:9])
 			c.name, c.required, c.generated = string(row[4]), yes(9), yes(10)
+			c.jsonNull = c.class == document && yes(12)
 			c.folds = yes(11) ||
 				!slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
 			t.columns = append(t.columns, c)

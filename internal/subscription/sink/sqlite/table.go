@@ -29,6 +29,8 @@ type column struct {
 	declared string // the declared type
 	affinity affinity
 	required bool
+	// jsonNull is set for a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
+	jsonNull bool
 }
 
 func (t *table) id() sqlsink.TableID { return sqlsink.TableID{Exists: t.exists, Mark: t.mark} }
@@ -77,14 +79,15 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 	if at := markOf.FindStringSubmatch(declared); at != nil {
 		t.mark = at[1]
 	}
-	found, err := tx.QueryContext(ctx, `select name, type, "notnull" and dflt_value is null from pragma_table_info(?)`, name)
+	found, err := tx.QueryContext(ctx, `select name, type, "notnull" and dflt_value is null,
+		"notnull" and lower(type) in ('json', 'jsonb') from pragma_table_info(?)`, name)
 	if err != nil {
 		return nil, err
 	}
 	defer found.Close()
 	for found.Next() {
 		var c column
-		if err := found.Scan(&c.name, &c.declared, &c.required); err != nil {
+		if err := found.Scan(&c.name, &c.declared, &c.required, &c.jsonNull); err != nil {
 			return nil, err
 		}
 		c.affinity = affinityOf(c.declared)

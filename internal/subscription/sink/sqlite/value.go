@@ -61,6 +61,9 @@ func (c *column) write(v filter.Result) (any, error) {
 	}
 	switch v.Kind {
 	case filter.None, filter.Null:
+		if c.jsonNull {
+			return "null", nil
+		}
 		return nil, nil
 	case filter.Bytes:
 		return []byte(v.Text), nil

@@ -47,3 +47,14 @@ func (k Kinds) add(name string, kind filter.Kind) {
 		k[name] = filter.Text
 	}
 }
+
+// HasNull reports whether the batch has an explicit null for a column that wanted selects.
+func (b *Batch) HasNull(wanted func(column string) bool) bool {
+	for i, name := range b.Columns {
+		null := func(t Touch) bool { return i < len(t.Values) && t.Values[i].Kind == filter.Null }
+		if wanted(name) && slices.ContainsFunc(b.Touches, null) {
+			return true
+		}
+	}
+	return false
+}

@@ -38,6 +38,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"FailedBatch", testFailedBatch},
 		{"RemovedStreams", testRemovedStreams},
 		{"CapturedRows", testCapturedRows},
+		{"JSONNull", testJSONNull},
 		{"Version", testVersion},
 		{"TwoWorkers", testTwoWorkers},
 		{"Pause", testPause},

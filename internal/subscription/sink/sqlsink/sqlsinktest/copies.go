@@ -1,0 +1,35 @@
+package sqlsinktest
+
+import (
+	"errors"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// testJSONNull checks that a null is the JSON value in a JSON column that does not accept NULL, and NULL elsewhere.
+func testJSONNull(t *testing.T, db *Database) {
+	db.Exec(`create table settings (id int primary key, a json not null, b json not null default ('{}'), c json,
+		n int not null)`)
+	w := db.Worker(CopyTo("settings"), "o")
+	w.Write(Captured("RowRead", "1", `"a": null, "b": null, "c": null, "n": 1`),
+		Captured("RowRead", "2", `"a": [1], "b": [2], "c": [3], "n": 2`))
+	w.Write(Captured("RowUpdated", "2", `"a": null, "c": null, "n": 2`))
+	db.Expect("select id, a, b from settings where a is not null and b is not null and c is null order by id",
+		"1 | null | null; 2 | null | [2]")
+	var f *subscription.Failure
+	if err := w.Try(Captured("RowUpdated", "2", `"n": null`)); !errors.As(err, &f) || f.Column != "n" {
+		t.Errorf("got %#v, want a failure for column n", err)
+	}
+}
+
+// CheckDroppedNotNull checks that a null is NULL again as soon as the statement alter has made the JSON column
+// settings.a nullable.
+func (d *Database) CheckDroppedNotNull(alter string) {
+	d.Exec("create table settings (id int primary key, a json not null)")
+	w := d.Worker(CopyTo("settings"), "o")
+	w.Write(Captured("RowInserted", "1", `"a": null`))
+	d.Exec(alter)
+	w.Write(Captured("RowInserted", "2", `"a": null`))
+	d.Expect("select id from settings where a is null", "2")
+}
