@@ -15,7 +15,8 @@
 // A batch takes two round trips: one locks the row, and one sends all statements and COMMIT. Each column is sent as a
 // text array that the server casts to the column's type, which preserves all digits for any type. If an insert would be
 // checked against constraints that the full row satisfies but a partial change does not, existing rows are updated
-// first and the remaining keys are inserted afterwards.
+// first and the remaining keys are inserted afterwards. Writing to a GENERATED ALWAYS identity column outside the key
+// takes another round trip; see identity.go.
 //
 // # Internal tables
 //

@@ -73,7 +73,17 @@ func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replac
 	if err != nil {
 		return false, err
 	}
-	s.queue(d.switchOver(parseTable(results[0]), parseTable(results[1]), r)...)
+	live, rebuilt := parseTable(results[0]), parseTable(results[1])
+	keys, others, _ := d.columnsToCopy(live, rebuilt)
+	for _, c := range others {
+		if !c.identity {
+			continue
+		}
+		if err := checkIdentity(ctx, s, d.live, keys, c, d.target()+" as n", nil); err != nil {
+			return false, err
+		}
+	}
+	s.queue(d.switchOver(live, rebuilt, r)...)
 	return true, s.Commit(ctx)
 }
 
@@ -138,7 +148,7 @@ func (d *dialect) columnsToCopy(live, rebuilt *table) (keys, others, added []*co
 			keys = append(keys, c)
 		case c.generated || !d.plan.Open && !slices.ContainsFunc(d.plan.Columns, named):
 		case live.find(c.name) != nil:
-			others = append(others, c)
+			others = append(others, live.find(c.name))
 		case live.managed:
 			others, added = append(others, c), append(added, c)
 		}
@@ -151,9 +161,9 @@ func (d *dialect) columnsToCopy(live, rebuilt *table) (keys, others, added []*co
 func merge(into, from string, keys, others []*column) (all []query) {
 	same := joinColumns(keys, "t.? = n.?", " and ")
 	all = append(all, query{sql: fmt.Sprintf("delete from %s as t where not exists (select from %s as n where %s)", into, from, same)})
-	if len(others) > 0 {
+	if set := updatable(others); len(set) > 0 {
 		all = append(all, query{sql: fmt.Sprintf("update %s as t set %s from %s as n where %s and row(%s) is distinct from row(%s)",
-			into, joinColumns(others, "? = n.?", ", "), from, same, joinColumns(others, "t.?::text", ", "), joinColumns(others, "n.?::text", ", "))})
+			into, joinColumns(set, "? = n.?", ", "), from, same, joinColumns(set, "t.?::text", ", "), joinColumns(set, "n.?::text", ", "))})
 	}
 	columns := slices.Concat(keys, others)
 	return append(all, query{sql: fmt.Sprintf(`insert into %s (%s) overriding system value

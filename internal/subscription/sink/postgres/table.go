@@ -36,6 +36,8 @@ type column struct {
 	delimiter string
 	// required is set if an insert must supply a value. generated is set if the server computes it.
 	required, generated bool
+	// identity is set for GENERATED ALWAYS AS IDENTITY. An insert can override the value, but an update cannot set it.
+	identity bool
 	// jsonNull is set for a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
 	jsonNull bool
 	// folds is set if different strings can denote the same value.
@@ -125,7 +127,8 @@ select c.oid::text,
 	a.attnotnull and not a.atthasdef and a.attidentity = '',
 	a.attgenerated <> '',
 	coalesce((select not collisdeterministic from pg_collation l where l.oid = a.attcollation), false),
-	a.attnotnull or base.not_null
+	a.attnotnull or base.not_null,
+	a.attidentity = 'a'
 from pg_class c
 	left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
 	left join pg_type t on t.oid = a.atttypid` + joinBaseType + `
@@ -167,7 +170,7 @@ func parseTable(r *pgconn.Result) *table {
 		if row[4] != nil {
 			c := parseType(row[5:9])
 			c.name, c.required, c.generated = string(row[4]), yes(9), yes(10)
-			c.jsonNull = c.class == document && yes(12)
+			c.jsonNull, c.identity = c.class == document && yes(12), yes(13)
 			c.folds = yes(11) ||
 				!slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
 			t.columns = append(t.columns, c)

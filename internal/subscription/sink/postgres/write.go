@@ -39,7 +39,7 @@ func (w *writer) DeleteMatching(_ context.Context, columns []string, keys [][]st
 }
 
 // Apply queues the statements for the changes: first the deletes, then the writes.
-func (w *writer) Apply(_ context.Context, changes []*sqlsink.Change) error {
+func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
 	if len(changes) > 1 && slices.ContainsFunc(w.keys, func(c *column) bool { return c.folds }) {
 		w.session.queue(w.checkCollisions(changes))
 	}
@@ -49,6 +49,9 @@ func (w *writer) Apply(_ context.Context, changes []*sqlsink.Change) error {
 	}
 	for _, shape := range shapes {
 		s, err := w.encode(shape)
+		if err == nil {
+			err = w.checkIdentities(ctx, s)
+		}
 		if err != nil {
 			return err
 		}
@@ -155,7 +158,7 @@ func (w *writer) delete(s *rows) query {
 // types, existing rows are updated first.
 func (w *writer) upsert(s *rows) (all []query) {
 	from, params := s.fromClause()
-	others := s.columns[len(w.keys):]
+	others := updatable(s.columns[len(w.keys):])
 	same := joinColumns(w.keys, "t.? = n.?", " and ")
 	conflict, only := "nothing", ""
 	if len(others) > 0 {

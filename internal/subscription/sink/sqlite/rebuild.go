@@ -176,7 +176,9 @@ func (d *dialect) columnsToCopy(ctx context.Context, tx *sql.Tx, live, rebuilt *
 			keys = append(keys, c)
 		case !d.plan.Open && !d.hasColumn(d.plan.Columns, c.name):
 		case live.find(c.name) != nil:
-			others = append(others, c)
+			if !live.find(c.name).generated { // an ordinary column in the shadow table
+				others = append(others, c)
+			}
 		case live.mark != "":
 			others = append(others, c)
 			if _, err := tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", quote(d.live), quote(c.name), c.declared)); err != nil {

@@ -28,7 +28,8 @@ type column struct {
 	name     string
 	declared string // the declared type
 	affinity affinity
-	required bool
+	// required is set if an insert must supply a value. generated is set if SQLite computes it.
+	required, generated bool
 	// jsonNull is set for a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
 	jsonNull bool
 }
@@ -79,15 +80,15 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 	if at := markOf.FindStringSubmatch(declared); at != nil {
 		t.mark = at[1]
 	}
-	found, err := tx.QueryContext(ctx, `select name, type, "notnull" and dflt_value is null,
-		"notnull" and lower(type) in ('json', 'jsonb') from pragma_table_info(?)`, name)
+	found, err := tx.QueryContext(ctx, `select name, type, "notnull" and dflt_value is null and hidden = 0, hidden > 1,
+		"notnull" and lower(type) in ('json', 'jsonb') from pragma_table_xinfo(?) where hidden <> 1`, name)
 	if err != nil {
 		return nil, err
 	}
 	defer found.Close()
 	for found.Next() {
 		var c column
-		if err := found.Scan(&c.name, &c.declared, &c.required, &c.jsonNull); err != nil {
+		if err := found.Scan(&c.name, &c.declared, &c.required, &c.generated, &c.jsonNull); err != nil {
 			return nil, err
 		}
 		c.affinity = affinityOf(c.declared)

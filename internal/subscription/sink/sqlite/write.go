@@ -174,7 +174,7 @@ func (w *writer) change(ctx context.Context, c *sqlsink.Change) error {
 	args, set := make([]any, 0, len(c.Key)+len(c.Values)), make([]*column, 0, len(c.Values))
 	name := make([]byte, len(c.Values))
 	for i, v := range c.Values {
-		if v.Kind == filter.None {
+		if v.Kind == filter.None || w.columns[i].generated && w.plan.Open {
 			continue
 		}
 		value, err := w.columns[i].write(v)

@@ -33,3 +33,18 @@ func (d *Database) CheckDroppedNotNull(alter string) {
 	w.Write(Captured("RowInserted", "2", `"a": null`))
 	d.Expect("select id from settings where a is null", "2")
 }
+
+// testGeneratedColumns checks that a copy with the source's definition computes its generated columns itself.
+func testGeneratedColumns(_ *testing.T, db *Database) {
+	db.Exec("create table t (id int primary key, n int, twice int generated always as (n * 2) stored)")
+	all := []Event{Captured("RowRead", "1", `"n": 1, "twice": 2`), Captured("RowUpdated", "1", `"n": 2, "twice": 4`)}
+	live := db.Worker(CopyTo("t"), "o")
+	live.Advance(all[0])
+	live.Advance(all[1])
+	db.Expect("select n, twice from t", "2 | 4")
+	db.Exec("update t set n = 9")
+	r := db.Rebuild(CopyTo("t"), "o", "t_rebuild")
+	r.Advance(all...)
+	r.Switch()
+	db.Expect("select n, twice from t", "2 | 4")
+}
