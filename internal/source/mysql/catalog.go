@@ -166,6 +166,8 @@ type tableState struct {
 	Dropped []string `json:"dropped"`
 	// Key lists the key columns.
 	Key []string `json:"key"`
+	// FormerKeys lists the table's earlier keys, each as entries of Columns.
+	FormerKeys [][]string `json:"former_keys"`
 	// Cascade describes a foreign key whose cascading changes are missing from the binlog, if there is one.
 	Cascade string `json:"cascade"`
 	// To is the target topic and key prefix. Excluded lists the excluded columns.
@@ -210,6 +212,18 @@ func (s *tableState) inherit(was *tableState, dropped []string) {
 	s.Dropped = slices.Concat(was.Dropped, dropped, gone)
 	slices.Sort(s.Dropped)
 	s.Dropped, s.Read = slices.Compact(s.Dropped), was.Read
+	s.FormerKeys = was.FormerKeys
+	if key := was.keyColumns(); len(key) > 0 && !slices.Equal(key, s.keyColumns()) {
+		same := func(other []string) bool { return slices.Equal(key, other) }
+		s.FormerKeys = append(slices.DeleteFunc(slices.Clone(was.FormerKeys), same), key)
+	}
+}
+
+// keyColumns returns the entries of Columns that form the key.
+func (s *tableState) keyColumns() []string {
+	return slices.DeleteFunc(slices.Clone(s.Columns), func(entry string) bool {
+		return !slices.Contains(s.Key, strings.SplitN(entry, " ", 3)[2])
+	})
 }
 
 // columnNames returns the names of the columns in lower case.

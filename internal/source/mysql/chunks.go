@@ -111,7 +111,7 @@ func (s *snapshotter) read(ctx context.Context, name string, m *tableState) erro
 		return s.finishSnapshot(ctx, name, m, nil)
 	}
 	if m.After == nil {
-		if err = s.recordStartOffset(ctx, name, q.rel); err != nil {
+		if err = s.recordStartOffset(ctx, name, q.rel, m.FormerKeys); err != nil {
 			return err
 		}
 	}

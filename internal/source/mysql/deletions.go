@@ -2,7 +2,9 @@ package mysql
 
 import (
 	"context"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/source/cdc"
@@ -10,12 +12,15 @@ import (
 
 // recordStartOffset records the log's end offset when a snapshot starts for a table that already has rows in the log.
 // Every row that exists upstream gets an event after that offset, from the snapshot or from the stream.
-func (s *snapshotter) recordStartOffset(ctx context.Context, name string, of *cdc.Relation) error {
+func (s *snapshotter) recordStartOffset(ctx context.Context, name string, of *cdc.Relation, formerKeys [][]string) error {
 	known, err := s.streams.HasRows(ctx, of)
 	if err != nil || !known {
 		return err
 	}
 	if err = s.streams.Flush(ctx); err != nil {
+		return err
+	}
+	if err = s.deleteFormerKeys(ctx, of, formerKeys); err != nil {
 		return err
 	}
 	end, err := s.connector.written.End(ctx)
@@ -27,6 +32,31 @@ func (s *snapshotter) recordStartOffset(ctx context.Context, name string, of *cd
 	}
 	s.began[name] = end
 	return s.queue.WaitLoaded(ctx, checkpointBatch(patch{"began": patch{name: end}}))
+}
+
+// deleteFormerKeys deletes a table's streams that are named after an earlier key. The snapshot cannot replace them.
+func (s *snapshotter) deleteFormerKeys(ctx context.Context, of *cdc.Relation, keys [][]string) error {
+	for _, key := range slices.Backward(keys) {
+		if err := s.streams.DeleteFormer(ctx, keyRelation(of, key), of, s.translator, &changePos{}); err != nil {
+			return err
+		}
+		if err := s.streams.Flush(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keyRelation returns a table's relation with only the given key columns, which are entries of tableState.Columns.
+func keyRelation(of *cdc.Relation, key []string) *cdc.Relation {
+	rel := &cdc.Relation{Schema: of.Schema, Table: of.Table}
+	for _, entry := range key {
+		parts := strings.SplitN(entry, " ", 3)
+		dataType, _, _ := strings.Cut(strings.ReplaceAll(parts[0], "_", "("), "(") // as in int_unsigned or char(9)
+		form := columnOf(&catalogColumn{dataType: dataType}).form
+		rel.Columns = append(rel.Columns, cdc.Column{Name: parts[2], Type: uint32(form), Key: true})
+	}
+	return rel
 }
 
 // finishSnapshot records in the checkpoint that a table's snapshot is complete. It first deletes the rows that are in

@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // Without a primary key, the server uses a unique index on NOT NULL columns. Snapshots use the same key as the binlog.
@@ -79,4 +81,18 @@ func TestFloatKeys(t *testing.T) {
 			t.Errorf("the snapshot has %d of 300 rows", rows)
 		}
 	})
+}
+
+func TestFormerKeys(t *testing.T) {
+	columns := []string{"int_unsigned  id", "varbinary(9)  a b", "int  n"}
+	first, second := &tableState{Columns: columns, Key: []string{"a b", "id"}}, &tableState{Columns: columns, Key: []string{"n"}}
+	later := *second
+	second.inherit(first, nil)
+	if later.inherit(second, nil); len(later.FormerKeys) != 1 {
+		t.Fatalf("the former keys are %q", later.FormerKeys)
+	}
+	want := []cdc.Column{{Name: "id", Type: uint32(asNumber), Key: true}, {Name: "a b", Type: uint32(asBytes), Key: true}}
+	if got := keyRelation(&cdc.Relation{}, later.FormerKeys[0]).Columns; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
 }
