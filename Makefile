@@ -23,7 +23,7 @@ CHAOS := /test/chaos
 # Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
 # minutes to compile for it.
 NO_RACE := /api/|/examples/|/internal/(cli|cli/demo|cli/scripts|errs|event|inspect|limits|sim|sim/whole|subscription/sink/sqlite|testrun|vfs/crashfs)$$
-NO_RACE := $(NO_RACE)|/test/(arch|compat|doctest|sdk)$$
+NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|compat|doctest|sdk)$$
 
 # If Go is missing or too old, tools/golang downloads it into bin/tools/go.
 ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)
@@ -105,8 +105,9 @@ vulnerabilities: $(TOOLS) ## run govulncheck (VULNDB=URL selects another databas
 	  then bin/tools/govulncheck -db '$(VULNDB)' ./...; \
 	  else echo "NOTE: nothing was checked because the vulnerability database is unreachable: $$why" >&2; fi
 
-soak: ## run the simulators with new seeds for SOAK (1h); a failure prints how to reproduce it
+soak: ## run the simulators, then the CDC test, with new seeds for SOAK (1h) each; a failure prints how to reproduce it
 	go test ./internal/sim ./internal/sim/whole -run '^TestSoak$$' -soak $(SOAK) -timeout 0 -v
+	go test ./test/cdcoracle -run '^TestRandomScripts$$' -soak $(SOAK) -timeout 0 -v
 
 mutate: ## run mutation tests: check that the simulator detects injected bugs (ONLY=regexp)
 	go test ./internal/sim/mutations -run '^TestMutations$$' -mutate -only '$(ONLY)' -timeout 0 -v

@@ -218,6 +218,8 @@ var plan = map[string]rule{
 	"test/chaos/process": {layer: layerTop, imports: []string{"client", "internal/subscription/sink/sqlite"}},
 	// Chaos tests of replication between databases.
 	"test/chaos/databases": {layer: layerTop},
+	// The differential test of CDC.
+	"test/cdcoracle": {layer: layerTop, imports: []string{"client", "internal/cli/localcluster"}},
 	// Chaos tests of the Kafka integration.
 	"test/chaos/brokers": {layer: layerTop},
 	// The binary with disk and clock fault injection.

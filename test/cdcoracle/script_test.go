@@ -1,0 +1,112 @@
+package cdcoracle
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// An action is a step that the test performs itself instead of sending it to the database.
+type action string
+
+const (
+	applySource  action = "apply"         // capture all tables named t1 to t9 that exist at this point
+	limitCommits action = "limit commits" // before apply: lower the node's commit size, so that transactions are split
+	checkTargets action = "check"         // restart and resume the source if necessary, and compare all targets
+	pauseSource  action = "pause"         // let the source fall behind until the next check
+	killNode     action = "kill node"     // the node stays down until it is started or until the next check
+	startNode    action = "start node"    // has no effect if the node is running
+	killDatabase action = "kill database" // the database restarts immediately
+)
+
+var actions = []action{applySource, limitCommits, checkTargets, pauseSource, killNode, startNode, killDatabase}
+
+// actionPrefix starts an action in a printed script. It makes the line an SQL comment.
+const actionPrefix = "-- gesta: "
+
+// A step is either an action or SQL statements that run in a session of their own. The database may reject the
+// statements, so every subsequence of a script is a valid script.
+type step struct {
+	action action
+	sql    string // may contain optional fragments
+	table  string // the table that the statements are about, if any
+	// rejected is set if the database returned an error.
+	rejected bool
+}
+
+type script []step
+
+// optional marks a fragment of a statement that the shrinker may remove together with the column that it mentions.
+func optional(column, fragment string) string { return "\x01" + column + "\x02" + fragment + "\x03" }
+
+var optionalFragment = regexp.MustCompile("\x01([^\x02]*)\x02([^\x03]*)\x03")
+
+// statements returns the step's SQL without the marks of optional fragments.
+func (s step) statements() string { return optionalFragment.ReplaceAllString(s.sql, "$2") }
+
+// String returns the script in the format that parseScript reads.
+func (s script) String() string {
+	var b strings.Builder
+	for _, step := range s {
+		if step.action != "" {
+			b.WriteString(actionPrefix + string(step.action) + "\n")
+		} else {
+			b.WriteString(step.statements() + ";\n")
+		}
+	}
+	return b.String()
+}
+
+// parseScript parses a printed script. A step ends with a line that ends in a semicolon.
+func parseScript(text string) (s script, err error) {
+	pending := ""
+	for line := range strings.Lines(text) {
+		line = strings.TrimSpace(line)
+		if name, ok := strings.CutPrefix(line, actionPrefix); ok {
+			if !slices.Contains(actions, action(name)) {
+				return nil, fmt.Errorf("unknown action %q; use one of %q", name, actions)
+			}
+			s = append(s, step{action: action(name)})
+		} else if last, ok := strings.CutSuffix(line, ";"); ok {
+			s, pending = append(s, step{sql: pending + last}), ""
+		} else if line != "" {
+			pending += line + "\n"
+		}
+	}
+	if pending != "" {
+		return nil, fmt.Errorf("the last statement does not end in a semicolon: %s", pending)
+	}
+	return s, nil
+}
+
+// optionalColumns returns the columns that have optional fragments.
+func (s script) optionalColumns() (columns []string) {
+	for _, step := range s {
+		for _, match := range optionalFragment.FindAllStringSubmatch(step.sql, -1) {
+			if !slices.Contains(columns, match[1]) {
+				columns = append(columns, match[1])
+			}
+		}
+	}
+	return columns
+}
+
+// withColumns returns a copy of the script that has only the optional fragments of the given columns.
+func (s script) withColumns(columns []string) script {
+	s = slices.Clone(s)
+	for i := range s {
+		s[i].sql = optionalFragment.ReplaceAllStringFunc(s[i].sql, func(marked string) string {
+			if slices.Contains(columns, optionalFragment.FindStringSubmatch(marked)[1]) {
+				return marked
+			}
+			return ""
+		})
+	}
+	return s
+}
+
+// without returns a copy of the script without the steps that match.
+func (s script) without(match func(step) bool) script {
+	return slices.DeleteFunc(slices.Clone(s), match)
+}
