@@ -69,7 +69,7 @@ func (s *Streams) Keyed(rel *Relation) *Table {
 
 // Flush waits until all queued batches are committed.
 func (s *Streams) Flush(ctx context.Context) error {
-	return s.Queue.WaitLoaded(ctx, source.Batch{Due: true, Patch: Patch{}.Bytes()})
+	return s.Queue.Settle(ctx, source.Batch{Due: true, Patch: Patch{}.Bytes()})
 }
 
 // HasRows reports whether the log contains rows of a table.

@@ -154,8 +154,8 @@ func (q *Queue) Stuck(after time.Duration) bool {
 	return len(q.unconfirmed) > 0 && time.Since(q.progressAt) > after
 }
 
-// WaitLoaded adds a batch and waits until it is committed.
-func (q *Queue) WaitLoaded(ctx context.Context, b source.Batch) error {
+// Settle adds a batch and waits until it is committed.
+func (q *Queue) Settle(ctx context.Context, b source.Batch) error {
 	number, err := q.Put(ctx, b, 0)
 	if err != nil {
 		return err

@@ -31,7 +31,7 @@ func (s *snapshotter) recordStartOffset(ctx context.Context, name string, of *cd
 		s.began = map[string]uint64{}
 	}
 	s.began[name] = end
-	return s.queue.WaitLoaded(ctx, checkpointBatch(patch{"began": patch{name: end}}))
+	return s.queue.Settle(ctx, checkpointBatch(patch{"began": patch{name: end}}))
 }
 
 // deleteFormerKeys deletes a table's streams that are named after an earlier key. The snapshot cannot replace them.

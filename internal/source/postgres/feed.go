@@ -87,7 +87,7 @@ func (f *feed) run(ctx context.Context) (err error) {
 // createSlot creates the replication slot after its name is committed to the checkpoint. After a crash, a slot of that
 // name is therefore known to belong to this source.
 func (f *feed) createSlot(ctx context.Context) (snapshot string, err error) {
-	if err = f.queue.WaitLoaded(ctx, source.Batch{Due: true, Patch: f.pending.Bytes()}); err != nil {
+	if err = f.queue.Settle(ctx, source.Batch{Due: true, Patch: f.pending.Bytes()}); err != nil {
 		return "", err
 	}
 	if err = dropSlot(ctx, f.sql, f.at.Slot, f.server.version); err != nil {

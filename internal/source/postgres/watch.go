@@ -284,7 +284,7 @@ func (w *watcher) checkPublished(ctx context.Context) error {
 	if len(lost) == 0 {
 		return nil
 	}
-	if err = w.queue.WaitLoaded(ctx, source.Batch{Due: true, Patch: patch{"tables": lost}.Bytes()}); err != nil {
+	if err = w.queue.Settle(ctx, source.Batch{Due: true, Patch: patch{"tables": lost}.Bytes()}); err != nil {
 		return err
 	}
 	return cmp.Or(w.connector.publications.covers(ctx, w.sql, w.tables), errors.New("the publication changed; reconnecting"))
