@@ -85,6 +85,10 @@ func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableS
 		s.deferred.add(name, time.Now())
 	}
 	s.at.Tables[name] = &done
+	if s.completed == nil {
+		s.completed = map[string]int{}
+	}
+	s.completed[name]++
 	delete(s.began, name)
 	state := patch{"after": nil, "unread": done.Unread, "again": nil, "read": done.Read}
 	_, err := s.queue.Put(ctx, checkpointBatch(patch{"tables": patch{name: state}, "began": patch{name: nil}}), 0)

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"context"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/source"
@@ -9,7 +10,9 @@ import (
 // drain commits batches until Drain has returned, and returns the batch that it waits for.
 func (j *journal) drain() source.Batch {
 	j.t.Helper()
-	number, err := j.feed.(source.Drainer).Drain(j.t.Context())
+	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
+	defer cancel()
+	number, err := j.feed.(source.Drainer).Drain(ctx)
 	must(j.t, err)
 	for len(j.commits) == 0 || j.commits[len(j.commits)-1].Number < number {
 		b, err := j.next()

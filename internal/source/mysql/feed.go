@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -29,7 +28,8 @@ type feed struct {
 	skipped   bool              // the feed starts at the server's position, not at a checkpoint
 	ddlCount  uint64            // counts the statements that changed a lineage; guarded by merger.mu
 	deferred  deferrals
-	reading   *tableState // the state of the table whose snapshot started last; guarded by merger.mu
+	reading   *tableState    // the state of the table whose snapshot started last; guarded by merger.mu
+	completed map[string]int // counts the completed snapshots of each table; guarded by merger.mu
 
 	merger       *merger
 	snapshotWake chan struct{} // signaled when a snapshot is scheduled
@@ -173,29 +173,5 @@ func (f *feed) Close() {
 func (f *feed) disconnect() {
 	if f.sql != nil {
 		_ = f.sql.Close() // no queries are running
-	}
-}
-
-// drainInterval is how often Drain checks the stream's progress.
-const drainInterval = 50 * time.Millisecond
-
-// Drain implements source.Drainer. It reads the server's executed GTID set and waits until the checkpoint covers it.
-func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
-	end, err := f.server.executed(ctx, f.sql)
-	if err != nil {
-		return 0, f.connector.classify(err)
-	}
-	f.draining.Add(1)
-	defer f.draining.Add(-1)
-	for {
-		at := f.drained.Load()
-		passed := f.state.Status().Phase == "streaming" && at != nil && end.within(*at) &&
-			(f.connector.outbox || !f.anyUnread())
-		if number, err = f.queue.Newest(); err != nil || passed { // read after passed, so it covers every earlier batch
-			return number, err
-		}
-		if err = retry.Sleep(ctx, drainInterval); err != nil {
-			return 0, err
-		}
 	}
 }

@@ -381,6 +381,9 @@ func (t *transactions) finish() error {
 	}
 	t.unwritten = len(events) == 0 && !due
 	t.onEmitted(last, t.pos.time)
+	if t.draining() { // a busy server sends no heartbeats
+		return t.idle()
+	}
 	return nil
 }
 

@@ -1,0 +1,71 @@
+package mysql
+
+import (
+	"context"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/retry"
+)
+
+// drainInterval is how often Drain checks the feed's progress.
+const drainInterval = 50 * time.Millisecond
+
+// Drain implements source.Drainer. It reads the server's executed GTID set and waits until the checkpoint covers it.
+// It then waits for the snapshots that are outstanding at that point, and starts the deferred ones immediately. It does
+// not wait for snapshots that are scheduled later, because statements may keep scheduling them forever.
+func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
+	end, err := f.server.executed(ctx, f.sql)
+	if err != nil {
+		return 0, f.connector.classify(err)
+	}
+	f.draining.Add(1)
+	defer f.draining.Add(-1)
+	var targets map[string]int // nil until the checkpoint covers end
+	for {
+		if at := f.drained.Load(); targets == nil && at != nil && end.within(*at) {
+			targets = f.snapshotTargets()
+		}
+		done := targets != nil && !f.expediteSnapshots(targets)
+		if number, err = f.queue.Newest(); err != nil || done { // read after done, so it covers every earlier batch
+			return number, err
+		}
+		if err = retry.Sleep(ctx, drainInterval); err != nil {
+			return 0, err
+		}
+	}
+}
+
+// snapshotTargets returns, for each unread table, the value of f.completed at which its snapshots include every change
+// streamed so far. The result is never nil.
+func (f *feed) snapshotTargets() map[string]int {
+	targets := map[string]int{}
+	if f.connector.outbox { // its only snapshot completes before streaming starts
+		return targets
+	}
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	for name, m := range f.at.Tables {
+		switch {
+		case m.Again: // the current snapshot may have missed a statement
+			targets[name] = f.completed[name] + 2
+		case m.Unread:
+			targets[name] = f.completed[name] + 1
+		}
+	}
+	return targets
+}
+
+// expediteSnapshots ends the deferral of each unread table that has not reached its target, and reports whether there
+// is any such table.
+func (f *feed) expediteSnapshots(targets map[string]int) (outstanding bool) {
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	for name, target := range targets {
+		if f.at.Tables[name].Unread && f.completed[name] < target {
+			delete(f.deferred.since, name)
+			f.wakeSnapshotter()
+			outstanding = true
+		}
+	}
+	return outstanding
+}
