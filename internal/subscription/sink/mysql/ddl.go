@@ -160,14 +160,11 @@ func (d *dialect) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
 	switch {
 	case d.live != "" && !t.exists:
 		return d.copyTable()
-	case d.plan.NoCreate || t.exists && b == nil:
+	case d.plan.NoCreate || t.exists && (b == nil || !t.managed):
 		return nil
 	}
 	if b == nil {
 		b = &sqlsink.Batch{}
-	}
-	if widen := d.widen(t, b, maria); len(widen) > 0 || t.exists && !t.managed {
-		return widen // prepare determines any other changes from the new types
 	}
 	names, wants := d.requirements(t, b)
 	if !t.exists {
@@ -234,9 +231,6 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 	return d.writer(s, t, b.Columns), ended, nil
 }
 
-// maxDDLRounds allows for a table that another worker has just created, its widening, and new columns or digits.
-const maxDDLRounds = 3
-
 // prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
 // the table only if its types do not depend on events. Another worker may do the same concurrently.
 func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*table, error) {
@@ -244,11 +238,7 @@ func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*t
 	if err != nil {
 		return nil, err
 	}
-	for range maxDDLRounds {
-		change := d.neededDDL(t, b, s.info.maria)
-		if len(change) == 0 {
-			break
-		}
+	if change := d.neededDDL(t, b, s.info.maria); len(change) > 0 {
 		for _, definition := range change {
 			if err := s.run(ctx, definition); err != nil {
 				return nil, err

@@ -10,7 +10,6 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
-	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
@@ -120,15 +119,6 @@ func (d *dialect) planCopy(ctx context.Context, s *session, add bool) (*copyPlan
 		named := func(of sqlsink.Column) bool { return strings.EqualFold(of.Name, c.name) }
 		has := live.find(c.name)
 		change := ""
-		if has.widenable() && c.created && c.class == plain { // the shadow table's column was widened to text
-			if !add {
-				return nil, nil
-			}
-			if err := s.run(ctx, "alter table "+d.qualified(d.live)+" "+d.retype(has, filter.Text, s.info.maria)); err != nil {
-				return nil, err
-			}
-			has = c
-		}
 		switch {
 		case slices.ContainsFunc(d.plan.Keys, named):
 			both.keys = append(both.keys, c)
@@ -137,7 +127,6 @@ func (d *dialect) planCopy(ctx context.Context, s *session, add bool) (*copyPlan
 			continue
 		case has == nil:
 			change = "add"
-		case c.widenable() && (has.class == plain || has.scale > c.scale): // never narrow the live table
 		case has.declared != c.declared && live.managed: // the column was widened
 			change = "modify"
 		}

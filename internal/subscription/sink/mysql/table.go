@@ -50,8 +50,6 @@ type column struct {
 	folds bool
 	// notNull is set if the column does not accept NULL, even if it has a default.
 	notNull bool
-	// created is set if this package created the column, and it has not been modified since.
-	created bool
 	// textual is set for a JSON column that is stored as text, as in MariaDB. Values captured from such columns arrive
 	// as strings.
 	textual bool
@@ -219,7 +217,6 @@ func parseTable(results []result) *table {
 		c.folds = collation != "" && collation != "utf8mb4_0900_bin" && collation != "utf8mb4_nopad_bin"
 		if at := columnComment.FindStringSubmatch(row[7].String); at != nil {
 			commented++
-			c.created = t.mark != ""
 			c.applyComment(at[1])
 		}
 		t.columns = append(t.columns, c)

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/filter"
-	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -122,8 +121,8 @@ func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*t
 		}
 		t = parseTable(results[0])
 	}
-	if len(d.neededDDL(t, b)) > 0 {
-		made, err := d.runDDL(ctx, s, t, b)
+	if change := d.neededDDL(t, b); len(change) > 0 {
+		made, err := d.runDDL(ctx, s, t.oid == "", change)
 		if err != nil {
 			return nil, err
 		}
@@ -137,15 +136,15 @@ func (d *dialect) neededDDL(t *table, b *sqlsink.Batch) []query {
 	switch {
 	case d.live != "" && t.oid == "":
 		return d.copyTable()
-	case d.plan.NoCreate || t.oid != "" && b == nil:
+	case d.plan.NoCreate || t.oid != "" && (b == nil || !t.managed):
 		return nil
 	}
 	absent := func(name string) bool { return t.find(name) == nil }
 	if t.oid != "" {
-		if !t.managed || !slices.ContainsFunc(b.Columns, absent) {
-			return d.widen(t, b)
+		if !slices.ContainsFunc(b.Columns, absent) {
+			return nil
 		}
-		return append(d.widen(t, b), d.add(t, b.Kinds(d.plan, absent))...)
+		return d.add(t, b.Kinds(d.plan, absent))
 	}
 	if b == nil {
 		b = &sqlsink.Batch{}
@@ -153,18 +152,16 @@ func (d *dialect) neededDDL(t *table, b *sqlsink.Batch) []query {
 	return d.create(b.Kinds(d.plan, absent))
 }
 
-// runDDL creates or alters the target table in a separate transaction. Workers are serialized, and each determines its
-// statements only when it has the lock, because another may have changed the table since it was described as known.
-func (d *dialect) runDDL(ctx context.Context, s *session, known *table, b *sqlsink.Batch) (*table, error) {
+// runDDL creates or alters the target table in a separate transaction. Workers are serialized, so a later one sees that
+// the table already exists.
+func (d *dialect) runDDL(ctx context.Context, s *session, create bool, change []query) (*table, error) {
 	results, err := s.run(ctx, append(begin(), d.tableLock(), d.describe())...)
 	if err != nil {
 		return nil, err
 	}
-	now := parseTable(results[len(results)-1])
-	if known.oid != "" && now.oid != known.oid {
-		return nil, subscription.ErrMoved // Load decides how to handle the lost table
+	if last := results[len(results)-1]; create && len(last.Rows) > 0 {
+		change = nil
 	}
-	change := d.neededDDL(now, b)
 	results, err = s.run(ctx, append(change, d.describe(), query{sql: "commit"})...)
 	if err != nil {
 		return nil, d.addGrantHint(err)

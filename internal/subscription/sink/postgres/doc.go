@@ -6,7 +6,7 @@
 //   - Only the command tag COMMIT is a success. Without a response, the outcome is unknown, and Load waits for the old
 //     session's lock.
 //   - Tables are created before a batch, never within one. A new column has its configured type, or else the type of
-//     its first value. An inferred type is widened if it would alter or reject a captured value.
+//     its first value.
 //   - Failures are classified by SQLSTATE, never by message text.
 //   - No session state (prepared statements or settings) outlives a transaction, so transaction poolers are supported.
 //

@@ -118,7 +118,7 @@ func (d *dialect) Progress(ctx context.Context, s *session, r *subscription.Repl
 // drop the shadow table.
 func (d *dialect) switchOver(live, rebuilt *table, r *subscription.Replacement) []query {
 	keys, others, added := d.columnsToCopy(live, rebuilt)
-	all := d.widenLike(live, rebuilt)
+	var all []query
 	for _, c := range added {
 		all = append(all, query{sql: fmt.Sprintf("alter table %s add column %s %s", d.live, quote(c.name), c.cast)})
 	}

@@ -25,8 +25,6 @@ type table struct {
 	// managed is set if this package created the table and no column has been dropped since. New event fields are then
 	// added as columns.
 	managed bool
-	// created is set if this package created the table, even if a column has been dropped since.
-	created bool
 }
 
 type column struct {
@@ -40,8 +38,6 @@ type column struct {
 	required, generated bool
 	// identity is set for GENERATED ALWAYS AS IDENTITY. An insert can override the value, but an update cannot set it.
 	identity bool
-	// modified is set if the type has a length or precision.
-	modified bool
 	// jsonNull is set for a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
 	jsonNull bool
 	// folds is set if different strings can denote the same value.
@@ -132,8 +128,7 @@ select c.oid::text,
 	a.attgenerated <> '',
 	coalesce((select not collisdeterministic from pg_collation l where l.oid = a.attcollation), false),
 	a.attnotnull or base.not_null,
-	a.attidentity = 'a',
-	a.atttypmod >= 0
+	a.attidentity = 'a'
 from pg_class c
 	left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
 	left join pg_type t on t.oid = a.atttypid` + joinBaseType + `
@@ -171,11 +166,11 @@ func parseTable(r *pgconn.Result) *table {
 	t := &table{}
 	for _, row := range r.Rows {
 		yes := func(i int) bool { return string(row[i]) == "t" }
-		t.oid, t.strict, t.created, t.managed = string(row[0]), yes(1), yes(2), yes(2) && !yes(3)
+		t.oid, t.strict, t.managed = string(row[0]), yes(1), yes(2) && !yes(3)
 		if row[4] != nil {
 			c := parseType(row[5:9])
 			c.name, c.required, c.generated = string(row[4]), yes(9), yes(10)
-			c.jsonNull, c.identity, c.modified = c.class == document && yes(12), yes(13), yes(14)
+			c.jsonNull, c.identity = c.class == document && yes(12), yes(13)
 			c.folds = yes(11) ||
 				!slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
 			t.columns = append(t.columns, c)

@@ -58,34 +58,3 @@ func (b *Batch) HasNull(wanted func(column string) bool) bool {
 	}
 	return false
 }
-
-// Outgrown returns the columns whose inferred types cannot store a captured value unchanged, with the kind of those
-// values. This happens after a column's type has changed at the source. Other events are not considered, because one
-// malformed event must not change a table.
-//
-// holds returns the test for a column's values, or nil if the column must keep its type.
-func (b *Batch) Outgrown(p *Plan, holds func(column string) func(filter.Result) bool) Kinds {
-	k := Kinds{}
-	if !slices.ContainsFunc(b.Touches, func(t Touch) bool { return t.Captured }) {
-		return k
-	}
-	check := func(name string, at int, values func(*Touch) []filter.Result) {
-		fits := holds(name)
-		if fits == nil || name == p.Version || p.Column(name).Type != "" {
-			return
-		}
-		for i := range b.Touches {
-			t := &b.Touches[i]
-			if all := values(t); t.Captured && at < len(all) && all[at].Kind > filter.Null && !fits(all[at]) {
-				k.add(name, all[at].Kind)
-			}
-		}
-	}
-	for i, c := range p.Keys {
-		check(c.Name, i, func(t *Touch) []filter.Result { return t.Key })
-	}
-	for i, name := range b.Columns {
-		check(name, i, func(t *Touch) []filter.Result { return t.Values })
-	}
-	return k
-}

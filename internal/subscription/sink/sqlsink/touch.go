@@ -30,8 +30,6 @@ type Touch struct {
 	Delete bool
 	// Forget deletes the row regardless of its version, because its stream has been deleted.
 	Forget bool
-	// Captured is set if the event is a row change from a CDC source.
-	Captured bool
 	// Values is parallel to Batch.Columns. A value that is missing or of kind None leaves the column unchanged.
 	Values []filter.Result
 }
@@ -108,17 +106,9 @@ func (p *Plan) touchAll(lane subscription.Lane, b *Batch, events []subscription.
 		if b.Touches[i], err = m.touch(); err != nil {
 			return err
 		}
-		b.Touches[i].Event, b.Touches[i].Captured = i, !p.rowPerEvent() && isRowChange(events[i].View.Type)
+		b.Touches[i].Event = i
 	}
 	return nil
-}
-
-func isRowChange(eventType []byte) bool {
-	switch string(eventType) {
-	case "RowRead", "RowInserted", "RowUpdated", "RowDeleted":
-		return true
-	}
-	return false
 }
 
 func (m *mapping) setEvent(e *subscription.Event) {

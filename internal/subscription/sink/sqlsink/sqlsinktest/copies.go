@@ -2,7 +2,6 @@ package sqlsinktest
 
 import (
 	"errors"
-	"fmt"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -48,49 +47,4 @@ func testGeneratedColumns(_ *testing.T, db *Database) {
 	r.Advance(all...)
 	r.Switch()
 	db.Expect("select n, twice from t", "2 | 4")
-}
-
-// testSourceTypeChanges checks that a table that the sink created preserves values after a column's type has changed at
-// the source. A second worker, whose cached catalog data is then out of date, writes the same value.
-func testSourceTypeChanges(_ *testing.T, db *Database) {
-	for i, c := range []struct{ before, after, want string }{
-		{`80331`, `"01234"`, "01234"},
-		{`1.5`, `"1e3"`, "1e3"},
-		{`1`, `" 7"`, " 7"},
-		{`1`, `"SW1A 1AA"`, "SW1A 1AA"},
-		{`1`, `{"a": 1}`, `{"a": 1}`},
-		{`true`, `"yes"`, "yes"},
-		{`true`, `"01"`, "01"},
-		{`true`, `300.25`, "300.25"},
-	} {
-		table := fmt.Sprint("t", i)
-		one, other := db.Worker(CopyTo(table), table), db.Worker(CopyTo(table), table+"_other")
-		one.Write(Captured("RowRead", "1", `"old": 1, "v": `+c.before))
-		if i == 0 { // stops the sink from adding columns, but not from widening them
-			db.Exec("alter table t0 drop column old")
-		}
-		other.Write(Captured("RowRead", "1", `"v": `+c.before))
-		one.Write(Captured("RowInserted", "2", `"v": `+c.after))
-		other.Write(Captured("RowInserted", "3", `"v": `+c.after))
-		db.Expect("select v from "+table+" where id <> '1'", c.want+"; "+c.want)
-	}
-	db.Expect("select v from t0 where id = '1'", "80331")
-}
-
-func testSourceKeyTypeChanges(_ *testing.T, db *Database) {
-	w := db.Worker(CopyTo("t"), "o")
-	w.Write(Captured("RowRead", "7", `"v": 1`), Captured("RowRead", "8", `"v": 2`))
-	w.Write(Captured("RowDeleted", `"08"`, `"v": 0`))
-	w.Write(Captured("RowInserted", `"007"`, `"v": 3`), Captured("RowUpdated", `"7"`, `"v": 4`))
-	db.Expect("select id, v from t order by v", "8 | 2; 007 | 3; 7 | 4")
-}
-
-// testRebuildWidensTheLiveTable rebuilds a table from values that the live table's types cannot store.
-func testRebuildWidensTheLiveTable(_ *testing.T, db *Database) {
-	first := Captured("RowRead", "7", `"v": 1`)
-	db.Worker(CopyTo("t"), "o").Advance(first)
-	r := db.Rebuild(CopyTo("t"), "o", "t_rebuild")
-	r.Advance(first, Captured("RowInserted", `"007"`, `"v": "01"`))
-	r.Switch()
-	db.Expect("select id, v from t order by id", "007 | 01; 7 | 1")
 }
