@@ -44,7 +44,7 @@ func (c *column) write(v filter.Result) (s string, null bool, err error) {
 	case document:
 		return string(v.AppendJSON(nil)), false, nil
 	case array:
-		return c.arrayLiteral(v, c.arrays), false, nil
+		return c.arrayLiteral(v, c.arrays, c.dimensions), false, nil
 	case integer:
 		return sqlsink.Integer(v), false, nil
 	case instant:
@@ -91,8 +91,9 @@ func micros(s string) string {
 var escapeElement = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // arrayLiteral converts a JSON list to the literal for an array type that is nested the given number of times. A nested
-// list is another dimension, unless the element type can hold a list itself. Any other value is passed unchanged.
-func (c *column) arrayLiteral(v filter.Result, arrays int) string {
+// list is another dimension, unless the element type can hold a list itself and the declared dimensions are used up.
+// Any other value is passed unchanged.
+func (c *column) arrayLiteral(v filter.Result, arrays, dimensions int) string {
 	if v.Kind != filter.JSON || v.IsObject() {
 		return v.Text
 	}
@@ -104,12 +105,12 @@ func (c *column) arrayLiteral(v filter.Result, arrays int) string {
 			parts = append(parts, "NULL")
 			continue
 		case arrays > 1:
-			s = c.arrayLiteral(element, arrays-1)
+			s = c.arrayLiteral(element, arrays-1, 1)
+		case element.Kind == filter.JSON && !element.IsObject() && (c.element != document || dimensions > 1):
+			parts = append(parts, c.arrayLiteral(element, arrays, dimensions-1))
+			continue
 		case c.element == document:
 			s = string(element.AppendJSON(nil))
-		case element.Kind == filter.JSON && !element.IsObject():
-			parts = append(parts, c.arrayLiteral(element, arrays))
-			continue
 		}
 		parts = append(parts, `"`+escapeElement.Replace(s)+`"`)
 	}

@@ -69,7 +69,7 @@ func (d *dialect) BlockLive(ctx context.Context, s *session, r *subscription.Rep
 
 // Switch copies the shadow table's rows and checkpoints, drops it and commits.
 func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replacement) (done bool, err error) {
-	results, err := s.run(ctx, describeTable(d.live), describeTable(d.target()))
+	results, err := s.run(ctx, describeTable(d.live, d.live), d.describe())
 	if err != nil {
 		return false, err
 	}

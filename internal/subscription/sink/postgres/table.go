@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -34,6 +35,8 @@ type column struct {
 	element   class
 	arrays    int
 	delimiter string
+	// dimensions is the number of array dimensions in the column's declaration, such as 2 for jsonb[][].
+	dimensions int
 	// required is set if an insert must supply a value. generated is set if the server computes it.
 	required, generated bool
 	// identity is set for GENERATED ALWAYS AS IDENTITY. An insert can override the value, but an update cannot set it.
@@ -114,7 +117,8 @@ func checkFieldNames(names []string) error {
 var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 
 // describe is the catalog query for a table. The cast types omit lengths, because a cast to varchar(3) would truncate a
-// string that an assignment rejects.
+// string that an assignment rejects. Array dimensions are read from the table $2, because CREATE TABLE LIKE does not
+// copy them to a shadow table.
 const describe = `
 select c.oid::text,
 	exists (select from pg_constraint where conrelid = c.oid and contype = 'c')
@@ -128,7 +132,8 @@ select c.oid::text,
 	a.attgenerated <> '',
 	coalesce((select not collisdeterministic from pg_collation l where l.oid = a.attcollation), false),
 	a.attnotnull or base.not_null,
-	a.attidentity = 'a'
+	a.attidentity = 'a',
+	greatest(t.typndims, (select attndims from pg_attribute where attrelid = to_regclass($2) and attname = a.attname))
 from pg_class c
 	left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
 	left join pg_type t on t.oid = a.atttypid` + joinBaseType + `
@@ -156,10 +161,10 @@ func parseType(row [][]byte) column {
 	return c
 }
 
-func (d *dialect) describe() query { return describeTable(d.target()) }
+func (d *dialect) describe() query { return describeTable(d.target(), cmp.Or(d.live, d.target())) }
 
-func describeTable(name string) query {
-	return query{sql: describe, params: []param{text(name)}}
+func describeTable(name, declaredBy string) query {
+	return query{sql: describe, params: []param{text(name), text(declaredBy)}}
 }
 
 func parseTable(r *pgconn.Result) *table {
@@ -171,6 +176,7 @@ func parseTable(r *pgconn.Result) *table {
 			c := parseType(row[5:9])
 			c.name, c.required, c.generated = string(row[4]), yes(9), yes(10)
 			c.jsonNull, c.identity = c.class == document && yes(12), yes(13)
+			c.dimensions, _ = strconv.Atoi(string(row[14]))
 			c.folds = yes(11) ||
 				!slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
 			t.columns = append(t.columns, c)
