@@ -46,6 +46,8 @@ func (d *dialect) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 		part := quote(c.name) + " " + c.declared
 		if d.hasColumn(d.plan.Keys, c.name) {
 			part, keys = part+" not null", append(keys, quote(c.name))
+		} else if c.jsonNull {
+			part += " not null default 'null'" // stores a null as the live table does
 		}
 		parts = append(parts, part)
 	}

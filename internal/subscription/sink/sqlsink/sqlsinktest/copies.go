@@ -48,3 +48,14 @@ func testGeneratedColumns(_ *testing.T, db *Database) {
 	r.Switch()
 	db.Expect("select n, twice from t", "2 | 4")
 }
+
+// testRebuildWithJSONNull checks that the shadow table of a rebuild stores a null as the live table does.
+func testRebuildWithJSONNull(t *testing.T, db *Database) {
+	db.Exec("create table settings (id int primary key, a json not null)")
+	row := Captured("RowRead", "1", `"a": null`)
+	db.Worker(CopyTo("settings"), "o").Advance(row)
+	r := db.Rebuild(CopyTo("settings"), "o", "rebuild")
+	r.Advance(row)
+	r.Switch()
+	db.Expect("select id from settings where a is not null", "1")
+}

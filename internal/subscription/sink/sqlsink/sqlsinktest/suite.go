@@ -39,6 +39,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"RemovedStreams", testRemovedStreams},
 		{"CapturedRows", testCapturedRows},
 		{"JSONNull", testJSONNull},
+		{"RebuildWithJSONNull", testRebuildWithJSONNull},
 		{"GeneratedColumns", testGeneratedColumns},
 		{"Version", testVersion},
 		{"TwoWorkers", testTwoWorkers},
