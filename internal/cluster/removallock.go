@@ -53,7 +53,7 @@ func (mm *memberManager) handleRemovalLock(_ context.Context, body []byte) (any,
 		if g.number == q.Group && g.leads() {
 			ms, err := g.control.Settled()
 			if err == nil && g.shrinksOnto(q.Replica, q.Wanted) {
-				err = errs.New(errs.Busy, "the replication factor of %s is being reduced, and the replica to be removed is one of those that must remain; retry when the change completes", groupName(g.number))
+				err = errs.New(errs.Busy, "cannot remove the replica yet: the replication factor of %s is being reduced, which needs this replica as a voter; retry when the change completes", groupName(g.number))
 			}
 			if err == nil {
 				mm.removalLocks[q.Group] = removalLock{q.Replica, mm.o.Clock.Now()}

@@ -79,7 +79,7 @@ func (es *entityService) EntityStats() entity.Stats {
 
 // errNoEntities returns the error for an entity request to a gateway without Options.Entities.
 func errNoEntities() error {
-	return errs.New(errs.Unsupported, "entities are not available on this node")
+	return errs.New(errs.Unsupported, "entities are not available on this node, because it was started without an entity runtime")
 }
 
 // Execute submits one caller's commands in order. Each call's Done is called once with the result. For accepted calls,

@@ -31,7 +31,7 @@ func (a *Application) CheckSize() error {
 			With("limit", "apply_bytes")
 	}
 	if places > MaxApplyBytes {
-		return errs.New(errs.TooLarge, "the starting positions of the subscriptions have %d bytes; at most %d can be applied at once, which is a fixed limit; apply them in parts", places, MaxApplyBytes).
+		return errs.New(errs.TooLarge, "the subscriptions' starting positions total %d bytes, above the fixed limit of %d bytes per apply; apply them in parts", places, MaxApplyBytes).
 			With("limit", "apply_bytes")
 	}
 	return nil

@@ -53,7 +53,7 @@ func (srv *Server) runtimeService() *grpc.ServiceDesc {
 	desc.HandlerType = (*any)(nil)
 	desc.Streams = []grpc.StreamDesc{{StreamName: "Attach", ClientStreams: true, ServerStreams: true, Handler: func(_ any, stream grpc.ServerStream) error {
 		if srv.attach == nil {
-			return errs.New(errs.Unsupported, "entities are not available on this node")
+			return errs.New(errs.Unsupported, "entities are not available on this node, because it was started without an entity runtime")
 		}
 		srv.streams.Add(1)
 		defer srv.streams.Add(-1)

@@ -29,4 +29,4 @@ func (srv *Server) serve(w http.ResponseWriter, c *call, found *route, handle ha
 }
 
 // errAborted is recorded in the span of a response that was aborted to mark it as incomplete.
-var errAborted = errs.New(errs.Unavailable, "response aborted")
+var errAborted = errs.New(errs.Unavailable, "the HTTP response was aborted before it was complete")
