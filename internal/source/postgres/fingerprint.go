@@ -44,10 +44,11 @@ type fingerprint struct {
 	labels    map[string][]string // the labels of each enum, oldest first, by type OID
 	members   map[string][]string // the same, and the layout of each composite type as its only member
 	preloaded []string            // OIDs of the leaf partitions whose rows may not all have been streamed
+	included  []string            // attribute numbers of the key index's INCLUDE columns, except generated ones
 }
 
-// fingerprintColumns selects the fingerprint of table t in schema n, its type members and its preloaded partitions. The
-// parameters are those of tableStatesSQL.
+// fingerprintColumns selects the fingerprint of table t in schema n, its type members, its preloaded partitions and
+// the INCLUDE columns of its key. The parameters are those of tableStatesSQL.
 //
 // ATTACH PARTITION updates all of the partition's pg_attribute rows in the command that writes its pg_inherits row.
 // CREATE TABLE ... PARTITION OF writes them in an earlier command of the same transaction.
@@ -83,13 +84,17 @@ const fingerprintColumns = `(select json_build_object('file', t.relfilenode::tex
 		where t.relkind = 'p' and l.isleaf and (c.relfilenode <> c.oid or exists(
 			select from pg_partition_ancestors(c.oid) up join pg_inherits j on j.inhrelid = up.relid
 			where j.xmin = i.xmin and not exists(select from pg_attribute a where a.attrelid = j.inhrelid and a.attnum > 0
-				and not a.attisdropped and a.xmin = j.xmin and a.cmin::text::bigint < j.cmin::text::bigint))))`
+				and not a.attisdropped and a.xmin = j.xmin and a.cmin::text::bigint < j.cmin::text::bigint)))),
+	(select coalesce(json_agg(a.attnum::text), '[]')
+		from pg_index i join pg_attribute a on a.attrelid = t.oid and a.attnum = any(i.indkey[i.indnkeyatts:])
+		where i.indrelid = t.oid and a.attgenerated = '' and a.attnum <> all(i.indkey[:i.indnkeyatts - 1])
+		and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end)`
 
 // readFingerprint decodes the values of fingerprintColumns.
 func readFingerprint(values []string) (*fingerprint, error) {
 	p := &fingerprint{}
 	var types struct{ Labels, Layouts map[string][]string }
-	for i, into := range []any{p, &types, &p.preloaded} {
+	for i, into := range []any{p, &types, &p.preloaded, &p.included} {
 		if err := json.Unmarshal([]byte(values[i]), into); err != nil {
 			return nil, err
 		}

@@ -144,6 +144,8 @@ func (ts *tableState) snapshotReason(now *tableState) string {
 		return "has a different primary key"
 	case ts.Key == "" && now.Key != "" && !strings.HasSuffix(now.Published, insertsOnly):
 		return "has a new primary key"
+	case ts.keyHadIncluded(now):
+		return "has streams whose keys contain INCLUDE columns"
 	case ts.To != "" && ts.To != now.To:
 		return "has a different target topic or key prefix"
 	case slices.ContainsFunc(ts.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
@@ -158,6 +160,12 @@ func (ts *tableState) snapshotReason(now *tableState) string {
 		return why
 	}
 	return ts.Fingerprint.changed(now.Fingerprint, !strings.HasSuffix(now.Published, " "))
+}
+
+// keyHadIncluded reports whether the table was captured by an earlier release, which made the INCLUDE columns of the
+// key index part of the stream key, and has such columns.
+func (ts *tableState) keyHadIncluded(now *tableState) bool {
+	return ts.Fingerprint == nil && now.Fingerprint != nil && len(now.Fingerprint.included) > 0
 }
 
 // column splits an entry of tableState.Columns into default flag, number, type, modifier and name.
@@ -219,6 +227,9 @@ func (ts *tableState) inherit(was *tableState) {
 	for _, c := range was.Columns {
 		ts.addFormer(column(c)[4])
 	}
+	if was.keyHadIncluded(ts) {
+		ts.Fingerprint.FormerKeys = [][]string{ts.keyColumns(ts.Fingerprint.included...)}
+	}
 	// A key whose columns keep their types gives its streams names of the same form.
 	p, key := ts.Fingerprint, was.keyColumns()
 	sameTypes := func(other []string) bool {
@@ -229,9 +240,9 @@ func (ts *tableState) inherit(was *tableState) {
 	}
 }
 
-// keyColumns returns the entries of Columns that form the key.
-func (ts *tableState) keyColumns() []string {
-	key := strings.Fields(ts.Key)
+// keyColumns returns the entries of Columns that form the key, and those with the given attribute numbers.
+func (ts *tableState) keyColumns(more ...string) []string {
+	key := append(strings.Fields(ts.Key), more...)
 	return slices.DeleteFunc(slices.Clone(ts.Columns), func(c string) bool { return !slices.Contains(key, column(c)[1]) })
 }
 
