@@ -289,6 +289,11 @@ func (f *feed) openExisting(ctx context.Context) error {
 	if err = f.claimSlot(ctx, s); err != nil {
 		return err
 	}
+	if !accepted { // before ensure restores the options
+		if f.unpublished, err = f.outboxUnpublished(ctx, f.sql); err != nil {
+			return err
+		}
+	}
 	if err = f.connector.publications.ensure(ctx, f.sql, f.tables, false); err != nil {
 		return err
 	}

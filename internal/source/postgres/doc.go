@@ -49,7 +49,8 @@
 //	a table is dropped                                  the others are captured; a new snapshot when it returns
 //	a column's values, type or name change              a new snapshot
 //	an enum label is renamed, a composite type altered  a new snapshot
-//	a publication's options change, even briefly        a new snapshot; a gap for an outbox
+//	a publication's options change, even briefly        a new snapshot, except for an outbox
+//	an outbox's inserts are seen to be unpublished      a gap
 //	a partition is attached, detached or truncated      a new snapshot
 //	the publication contains other tables               their changes are skipped
 //	an excluded column is renamed                       it stays excluded; the source stops if it cannot identify it

@@ -33,6 +33,8 @@ type feed struct {
 	pending  patch    // checkpoint changes made while opening that are not written yet
 	warnings []string // warnings that apply for the lifetime of the feed
 
+	unpublished bool // the result of outboxUnpublished when the feed was opened
+
 	queue  *cdc.Queue
 	stream atomic.Pointer[stream]
 	state  cdc.State
@@ -77,6 +79,9 @@ func (f *feed) run(ctx context.Context) (err error) {
 	}
 	if err != nil {
 		return err
+	}
+	if f.unpublished {
+		return f.interruptOutbox(ctx)
 	}
 	if err = f.readOutbox(ctx, snapshot); err != nil {
 		return err

@@ -3,7 +3,6 @@ package postgres
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"reflect"
@@ -285,15 +284,6 @@ func TestSchemaLeavesPublicationBriefly(t *testing.T) {
 		run(t, r.sql, steps)
 		r.check()
 		r.expectEqual()
-	}
-}
-
-func TestAlteredOutboxPublicationIsAGap(t *testing.T) {
-	j, sql := items(t, func(s *settings) { s.outbox = true })
-	alter := "alter publication " + quoted(j.origin.publications.inserts())
-	run(t, sql, alter+" set (publish = ''); insert into items values (1); "+alter+" set (publish = 'insert')")
-	if err := j.refused(); !errors.As(err, new(*source.Gap)) {
-		t.Fatalf("got %v, want a gap", err)
 	}
 }
 

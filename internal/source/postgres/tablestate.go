@@ -124,8 +124,6 @@ func (ts *tableState) missed(now *tableState) string {
 		return "was recreated"
 	case ts.Published == interrupted && now.Published != interrupted:
 		return "had changes that were not captured"
-	case ts.Published == now.Published && ts.Fingerprint != nil && ts.Fingerprint.Publication != now.Fingerprint.Publication:
-		return "is in a publication that was altered"
 	case ts.Published == now.Published || strings.HasSuffix(now.Published, insertsOnly) && !strings.HasSuffix(ts.Published, insertsOnly):
 		return ""
 	case now.Published == "":
@@ -140,6 +138,8 @@ func (ts *tableState) snapshotReason(now *tableState) string {
 		return why
 	}
 	switch {
+	case ts.Published == now.Published && ts.Fingerprint != nil && ts.Fingerprint.Publication != now.Fingerprint.Publication:
+		return "is in a publication that was altered"
 	case ts.Key != "" && now.Key != "" && ts.Key != now.Key:
 		return "has a different primary key"
 	case ts.Key == "" && now.Key != "" && !strings.HasSuffix(now.Published, insertsOnly):

@@ -232,6 +232,11 @@ func (w *watcher) compare(ctx context.Context) error {
 	if err := w.compareStates(ctx); err != nil {
 		return err
 	}
+	if unpublished, err := w.outboxUnpublished(ctx, w.sql); err != nil {
+		return err
+	} else if unpublished {
+		return w.interruptOutbox(ctx)
+	}
 	return w.checkPublished(ctx)
 }
 
