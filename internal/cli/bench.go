@@ -244,7 +244,7 @@ func (a *app) printBench(o output, result any, verified bool, details []string) 
 		err = a.printDetails(o, details...)
 	}
 	if err == nil && !verified {
-		err = errs.New(errs.Internal, "benchmark result failed verification")
+		err = errs.New(errs.Internal, "benchmark result failed verification: events were missing or wrong; see the verified field in the output")
 	}
 	return err
 }

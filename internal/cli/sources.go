@@ -42,7 +42,7 @@ func (sourcesPauseCmd) Help() string {
 }
 
 type sourcesResumeCmd struct {
-	AcceptHistory     bool `name:"accept-history" xor:"confirmation" help:"Continue without a resync after the source has stopped because the upstream database has a new history (timeline) or replication slot. Use it only if you know that no changes are missing, for example after draining the source and upgrading the database. For a Kafka source, accept the loss of the unread records that Kafka deleted, and continue with those that remain."`
+	AcceptHistory     bool `name:"accept-history" xor:"confirmation" help:"Continue without a resync after the source has stopped because the upstream database has a new history (timeline) or replication slot. Use it only if you know that no changes are missing, for example after draining the source and upgrading the database. For an outbox, accept the loss and continue with new rows. For a Kafka source, accept the loss of the unread records that Kafka deleted, and continue with those that remain."`
 	ConfirmExclusions bool `name:"confirm-exclusions" xor:"confirmation" help:"Confirm that exclude_columns is correct for the tables as they are now. Needed when the source has stopped because it cannot determine, after a schema change, which columns contain excluded data. This flag confirms nothing else: a gap in the upstream log still stops the source, and a required snapshot is still taken."`
 	namedSource       `embed:""`
 }

@@ -86,6 +86,6 @@ func (d *Dispatcher) checkReadable(ctx context.Context, k *KindConfig, h *Hello)
 		return nil
 	}
 	unreadable := formatVersions(missing)
-	return errs.New(errs.Unsupported, "entity kind %s has events that build %q of %s cannot read: %s; declare their versions and handle them in fold, add them to the ignored events, or run a build that reads them", k.Name, h.Build, h.Service, unreadable).
+	return errs.New(errs.Unsupported, "entity kind %s has events that the handler (build %q of %s) cannot read: %s; declare their versions and handle them in fold, add them to the ignored events, or run a build that reads them", k.Name, h.Build, h.Service, unreadable).
 		With("kind", k.Name).With("unreadable", unreadable)
 }

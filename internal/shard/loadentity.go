@@ -272,7 +272,7 @@ func (l *loader) events() error {
 			return err
 		}
 		if n == 0 {
-			return errs.New(errs.Corrupt, "index of shard %d ends stream %s/%s before revision %d; stop the node, delete its index directory and restart it", l.r.s.o.Number, l.spec.Topic, l.spec.Key, l.upTo)
+			return errs.New(errs.Corrupt, "index of shard %d is missing events of stream %s/%s up to revision %d; stop the node, delete its index directory and restart it", l.r.s.o.Number, l.spec.Topic, l.spec.Key, l.upTo)
 		}
 		left := l.retained(at[:n])
 		if len(left) == 0 {

@@ -170,7 +170,7 @@ func (t *session) awaitAck(ctx context.Context) error {
 		return err
 	}
 	if c.GetConsumer() != t.consumer || c.GetTopic().GetId() != t.topic {
-		return errs.New(errs.Invalid, "this stream belongs to consumer %.80q in topic %.80q; open another stream for %.80q in %.80q", t.consumer, t.topic, c.GetConsumer(), c.GetTopic().GetId())
+		return errs.New(errs.Invalid, "this gRPC stream belongs to consumer %.80q in topic %.80q; open another stream for %.80q in %.80q", t.consumer, t.topic, c.GetConsumer(), c.GetTopic().GetId())
 	}
 	id := c.GetCurrentEvent().GetId()
 	if id == "" {
