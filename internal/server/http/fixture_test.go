@@ -4,7 +4,6 @@ import (
 	"bufio"
 	"context"
 	"encoding/json"
-	"errors"
 	"io"
 	"log/slog"
 	"net"
@@ -184,17 +183,6 @@ func into[T any](t testing.TB, a response) (v T) {
 		t.Fatalf("%v: %d %s", err, a.StatusCode, a.body)
 	}
 	return v
-}
-
-// message decodes a response into a generated message, whose JSON tags match. Time fields are not decoded.
-func message[T any](t testing.TB, a response) *T {
-	t.Helper()
-	m := new(T)
-	var times *json.UnmarshalTypeError
-	if err := json.Unmarshal([]byte(a.body), m); err != nil && !errors.As(err, &times) || a.StatusCode/100 != 2 {
-		t.Fatalf("%v: %d %s", err, a.StatusCode, a.body)
-	}
-	return m
 }
 
 func (f *fixture) page(t testing.TB, path string, headers ...string) (pageOfEvents, response) {
