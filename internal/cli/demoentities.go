@@ -104,7 +104,7 @@ func (d *demoRun) checkAccounts(accepted int) error {
 		events += int(revision)
 	}
 	if events != accepted {
-		return errs.New(errs.Internal, "the accounts have %d events, but %d commands were accepted", events, accepted)
+		return errs.New(errs.Internal, "demo check failed: the accounts have %d events, but %d commands were accepted; expected one event per command", events, accepted)
 	}
 	now, last, err := demo.Accounts.State(d.ctx, d.server, "a-1")
 	if err != nil {

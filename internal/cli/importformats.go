@@ -63,7 +63,7 @@ func (im *importer) explainForeign(text []byte, err error) error {
 	}
 	for name, value := range object {
 		if len(object) < 4 && startsArray(value) {
-			return withHint(errs.New(errs.Invalid, "missing specversion: the line is not a CloudEvent, but an object with an array in %q", name).With("field", "specversion"),
+			return withHint(errs.New(errs.Invalid, "missing specversion: the line is not a CloudEvent; it is an object with an array in %q", name).With("field", "specversion"),
 				"extract the array: "+im.jqPipeline("."+jqName(name)+"[]"))
 		}
 	}

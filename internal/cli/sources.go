@@ -38,11 +38,11 @@ type sourcesPauseCmd struct {
 
 // Help returns the detailed help for gesta sources pause.
 func (sourcesPauseCmd) Help() string {
-	return "While the source is paused, the upstream database retains its change log, which can fill the database's disk."
+	return "While the source is paused, PostgreSQL retains its WAL, which can fill the database's disk. MySQL and MariaDB may purge changes that the source has not read."
 }
 
 type sourcesResumeCmd struct {
-	AcceptHistory     bool `name:"accept-history" xor:"confirmation" help:"Continue without a resync after the source has stopped because the upstream database has a new history (timeline) or replication slot. Use it only if you know that no changes are missing, for example after draining the source and upgrading the database. For an outbox, accept the loss and continue with new rows. For a Kafka source, accept the loss of the unread records that Kafka deleted, and continue with those that remain."`
+	AcceptHistory     bool `name:"accept-history" xor:"confirmation" help:"Continue without a resync after the source has stopped because the upstream database has a new history (timeline) or replication slot. Use it only if you know that no changes are missing, for example after draining the source and upgrading the database. An outbox cannot be resynced, so this flag skips its missing rows and continues with new ones. For a Kafka source, accept the loss of the unread records that Kafka deleted, and continue with those that remain."`
 	ConfirmExclusions bool `name:"confirm-exclusions" xor:"confirmation" help:"Confirm that exclude_columns is correct for the tables as they are now. Needed when the source has stopped because it cannot determine, after a schema change, which columns contain excluded data. This flag confirms nothing else: a gap in the upstream log still stops the source, and a required snapshot is still taken."`
 	namedSource       `embed:""`
 }

@@ -24,9 +24,8 @@ type Keep struct {
 	// a snapshot of that type and version, the events before the snapshot can be deleted. The fields `states` and
 	// `after` delay the deletion.
 	State string `json:"state,omitempty"`
-	// States is a safety margin for compaction by snapshot: the number of newer snapshots that an entity must have
-	// before the events that precede a snapshot are deleted. With 1, the events before the second-newest snapshot can
-	// be deleted. Default: 1.
+	// States is the number of newer snapshots that must exist before a snapshot is used for compaction. With 1, the
+	// events before the second-newest snapshot can be deleted. Default: 1.
 	States int `json:"states,omitempty" min:"1"`
 	// After is the compaction delay. When a newer event or snapshot supersedes an event, the superseded event is kept
 	// for this long before it is deleted. Default: 7d.

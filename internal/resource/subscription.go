@@ -51,8 +51,8 @@ type Subscription struct {
 	// subscription.
 	Disabled bool `json:"disabled,omitempty"`
 	// Hold is the retention hold. If an event expires before this subscription has received it, the hold delays its
-	// deletion. The hold is measured from the event's recorded time. If the subscription was created or restarted after
-	// that time, it is measured from then instead.
+	// deletion. The hold starts when the event is recorded, or when the subscription is created or restarted if that is
+	// later. It is not added to the topic's keep.age.
 	Hold Duration `json:"hold,omitempty" default:"7d"`
 
 	// To is the destination. Set exactly one of its fields. Default: a consumer group.

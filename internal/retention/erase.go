@@ -196,7 +196,7 @@ func (w *Worker) checkNotNeeded(q *eraseRequest, revision uint64, last *eventwir
 	if snapshot != nil {
 		has = fmt.Sprintf("its latest snapshot is %s/%d at revision %d", snapshot.Type, snapshot.Version, newest)
 	}
-	return errs.New(errs.Conflict, "%s/%s is an entity, and event %s (revision %d) is not yet covered by a snapshot that all handlers of %s can read (readable: %s; %s); retry after the next snapshot, or erase the whole stream",
+	return errs.New(errs.Conflict, "cannot erase the event: %s/%s is an entity, and event %s (revision %d) is not yet covered by a snapshot that all handlers of %s can read (readable: %s; %s); retry after the next snapshot, or erase the whole stream",
 		q.Topic, q.Key, q.Event, revision, q.Topic, statesText(&reads), has)
 }
 
