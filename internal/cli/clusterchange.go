@@ -2,12 +2,14 @@ package cli
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // clusterChange is the JSON output of the commands that change the cluster.
@@ -65,7 +67,7 @@ func (a *app) await(server *client.Client, o output, until func(client.ClusterSt
 		done, pending := until(s)
 		if done {
 			if !o.json() {
-				a.note("done; the cluster tolerates: %s", toleranceText(s.Tolerates))
+				a.note("done; the cluster tolerates: %s", toleranceText(a.settledTolerance(server, s)))
 			}
 			return last, nil
 		}
@@ -79,6 +81,32 @@ func (a *app) await(server *client.Client, o output, until func(client.ClusterSt
 		case <-tick.C:
 		}
 	}
+}
+
+// toleranceTimeout limits the wait for a new leader to hear from its followers. Nodes report their health once a second.
+const toleranceTimeout = 3 * time.Second
+
+// settledTolerance returns the number of node failures that the cluster tolerates after a change. The first report of a
+// new leader can list healthy followers as lost or behind, so it briefly waits for a status without such followers.
+func (a *app) settledTolerance(server *client.Client, s client.ClusterStatus) int {
+	ctx, cancel := context.WithTimeout(a.ctx, toleranceTimeout)
+	defer cancel()
+	for hasDegradedGroup(s) && retry.Sleep(ctx, awaitInterval) == nil {
+		if next, err := server.Cluster(ctx); err == nil {
+			s = next
+		}
+	}
+	return s.Tolerates
+}
+
+// hasDegradedGroup reports whether some Raft group has no leader, or tolerates fewer failures than its size allows.
+func hasDegradedGroup(s client.ClusterStatus) bool {
+	for _, g := range s.Groups {
+		if g.Leader == "" || g.Tolerates < (len(g.Voters)-1)/2 {
+			return true
+		}
+	}
+	return false
 }
 
 // voterContactTimeout is how long a removal waits for all remaining voters to report. A new voter has only just started
