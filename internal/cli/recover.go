@@ -27,7 +27,7 @@ cannot silently skip the events that replace the lost ones.
 
 - All other nodes are removed. They can rejoin with empty data directories.
 
-- The cluster gets a new ID. Old nodes that return with their data, and clients that use those nodes, are rejected.
+- The new cluster has a new ID and rejects old nodes. Do not restart them with their old data: a majority of them would still accept appends.
 
 While another node of the old cluster is reachable, this command fails and the recovered node refuses to start, because two clusters
 would then serve different events at the same offsets. If a majority of the nodes can still run, start them instead of recovering.
