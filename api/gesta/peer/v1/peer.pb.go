@@ -856,7 +856,7 @@ type CommandLosses struct {
 	// The number of handler processes on other nodes that crashed while deciding this command.
 	Losses uint32 `protobuf:"varint,1000,opt,name=losses,proto3" json:"losses,omitempty"`
 	// Opaque data that the receiving API passes to the handler with the command.
-	Aside         []byte `protobuf:"bytes,1001,opt,name=aside,proto3" json:"aside,omitempty"`
+	Aside         []byte `protobuf:"bytes,1001,opt,name=aside,proto3" json:"aside,omitempty"` // released name; plain-words:ignore
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1473,7 +1473,7 @@ type ReadRequest struct {
 	// The caller on whose behalf the node reads. Empty for the node itself.
 	Caller  string `protobuf:"bytes,13,opt,name=caller,proto3" json:"caller,omitempty"`
 	Stale   bool   `protobuf:"varint,14,opt,name=stale,proto3" json:"stale,omitempty"`
-	TellEnd bool   `protobuf:"varint,15,opt,name=tell_end,json=tellEnd,proto3" json:"tell_end,omitempty"`
+	TellEnd bool   `protobuf:"varint,15,opt,name=tell_end,json=tellEnd,proto3" json:"tell_end,omitempty"` // released name; plain-words:ignore
 	// Apply schema migrations to events before filtering and returning them.
 	Latest        bool `protobuf:"varint,16,opt,name=latest,proto3" json:"latest,omitempty"`
 	unknownFields protoimpl.UnknownFields
@@ -2359,7 +2359,7 @@ func (x *LoadAnswer) GetDeleted() bool {
 type LookQuestion struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Shard         uint32                 `protobuf:"varint,1,opt,name=shard,proto3" json:"shard,omitempty"`
-	Looks         []*Look                `protobuf:"bytes,2,rep,name=looks,proto3" json:"looks,omitempty"`
+	Looks         []*Look                `protobuf:"bytes,2,rep,name=looks,proto3" json:"looks,omitempty"` // released name; plain-words:ignore
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2473,7 +2473,7 @@ func (x *Look) GetIds() []string {
 // LookAnswer has one result for each Look of the LookQuestion, in order.
 type LookAnswer struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	Looked        []*Looked              `protobuf:"bytes,1,rep,name=looked,proto3" json:"looked,omitempty"`
+	Looked        []*Looked              `protobuf:"bytes,1,rep,name=looked,proto3" json:"looked,omitempty"` // released name; plain-words:ignore
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
