@@ -3,10 +3,11 @@ package resource
 // Topic is a named set of streams. Applying the resource creates the topic if it does not exist. Its placement
 // (partitions, shards or colocate) is fixed at creation; the other fields can be changed.
 type Topic struct {
-	// Partitions is the number of shards over which keys are distributed. The cluster chooses the shards with the
-	// fewest topics. Set at most one of partitions, shards and colocate. Default: 1.
+	// Partitions is the number of shards over which keys are distributed. If it is set, the cluster chooses the
+	// shards with the fewest topics. Set at most one of partitions, shards and colocate. Default: 1.
 	Partitions int `json:"partitions,omitempty" min:"1" max:"64"`
-	// Shards lists the numbers of the shards that store the topic. Default: chosen by the cluster.
+	// Shards lists the numbers of the shards that store the topic. Default: shard 1, unless partitions or colocate
+	// is set.
 	Shards []uint32 `json:"shards,omitempty" min:"1"`
 	// Colocate names another topic whose shards this topic uses. Streams that have the same key in both topics are then
 	// stored on the same shard.
