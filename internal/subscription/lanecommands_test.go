@@ -83,6 +83,7 @@ func TestOnePoisonedStream(t *testing.T) {
 			synctest.Wait()
 			log.append("orders", "good", "Paid", 1)
 		}
+		synctest.Wait() // until the last event is delivered
 		if err := m.Wait(t.Context(), "mails", upTo(5)); errs.CodeOf(err) != errs.Rejected {
 			t.Fatal(err)
 		}
