@@ -11,7 +11,7 @@ import (
 // lossReportInterval is the minimum time between reports of lost messages to the handler.
 const lossReportInterval = 50 * time.Millisecond
 
-// lossReporter tells the handler that entries or snapshots may have been lost. It coalesces the reports and delivers
+// lossReporter notifies the handler that entries or snapshots may have been lost. It coalesces the reports and delivers
 // them from its own goroutine, so that a sender never waits for the handler.
 type lossReporter struct {
 	handler Handler
