@@ -8,8 +8,11 @@ import "github.com/gesta-db/gesta/api/eventwire"
 // gaps in the offsets.
 const Cursors = "@cursors"
 
+// Tables is the system topic that holds the definitions of captured tables; see package tabledef.
+const Tables = "@tables"
+
 // SystemTopics lists all system topics.
-var SystemTopics = [...]string{Cursors, Decisions, InterleavedWrites, Erasures}
+var SystemTopics = [...]string{Cursors, Decisions, InterleavedWrites, Erasures, Tables}
 
 // IsSystem reports whether topic is a system topic.
 func IsSystem(topic []byte) bool { return len(topic) > 0 && topic[0] == '@' }

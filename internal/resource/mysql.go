@@ -21,8 +21,11 @@ type MySQLSource struct {
 	// proxy. Use a secret if it contains a password.
 	URL Text `json:"url"`
 	// Tables lists the tables to capture, as database.table. A name without a database refers to the database in the
-	// URL. Either tables or outbox is required.
+	// URL. An asterisk matches any characters, as in shop.*, and such a pattern also selects tables that are created
+	// later. Either tables or outbox is required.
 	Tables []string `json:"tables,omitempty"`
+	// ExcludeTables lists names or patterns of tables that are not captured although they match a pattern in tables.
+	ExcludeTables []string `json:"exclude_tables,omitempty"`
 	// ExcludeColumns lists the columns to omit from events. Each entry is the table's name as written in `tables`, a
 	// dot and the column's name. When you add an entry, `gesta apply` checks that the column exists.
 	ExcludeColumns []string `json:"exclude_columns,omitempty"`

@@ -27,8 +27,11 @@ type PostgresSource struct {
 	// URL is the connection URL: postgres://user:password@host:5432/name. It must point directly to the database, not
 	// to a connection pooler. Use a secret if it contains a password.
 	URL Text `json:"url"`
-	// Tables lists the tables to capture, as schema.table. Either tables or outbox is required.
+	// Tables lists the tables to capture, as schema.table. An asterisk matches any characters, as in public.*, and such
+	// a pattern also selects tables that are created later. Either tables or outbox is required.
 	Tables []string `json:"tables,omitempty"`
+	// ExcludeTables lists names or patterns of tables that are not captured although they match a pattern in tables.
+	ExcludeTables []string `json:"exclude_tables,omitempty"`
 	// ExcludeColumns lists the columns to omit from events, as schema.table.column. When you add an entry, `gesta
 	// apply` checks that the column exists.
 	ExcludeColumns []string `json:"exclude_columns,omitempty"`

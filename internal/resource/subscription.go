@@ -105,11 +105,18 @@ type SQLite struct {
 	Table
 }
 
-// Table maps events to rows in one of three ways: one row per event (Table alone), one row per key (Upsert), or
-// custom statements.
+// Table maps events to rows in one of four ways: one row per event (Table alone), one row per key (Upsert), custom
+// statements, or copies of captured tables (Mirror).
 type Table struct {
-	// Table is the table name, optionally qualified, as in schema.table. Either table or statements is required. Unless
-	// upsert is set, each event becomes one row.
+	// Mirror keeps a copy of every table that a CDC source captures into the subscription's topics. The sink creates
+	// the tables, follows their schema changes, and applies each source transaction atomically. This field cannot be
+	// combined with table or statements.
+	Mirror bool `json:"mirror,omitempty"`
+	// AllowDrop lets a mirror drop the columns and tables that are dropped in the source database. By default, it keeps
+	// them.
+	AllowDrop bool `json:"allow_drop,omitempty"`
+	// Table is the table name, optionally qualified, as in schema.table. One of table, statements and mirror is
+	// required. Unless upsert is set, each event becomes one row.
 	Table string `json:"table,omitempty"`
 	// NoCreate prevents Gesta from creating the table. If the table does not exist, the subscription waits until you
 	// create it.

@@ -227,10 +227,15 @@ func checkURL(report reportFunc, field string, t Text, schemes ...string) {
 func (t *Table) check(at string, report reportFunc) {
 	mapped := t.Upsert != nil || t.Columns.Members != "" || t.Columns.Each != nil || t.Delete != "" || t.Version != ""
 	switch {
+	case t.Mirror && (t.Table != "" || len(t.Statements) > 0 || mapped):
+		report(at+"mirror", "cannot be combined with table, upsert, columns, delete, version or statements; a mirror takes them from the source")
+	case t.Mirror:
+	case t.AllowDrop:
+		report(at+"allow_drop", "requires mirror: true")
 	case len(t.Statements) > 0 && (t.Table != "" || mapped || t.NoCreate):
 		report(at+"statements", "cannot be combined with table or its options; custom statements name their own tables")
 	case len(t.Statements) == 0 && t.Table == "":
-		report(at+"table", "is missing; specify a table or statements")
+		report(at+"table", "is missing; specify a table or statements, or set mirror: true")
 	case mapped && len(t.Upsert) == 0:
 		report(at+"upsert", "is missing; specify the key columns, for example {id: key}")
 	case t.OnLoss == "refill" && len(t.Upsert) == 0:

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Connector provides access to the upstream system of one source.
@@ -70,6 +71,12 @@ type Checker interface {
 	// Check inspects the upstream system without modifying it. The notes are warnings for the operator that do not
 	// prevent the source from working.
 	Check(ctx context.Context) (notes []string, err error)
+}
+
+// TableReader is implemented by a Connector that captures database tables. It needs no open feed.
+type TableReader interface {
+	// ReadTables connects to the database in order to compare its tables with a copy.
+	ReadTables(ctx context.Context) (tabledef.SourceReader, error)
 }
 
 // Holder is implemented by a Connector that can report, even without an open feed, how many bytes the upstream system
@@ -196,6 +203,8 @@ type FeedStatus struct {
 	Phase string // "reading" during a snapshot, otherwise "streaming"
 	// Read and Total count rows during a snapshot. Total is an estimate, or 0 if none is available.
 	Read, Total uint64
+	// Tables lists the tables whose snapshot is running or pending, and those that this feed has completed.
+	Tables []TableProgress
 	// Position is the source position in the upstream system's notation. LagBytes and Lag measure how far it is behind.
 	Position string
 	LagBytes uint64
@@ -207,4 +216,13 @@ type FeedStatus struct {
 	Held uint64
 	// Warnings lists problems that an operator should know about but that do not stop the source.
 	Warnings []string
+}
+
+// TableProgress describes the snapshot of one table.
+type TableProgress struct {
+	Table string // schema.table
+	// Started and Done are both false while the table waits for its turn.
+	Started, Done bool
+	// Read and Total count rows. Total is an estimate, or 0 if none is available.
+	Read, Total uint64
 }

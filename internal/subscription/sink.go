@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Event is an event that is being delivered.
@@ -28,6 +29,12 @@ type Event struct {
 	Late bool
 	// Failures is how often the event has already failed on its own.
 	Failures int
+	// Table is the definition in force for a row event of a captured table, or nil. It is set only for SQL sinks. In an
+	// event of type tabledef.EventType, which only a mirror receives, it is the new definition.
+	Table *tabledef.Table
+	// Commit identifies the commit that contains the event. It is set only for SQL sinks, and is equal for two events
+	// exactly if they were committed together.
+	Commit uint64
 
 	migrateErr error     // set if the event could not be migrated
 	readAt     time.Time // when the event was read from the log
@@ -83,6 +90,15 @@ type TxSink interface {
 	Pause(ctx context.Context, lane Lane, paused bool) error
 	// Close releases connections. It is called once, when no call is in flight.
 	Close()
+}
+
+// Mirror is a TxSink that keeps copies of captured tables. Its lane delivers whole source transactions in log order.
+// Definitions occur only at the start of a batch, and there is at most one for each table.
+type Mirror interface {
+	TxSink
+	// ReadTables connects to the target in order to compare its tables with the source's. The reader takes the source's
+	// current definitions, and returns the values in the source's format.
+	ReadTables(ctx context.Context, subscription string) (tabledef.RowReader, error)
 }
 
 // Fault classifies a failure by its cause.

@@ -1,6 +1,10 @@
 package cdc
 
-import "bytes"
+import (
+	"bytes"
+
+	"github.com/gesta-db/gesta/internal/tabledef"
+)
 
 // Relation describes a table at one position in the database's log, or as seen by a snapshot. It is immutable; a schema
 // change produces a new Relation.
@@ -11,6 +15,8 @@ type Relation struct {
 	// an index, f for all columns and n for none.
 	Identity byte
 	Columns  []Column
+	// KeyOrder lists the names of the key columns in index order. If it is nil, they are in table order.
+	KeyOrder []string
 }
 
 // Column describes a table column. Columns are in the same order as a row's cells.
@@ -24,6 +30,11 @@ type Column struct {
 	Key bool
 	// Excluded marks a column whose values must not be captured even if exclude_columns does not list its current name.
 	Excluded bool
+	// SQLType and NotNull go into the table's definition.
+	SQLType tabledef.Type
+	NotNull bool
+	// Formerly is the column's name in the table's previous definition, if the column has been renamed since.
+	Formerly string
 }
 
 // The kinds of cells.

@@ -1,0 +1,64 @@
+package tabledef
+
+import "slices"
+
+// EventType is the type of the events that hold definitions.
+const EventType = "gesta.table"
+
+// Engine is a source's database engine.
+type Engine string
+
+// The source engines.
+const (
+	Postgres Engine = "postgres"
+	MySQL    Engine = "mysql"
+	MariaDB  Engine = "mariadb"
+)
+
+// Table is one version of a captured table's definition. It is immutable once it is shared. Its JSON form is stored in
+// the log, so fields may be added but not changed.
+type Table struct {
+	// Source is the name of the source that captures the table.
+	Source string `json:"source"`
+	Engine Engine `json:"engine"`
+	// Schema is the PostgreSQL schema or the MySQL database. DefaultSchema is set if it is public, or the database in
+	// the source's URL.
+	Schema        string `json:"schema"`
+	DefaultSchema bool   `json:"default_schema,omitempty"`
+	Name          string `json:"name"`
+	// Topic receives the row events. Their stream keys start with KeyPrefix, which is empty or ends with a slash.
+	Topic     string `json:"topic"`
+	KeyPrefix string `json:"key_prefix,omitempty"`
+	// Version starts at 1 and increases with each definition of the table.
+	Version uint64 `json:"version"`
+	// Columns lists the captured columns in table order. It omits those that row events do not contain.
+	Columns []Column `json:"columns"`
+	// Key lists the names of the key columns in index order. It is empty if the table has no key.
+	Key []string `json:"key,omitempty"`
+	// LastID is the highest column ID that any version has used.
+	LastID int `json:"last_id"`
+	// Dropped is set if the table no longer exists under this name. The other fields are those of the previous version.
+	Dropped bool `json:"dropped,omitempty"`
+}
+
+// Column is a captured column.
+type Column struct {
+	// ID identifies the column within its table. It survives a rename and a change of type.
+	ID   int    `json:"id"`
+	Name string `json:"name"`
+	Type Type   `json:"type"`
+	// NotNull is set if the column has a NOT NULL constraint. A source that lags reads it from a newer catalog, so older
+	// rows can still contain NULL.
+	NotNull bool `json:"not_null,omitempty"`
+}
+
+// StreamKey returns the key of the stream that holds the table's definitions. A topic name contains no slash.
+func (t *Table) StreamKey() string { return t.Topic + "/" + t.KeyPrefix }
+
+// QualifiedName returns schema.table, for messages.
+func (t *Table) QualifiedName() string { return t.Schema + "." + t.Name }
+
+// Index returns the index in Columns of the column with the given name, or -1.
+func (t *Table) Index(name string) int {
+	return slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == name })
+}
