@@ -148,7 +148,9 @@ type SourceStatus struct {
 	// The time of the most recent error.
 	Failed *timestamppb.Timestamp `protobuf:"bytes,16,opt,name=failed,proto3" json:"failed,omitempty"`
 	// Warnings that do not stop ingestion.
-	Warnings      []string `protobuf:"bytes,17,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	Warnings []string `protobuf:"bytes,17,rep,name=warnings,proto3" json:"warnings,omitempty"`
+	// The tables whose snapshot is pending or running, and those completed since the source last connected.
+	Tables        []*TableSnapshot `protobuf:"bytes,18,rep,name=tables,proto3" json:"tables,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -302,6 +304,86 @@ func (x *SourceStatus) GetWarnings() []string {
 	return nil
 }
 
+func (x *SourceStatus) GetTables() []*TableSnapshot {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
+}
+
+// TableSnapshot is the progress of one table's snapshot.
+type TableSnapshot struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The table's name, as schema.table.
+	Table string `protobuf:"bytes,1,opt,name=table,proto3" json:"table,omitempty"`
+	// One of pending, reading or done.
+	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	// The number of rows read so far.
+	RowsRead uint64 `protobuf:"varint,3,opt,name=rows_read,json=rowsRead,proto3" json:"rows_read,omitempty"`
+	// The estimated total number of rows, or 0 if unknown.
+	RowsTotal     uint64 `protobuf:"varint,4,opt,name=rows_total,json=rowsTotal,proto3" json:"rows_total,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TableSnapshot) Reset() {
+	*x = TableSnapshot{}
+	mi := &file_gesta_v1_sources_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TableSnapshot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TableSnapshot) ProtoMessage() {}
+
+func (x *TableSnapshot) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_sources_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TableSnapshot.ProtoReflect.Descriptor instead.
+func (*TableSnapshot) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *TableSnapshot) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+func (x *TableSnapshot) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *TableSnapshot) GetRowsRead() uint64 {
+	if x != nil {
+		return x.RowsRead
+	}
+	return 0
+}
+
+func (x *TableSnapshot) GetRowsTotal() uint64 {
+	if x != nil {
+		return x.RowsTotal
+	}
+	return 0
+}
+
 type PauseSourceRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The source's name. Empty selects all sources.
@@ -314,7 +396,7 @@ type PauseSourceRequest struct {
 
 func (x *PauseSourceRequest) Reset() {
 	*x = PauseSourceRequest{}
-	mi := &file_gesta_v1_sources_proto_msgTypes[3]
+	mi := &file_gesta_v1_sources_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -326,7 +408,7 @@ func (x *PauseSourceRequest) String() string {
 func (*PauseSourceRequest) ProtoMessage() {}
 
 func (x *PauseSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_sources_proto_msgTypes[3]
+	mi := &file_gesta_v1_sources_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -339,7 +421,7 @@ func (x *PauseSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSourceRequest.ProtoReflect.Descriptor instead.
 func (*PauseSourceRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{3}
+	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *PauseSourceRequest) GetName() string {
@@ -364,7 +446,7 @@ type PauseSourceResponse struct {
 
 func (x *PauseSourceResponse) Reset() {
 	*x = PauseSourceResponse{}
-	mi := &file_gesta_v1_sources_proto_msgTypes[4]
+	mi := &file_gesta_v1_sources_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -376,7 +458,7 @@ func (x *PauseSourceResponse) String() string {
 func (*PauseSourceResponse) ProtoMessage() {}
 
 func (x *PauseSourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_sources_proto_msgTypes[4]
+	mi := &file_gesta_v1_sources_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -389,7 +471,7 @@ func (x *PauseSourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PauseSourceResponse.ProtoReflect.Descriptor instead.
 func (*PauseSourceResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{4}
+	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{5}
 }
 
 type ResumeSourceRequest struct {
@@ -407,7 +489,7 @@ type ResumeSourceRequest struct {
 
 func (x *ResumeSourceRequest) Reset() {
 	*x = ResumeSourceRequest{}
-	mi := &file_gesta_v1_sources_proto_msgTypes[5]
+	mi := &file_gesta_v1_sources_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -419,7 +501,7 @@ func (x *ResumeSourceRequest) String() string {
 func (*ResumeSourceRequest) ProtoMessage() {}
 
 func (x *ResumeSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_sources_proto_msgTypes[5]
+	mi := &file_gesta_v1_sources_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -432,7 +514,7 @@ func (x *ResumeSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeSourceRequest.ProtoReflect.Descriptor instead.
 func (*ResumeSourceRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{5}
+	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *ResumeSourceRequest) GetName() string {
@@ -464,7 +546,7 @@ type ResumeSourceResponse struct {
 
 func (x *ResumeSourceResponse) Reset() {
 	*x = ResumeSourceResponse{}
-	mi := &file_gesta_v1_sources_proto_msgTypes[6]
+	mi := &file_gesta_v1_sources_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -476,7 +558,7 @@ func (x *ResumeSourceResponse) String() string {
 func (*ResumeSourceResponse) ProtoMessage() {}
 
 func (x *ResumeSourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_sources_proto_msgTypes[6]
+	mi := &file_gesta_v1_sources_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -489,7 +571,7 @@ func (x *ResumeSourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeSourceResponse.ProtoReflect.Descriptor instead.
 func (*ResumeSourceResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{7}
 }
 
 type ResyncSourceRequest struct {
@@ -502,7 +584,7 @@ type ResyncSourceRequest struct {
 
 func (x *ResyncSourceRequest) Reset() {
 	*x = ResyncSourceRequest{}
-	mi := &file_gesta_v1_sources_proto_msgTypes[7]
+	mi := &file_gesta_v1_sources_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -514,7 +596,7 @@ func (x *ResyncSourceRequest) String() string {
 func (*ResyncSourceRequest) ProtoMessage() {}
 
 func (x *ResyncSourceRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_sources_proto_msgTypes[7]
+	mi := &file_gesta_v1_sources_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -527,7 +609,7 @@ func (x *ResyncSourceRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncSourceRequest.ProtoReflect.Descriptor instead.
 func (*ResyncSourceRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ResyncSourceRequest) GetName() string {
@@ -545,7 +627,7 @@ type ResyncSourceResponse struct {
 
 func (x *ResyncSourceResponse) Reset() {
 	*x = ResyncSourceResponse{}
-	mi := &file_gesta_v1_sources_proto_msgTypes[8]
+	mi := &file_gesta_v1_sources_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -557,7 +639,7 @@ func (x *ResyncSourceResponse) String() string {
 func (*ResyncSourceResponse) ProtoMessage() {}
 
 func (x *ResyncSourceResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_sources_proto_msgTypes[8]
+	mi := &file_gesta_v1_sources_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -570,7 +652,7 @@ func (x *ResyncSourceResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResyncSourceResponse.ProtoReflect.Descriptor instead.
 func (*ResyncSourceResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_sources_proto_rawDescGZIP(), []int{9}
 }
 
 var File_gesta_v1_sources_proto protoreflect.FileDescriptor
@@ -581,7 +663,7 @@ const file_gesta_v1_sources_proto_rawDesc = "" +
 	"\x12ListSourcesRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\"G\n" +
 	"\x13ListSourcesResponse\x120\n" +
-	"\asources\x18\x01 \x03(\v2\x16.gesta.v1.SourceStatusR\asources\"\xf0\x03\n" +
+	"\asources\x18\x01 \x03(\v2\x16.gesta.v1.SourceStatusR\asources\"\xa1\x04\n" +
 	"\fSourceStatus\x12\x16\n" +
 	"\x06source\x18\x01 \x01(\tR\x06source\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x14\n" +
@@ -604,7 +686,14 @@ const file_gesta_v1_sources_proto_rawDesc = "" +
 	"\n" +
 	"last_error\x18\x0f \x01(\tR\tlastError\x122\n" +
 	"\x06failed\x18\x10 \x01(\v2\x1a.google.protobuf.TimestampR\x06failed\x12\x1a\n" +
-	"\bwarnings\x18\x11 \x03(\tR\bwarnings\">\n" +
+	"\bwarnings\x18\x11 \x03(\tR\bwarnings\x12/\n" +
+	"\x06tables\x18\x12 \x03(\v2\x17.gesta.v1.TableSnapshotR\x06tables\"w\n" +
+	"\rTableSnapshot\x12\x14\n" +
+	"\x05table\x18\x01 \x01(\tR\x05table\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\x12\x1b\n" +
+	"\trows_read\x18\x03 \x01(\x04R\browsRead\x12\x1d\n" +
+	"\n" +
+	"rows_total\x18\x04 \x01(\x04R\trowsTotal\">\n" +
 	"\x12PauseSourceRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05drain\x18\x02 \x01(\bR\x05drain\"\x15\n" +
@@ -636,35 +725,37 @@ func file_gesta_v1_sources_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_sources_proto_rawDescData
 }
 
-var file_gesta_v1_sources_proto_msgTypes = make([]protoimpl.MessageInfo, 9)
+var file_gesta_v1_sources_proto_msgTypes = make([]protoimpl.MessageInfo, 10)
 var file_gesta_v1_sources_proto_goTypes = []any{
 	(*ListSourcesRequest)(nil),    // 0: gesta.v1.ListSourcesRequest
 	(*ListSourcesResponse)(nil),   // 1: gesta.v1.ListSourcesResponse
 	(*SourceStatus)(nil),          // 2: gesta.v1.SourceStatus
-	(*PauseSourceRequest)(nil),    // 3: gesta.v1.PauseSourceRequest
-	(*PauseSourceResponse)(nil),   // 4: gesta.v1.PauseSourceResponse
-	(*ResumeSourceRequest)(nil),   // 5: gesta.v1.ResumeSourceRequest
-	(*ResumeSourceResponse)(nil),  // 6: gesta.v1.ResumeSourceResponse
-	(*ResyncSourceRequest)(nil),   // 7: gesta.v1.ResyncSourceRequest
-	(*ResyncSourceResponse)(nil),  // 8: gesta.v1.ResyncSourceResponse
-	(*timestamppb.Timestamp)(nil), // 9: google.protobuf.Timestamp
+	(*TableSnapshot)(nil),         // 3: gesta.v1.TableSnapshot
+	(*PauseSourceRequest)(nil),    // 4: gesta.v1.PauseSourceRequest
+	(*PauseSourceResponse)(nil),   // 5: gesta.v1.PauseSourceResponse
+	(*ResumeSourceRequest)(nil),   // 6: gesta.v1.ResumeSourceRequest
+	(*ResumeSourceResponse)(nil),  // 7: gesta.v1.ResumeSourceResponse
+	(*ResyncSourceRequest)(nil),   // 8: gesta.v1.ResyncSourceRequest
+	(*ResyncSourceResponse)(nil),  // 9: gesta.v1.ResyncSourceResponse
+	(*timestamppb.Timestamp)(nil), // 10: google.protobuf.Timestamp
 }
 var file_gesta_v1_sources_proto_depIdxs = []int32{
-	2, // 0: gesta.v1.ListSourcesResponse.sources:type_name -> gesta.v1.SourceStatus
-	9, // 1: gesta.v1.SourceStatus.failed:type_name -> google.protobuf.Timestamp
-	0, // 2: gesta.v1.Sources.ListSources:input_type -> gesta.v1.ListSourcesRequest
-	3, // 3: gesta.v1.Sources.PauseSource:input_type -> gesta.v1.PauseSourceRequest
-	5, // 4: gesta.v1.Sources.ResumeSource:input_type -> gesta.v1.ResumeSourceRequest
-	7, // 5: gesta.v1.Sources.ResyncSource:input_type -> gesta.v1.ResyncSourceRequest
-	1, // 6: gesta.v1.Sources.ListSources:output_type -> gesta.v1.ListSourcesResponse
-	4, // 7: gesta.v1.Sources.PauseSource:output_type -> gesta.v1.PauseSourceResponse
-	6, // 8: gesta.v1.Sources.ResumeSource:output_type -> gesta.v1.ResumeSourceResponse
-	8, // 9: gesta.v1.Sources.ResyncSource:output_type -> gesta.v1.ResyncSourceResponse
-	6, // [6:10] is the sub-list for method output_type
-	2, // [2:6] is the sub-list for method input_type
-	2, // [2:2] is the sub-list for extension type_name
-	2, // [2:2] is the sub-list for extension extendee
-	0, // [0:2] is the sub-list for field type_name
+	2,  // 0: gesta.v1.ListSourcesResponse.sources:type_name -> gesta.v1.SourceStatus
+	10, // 1: gesta.v1.SourceStatus.failed:type_name -> google.protobuf.Timestamp
+	3,  // 2: gesta.v1.SourceStatus.tables:type_name -> gesta.v1.TableSnapshot
+	0,  // 3: gesta.v1.Sources.ListSources:input_type -> gesta.v1.ListSourcesRequest
+	4,  // 4: gesta.v1.Sources.PauseSource:input_type -> gesta.v1.PauseSourceRequest
+	6,  // 5: gesta.v1.Sources.ResumeSource:input_type -> gesta.v1.ResumeSourceRequest
+	8,  // 6: gesta.v1.Sources.ResyncSource:input_type -> gesta.v1.ResyncSourceRequest
+	1,  // 7: gesta.v1.Sources.ListSources:output_type -> gesta.v1.ListSourcesResponse
+	5,  // 8: gesta.v1.Sources.PauseSource:output_type -> gesta.v1.PauseSourceResponse
+	7,  // 9: gesta.v1.Sources.ResumeSource:output_type -> gesta.v1.ResumeSourceResponse
+	9,  // 10: gesta.v1.Sources.ResyncSource:output_type -> gesta.v1.ResyncSourceResponse
+	7,  // [7:11] is the sub-list for method output_type
+	3,  // [3:7] is the sub-list for method input_type
+	3,  // [3:3] is the sub-list for extension type_name
+	3,  // [3:3] is the sub-list for extension extendee
+	0,  // [0:3] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_sources_proto_init() }
@@ -678,7 +769,7 @@ func file_gesta_v1_sources_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_sources_proto_rawDesc), len(file_gesta_v1_sources_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   9,
+			NumMessages:   10,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

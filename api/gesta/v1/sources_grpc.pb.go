@@ -35,8 +35,8 @@ type SourcesClient interface {
 	// ListSources returns the status of each source on each shard where it runs. A source runs on its shard's leader; a
 	// derived topic runs on every shard of the topic.
 	ListSources(ctx context.Context, in *ListSourcesRequest, opts ...grpc.CallOption) (*ListSourcesResponse, error)
-	// PauseSource stops ingestion until the source is resumed. The upstream retains its change log meanwhile, which can
-	// fill its disk.
+	// PauseSource stops ingestion until the source is resumed. PostgreSQL retains its write-ahead log meanwhile, which
+	// can fill its disk. MySQL and Kafka retain nothing extra, so resume the source before their logs expire.
 	PauseSource(ctx context.Context, in *PauseSourceRequest, opts ...grpc.CallOption) (*PauseSourceResponse, error)
 	// ResumeSource resumes a source and immediately retries after a failure.
 	ResumeSource(ctx context.Context, in *ResumeSourceRequest, opts ...grpc.CallOption) (*ResumeSourceResponse, error)
@@ -102,8 +102,8 @@ type SourcesServer interface {
 	// ListSources returns the status of each source on each shard where it runs. A source runs on its shard's leader; a
 	// derived topic runs on every shard of the topic.
 	ListSources(context.Context, *ListSourcesRequest) (*ListSourcesResponse, error)
-	// PauseSource stops ingestion until the source is resumed. The upstream retains its change log meanwhile, which can
-	// fill its disk.
+	// PauseSource stops ingestion until the source is resumed. PostgreSQL retains its write-ahead log meanwhile, which
+	// can fill its disk. MySQL and Kafka retain nothing extra, so resume the source before their logs expire.
 	PauseSource(context.Context, *PauseSourceRequest) (*PauseSourceResponse, error)
 	// ResumeSource resumes a source and immediately retries after a failure.
 	ResumeSource(context.Context, *ResumeSourceRequest) (*ResumeSourceResponse, error)

@@ -1145,6 +1145,351 @@ func (*WaitForSubscriptionResponse) Descriptor() ([]byte, []int) {
 	return file_gesta_v1_subscriptions_proto_rawDescGZIP(), []int{15}
 }
 
+type VerifySubscriptionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the subscription. It must be a mirror.
+	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	// Compare only these tables, each given as table or schema.table. Empty compares all mirrored tables.
+	Tables []string `protobuf:"bytes,2,rep,name=tables,proto3" json:"tables,omitempty"`
+	// The run to poll, from an earlier response. Empty starts a new run.
+	Run string `protobuf:"bytes,3,opt,name=run,proto3" json:"run,omitempty"`
+	// Cancel the run. Requires `run`.
+	Cancel        bool `protobuf:"varint,4,opt,name=cancel,proto3" json:"cancel,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VerifySubscriptionRequest) Reset() {
+	*x = VerifySubscriptionRequest{}
+	mi := &file_gesta_v1_subscriptions_proto_msgTypes[16]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VerifySubscriptionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VerifySubscriptionRequest) ProtoMessage() {}
+
+func (x *VerifySubscriptionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_subscriptions_proto_msgTypes[16]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VerifySubscriptionRequest.ProtoReflect.Descriptor instead.
+func (*VerifySubscriptionRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_subscriptions_proto_rawDescGZIP(), []int{16}
+}
+
+func (x *VerifySubscriptionRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *VerifySubscriptionRequest) GetTables() []string {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
+}
+
+func (x *VerifySubscriptionRequest) GetRun() string {
+	if x != nil {
+		return x.Run
+	}
+	return ""
+}
+
+func (x *VerifySubscriptionRequest) GetCancel() bool {
+	if x != nil {
+		return x.Cancel
+	}
+	return false
+}
+
+type VerifySubscriptionResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the run.
+	Run string `protobuf:"bytes,1,opt,name=run,proto3" json:"run,omitempty"`
+	// One of running, equal, different, unverified or canceled. It is unverified if no difference was confirmed but some
+	// rows or tables could not be compared.
+	State string `protobuf:"bytes,2,opt,name=state,proto3" json:"state,omitempty"`
+	// The progress or result of each table.
+	Tables        []*TableVerification `protobuf:"bytes,3,rep,name=tables,proto3" json:"tables,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *VerifySubscriptionResponse) Reset() {
+	*x = VerifySubscriptionResponse{}
+	mi := &file_gesta_v1_subscriptions_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *VerifySubscriptionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*VerifySubscriptionResponse) ProtoMessage() {}
+
+func (x *VerifySubscriptionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_subscriptions_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use VerifySubscriptionResponse.ProtoReflect.Descriptor instead.
+func (*VerifySubscriptionResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_subscriptions_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *VerifySubscriptionResponse) GetRun() string {
+	if x != nil {
+		return x.Run
+	}
+	return ""
+}
+
+func (x *VerifySubscriptionResponse) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *VerifySubscriptionResponse) GetTables() []*TableVerification {
+	if x != nil {
+		return x.Tables
+	}
+	return nil
+}
+
+// TableVerification is the result of comparing one source table with its copy.
+type TableVerification struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The name of the source that captures the table.
+	Source string `protobuf:"bytes,1,opt,name=source,proto3" json:"source,omitempty"`
+	// The table's name in the source database, as schema.table.
+	Table string `protobuf:"bytes,2,opt,name=table,proto3" json:"table,omitempty"`
+	// One of pending, running, equal, different or unverified.
+	State string `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
+	// Why the rows could not be compared, such as a missing table or a snapshot in progress.
+	Reason string `protobuf:"bytes,4,opt,name=reason,proto3" json:"reason,omitempty"`
+	// The number of rows read from the source.
+	SourceRows uint64 `protobuf:"varint,5,opt,name=source_rows,json=sourceRows,proto3" json:"source_rows,omitempty"`
+	// The number of rows read from the target.
+	TargetRows uint64 `protobuf:"varint,6,opt,name=target_rows,json=targetRows,proto3" json:"target_rows,omitempty"`
+	// The number of rows that exist only in the source.
+	Missing uint64 `protobuf:"varint,7,opt,name=missing,proto3" json:"missing,omitempty"`
+	// The number of rows that exist only in the target.
+	Extra uint64 `protobuf:"varint,8,opt,name=extra,proto3" json:"extra,omitempty"`
+	// The number of rows whose values differ.
+	Different uint64 `protobuf:"varint,9,opt,name=different,proto3" json:"different,omitempty"`
+	// The number of rows that changed during every attempt to compare them.
+	Unverified uint64 `protobuf:"varint,10,opt,name=unverified,proto3" json:"unverified,omitempty"`
+	// True if too many rows differ to examine them all. The four preceding counts are then lower bounds.
+	Partial bool `protobuf:"varint,11,opt,name=partial,proto3" json:"partial,omitempty"`
+	// A sample of the rows that are not equal. It is empty for a table without a key.
+	Rows          []*RowDifference `protobuf:"bytes,12,rep,name=rows,proto3" json:"rows,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TableVerification) Reset() {
+	*x = TableVerification{}
+	mi := &file_gesta_v1_subscriptions_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TableVerification) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TableVerification) ProtoMessage() {}
+
+func (x *TableVerification) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_subscriptions_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TableVerification.ProtoReflect.Descriptor instead.
+func (*TableVerification) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_subscriptions_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *TableVerification) GetSource() string {
+	if x != nil {
+		return x.Source
+	}
+	return ""
+}
+
+func (x *TableVerification) GetTable() string {
+	if x != nil {
+		return x.Table
+	}
+	return ""
+}
+
+func (x *TableVerification) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *TableVerification) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *TableVerification) GetSourceRows() uint64 {
+	if x != nil {
+		return x.SourceRows
+	}
+	return 0
+}
+
+func (x *TableVerification) GetTargetRows() uint64 {
+	if x != nil {
+		return x.TargetRows
+	}
+	return 0
+}
+
+func (x *TableVerification) GetMissing() uint64 {
+	if x != nil {
+		return x.Missing
+	}
+	return 0
+}
+
+func (x *TableVerification) GetExtra() uint64 {
+	if x != nil {
+		return x.Extra
+	}
+	return 0
+}
+
+func (x *TableVerification) GetDifferent() uint64 {
+	if x != nil {
+		return x.Different
+	}
+	return 0
+}
+
+func (x *TableVerification) GetUnverified() uint64 {
+	if x != nil {
+		return x.Unverified
+	}
+	return 0
+}
+
+func (x *TableVerification) GetPartial() bool {
+	if x != nil {
+		return x.Partial
+	}
+	return false
+}
+
+func (x *TableVerification) GetRows() []*RowDifference {
+	if x != nil {
+		return x.Rows
+	}
+	return nil
+}
+
+// RowDifference identifies a row that is not equal in the source and the target.
+type RowDifference struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// One of missing, extra, different or unverified.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The row's key, as a JSON object of column names and values. Long values are shortened.
+	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// The names of the columns whose values differ.
+	Columns       []string `protobuf:"bytes,3,rep,name=columns,proto3" json:"columns,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RowDifference) Reset() {
+	*x = RowDifference{}
+	mi := &file_gesta_v1_subscriptions_proto_msgTypes[19]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RowDifference) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RowDifference) ProtoMessage() {}
+
+func (x *RowDifference) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_subscriptions_proto_msgTypes[19]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RowDifference.ProtoReflect.Descriptor instead.
+func (*RowDifference) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_subscriptions_proto_rawDescGZIP(), []int{19}
+}
+
+func (x *RowDifference) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *RowDifference) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *RowDifference) GetColumns() []string {
+	if x != nil {
+		return x.Columns
+	}
+	return nil
+}
+
 var File_gesta_v1_subscriptions_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_subscriptions_proto_rawDesc = "" +
@@ -1238,7 +1583,38 @@ const file_gesta_v1_subscriptions_proto_rawDesc = "" +
 	"\x1aWaitForSubscriptionRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1a\n" +
 	"\bposition\x18\x02 \x01(\tR\bposition\"\x1d\n" +
-	"\x1bWaitForSubscriptionResponse2\x93\a\n" +
+	"\x1bWaitForSubscriptionResponse\"q\n" +
+	"\x19VerifySubscriptionRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
+	"\x06tables\x18\x02 \x03(\tR\x06tables\x12\x10\n" +
+	"\x03run\x18\x03 \x01(\tR\x03run\x12\x16\n" +
+	"\x06cancel\x18\x04 \x01(\bR\x06cancel\"y\n" +
+	"\x1aVerifySubscriptionResponse\x12\x10\n" +
+	"\x03run\x18\x01 \x01(\tR\x03run\x12\x14\n" +
+	"\x05state\x18\x02 \x01(\tR\x05state\x123\n" +
+	"\x06tables\x18\x03 \x03(\v2\x1b.gesta.v1.TableVerificationR\x06tables\"\xe6\x02\n" +
+	"\x11TableVerification\x12\x16\n" +
+	"\x06source\x18\x01 \x01(\tR\x06source\x12\x14\n" +
+	"\x05table\x18\x02 \x01(\tR\x05table\x12\x14\n" +
+	"\x05state\x18\x03 \x01(\tR\x05state\x12\x16\n" +
+	"\x06reason\x18\x04 \x01(\tR\x06reason\x12\x1f\n" +
+	"\vsource_rows\x18\x05 \x01(\x04R\n" +
+	"sourceRows\x12\x1f\n" +
+	"\vtarget_rows\x18\x06 \x01(\x04R\n" +
+	"targetRows\x12\x18\n" +
+	"\amissing\x18\a \x01(\x04R\amissing\x12\x14\n" +
+	"\x05extra\x18\b \x01(\x04R\x05extra\x12\x1c\n" +
+	"\tdifferent\x18\t \x01(\x04R\tdifferent\x12\x1e\n" +
+	"\n" +
+	"unverified\x18\n" +
+	" \x01(\x04R\n" +
+	"unverified\x12\x18\n" +
+	"\apartial\x18\v \x01(\bR\apartial\x12+\n" +
+	"\x04rows\x18\f \x03(\v2\x17.gesta.v1.RowDifferenceR\x04rows\"O\n" +
+	"\rRowDifference\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
+	"\acolumns\x18\x03 \x03(\tR\acolumns2\xf4\a\n" +
 	"\rSubscriptions\x12\\\n" +
 	"\x11ListSubscriptions\x12\".gesta.v1.ListSubscriptionsRequest\x1a#.gesta.v1.ListSubscriptionsResponse\x12\\\n" +
 	"\x11PauseSubscription\x12\".gesta.v1.PauseSubscriptionRequest\x1a#.gesta.v1.PauseSubscriptionResponse\x12b\n" +
@@ -1246,7 +1622,8 @@ const file_gesta_v1_subscriptions_proto_rawDesc = "" +
 	"\x13RebuildSubscription\x12$.gesta.v1.RebuildSubscriptionRequest\x1a%.gesta.v1.RebuildSubscriptionResponse\x12_\n" +
 	"\x12ReplaySubscription\x12#.gesta.v1.ReplaySubscriptionRequest\x1a$.gesta.v1.ReplaySubscriptionResponse\x12D\n" +
 	"\tSkipEvent\x12\x1a.gesta.v1.SkipEventRequest\x1a\x1b.gesta.v1.SkipEventResponse\x12b\n" +
-	"\x13WaitForSubscription\x12$.gesta.v1.WaitForSubscriptionRequest\x1a%.gesta.v1.WaitForSubscriptionResponse\x12B\n" +
+	"\x13WaitForSubscription\x12$.gesta.v1.WaitForSubscriptionRequest\x1a%.gesta.v1.WaitForSubscriptionResponse\x12_\n" +
+	"\x12VerifySubscription\x12#.gesta.v1.VerifySubscriptionRequest\x1a$.gesta.v1.VerifySubscriptionResponse\x12B\n" +
 	"\aConsume\x12\x18.gesta.v1.ConsumeRequest\x1a\x19.gesta.v1.ConsumeResponse(\x010\x01\x125\n" +
 	"\x04Pull\x12\x15.gesta.v1.PullRequest\x1a\x16.gesta.v1.PullResponse\x12;\n" +
 	"\x06Settle\x12\x17.gesta.v1.SettleRequest\x1a\x18.gesta.v1.SettleResponse\x12;\n" +
@@ -1265,7 +1642,7 @@ func file_gesta_v1_subscriptions_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_subscriptions_proto_rawDescData
 }
 
-var file_gesta_v1_subscriptions_proto_msgTypes = make([]protoimpl.MessageInfo, 16)
+var file_gesta_v1_subscriptions_proto_msgTypes = make([]protoimpl.MessageInfo, 20)
 var file_gesta_v1_subscriptions_proto_goTypes = []any{
 	(*ListSubscriptionsRequest)(nil),    // 0: gesta.v1.ListSubscriptionsRequest
 	(*ListSubscriptionsResponse)(nil),   // 1: gesta.v1.ListSubscriptionsResponse
@@ -1283,49 +1660,57 @@ var file_gesta_v1_subscriptions_proto_goTypes = []any{
 	(*SkipEventResponse)(nil),           // 13: gesta.v1.SkipEventResponse
 	(*WaitForSubscriptionRequest)(nil),  // 14: gesta.v1.WaitForSubscriptionRequest
 	(*WaitForSubscriptionResponse)(nil), // 15: gesta.v1.WaitForSubscriptionResponse
-	(*timestamppb.Timestamp)(nil),       // 16: google.protobuf.Timestamp
-	(*ConsumeRequest)(nil),              // 17: gesta.v1.ConsumeRequest
-	(*PullRequest)(nil),                 // 18: gesta.v1.PullRequest
-	(*SettleRequest)(nil),               // 19: gesta.v1.SettleRequest
-	(*ExtendRequest)(nil),               // 20: gesta.v1.ExtendRequest
-	(*ConsumeResponse)(nil),             // 21: gesta.v1.ConsumeResponse
-	(*PullResponse)(nil),                // 22: gesta.v1.PullResponse
-	(*SettleResponse)(nil),              // 23: gesta.v1.SettleResponse
-	(*ExtendResponse)(nil),              // 24: gesta.v1.ExtendResponse
+	(*VerifySubscriptionRequest)(nil),   // 16: gesta.v1.VerifySubscriptionRequest
+	(*VerifySubscriptionResponse)(nil),  // 17: gesta.v1.VerifySubscriptionResponse
+	(*TableVerification)(nil),           // 18: gesta.v1.TableVerification
+	(*RowDifference)(nil),               // 19: gesta.v1.RowDifference
+	(*timestamppb.Timestamp)(nil),       // 20: google.protobuf.Timestamp
+	(*ConsumeRequest)(nil),              // 21: gesta.v1.ConsumeRequest
+	(*PullRequest)(nil),                 // 22: gesta.v1.PullRequest
+	(*SettleRequest)(nil),               // 23: gesta.v1.SettleRequest
+	(*ExtendRequest)(nil),               // 24: gesta.v1.ExtendRequest
+	(*ConsumeResponse)(nil),             // 25: gesta.v1.ConsumeResponse
+	(*PullResponse)(nil),                // 26: gesta.v1.PullResponse
+	(*SettleResponse)(nil),              // 27: gesta.v1.SettleResponse
+	(*ExtendResponse)(nil),              // 28: gesta.v1.ExtendResponse
 }
 var file_gesta_v1_subscriptions_proto_depIdxs = []int32{
 	2,  // 0: gesta.v1.ListSubscriptionsResponse.lanes:type_name -> gesta.v1.SubscriptionLane
-	16, // 1: gesta.v1.SubscriptionLane.waiting_since:type_name -> google.protobuf.Timestamp
+	20, // 1: gesta.v1.SubscriptionLane.waiting_since:type_name -> google.protobuf.Timestamp
 	3,  // 2: gesta.v1.SubscriptionLane.held:type_name -> gesta.v1.HeldStream
-	16, // 3: gesta.v1.HeldStream.since:type_name -> google.protobuf.Timestamp
-	16, // 4: gesta.v1.HeldStream.next:type_name -> google.protobuf.Timestamp
-	0,  // 5: gesta.v1.Subscriptions.ListSubscriptions:input_type -> gesta.v1.ListSubscriptionsRequest
-	4,  // 6: gesta.v1.Subscriptions.PauseSubscription:input_type -> gesta.v1.PauseSubscriptionRequest
-	6,  // 7: gesta.v1.Subscriptions.RestartSubscription:input_type -> gesta.v1.RestartSubscriptionRequest
-	8,  // 8: gesta.v1.Subscriptions.RebuildSubscription:input_type -> gesta.v1.RebuildSubscriptionRequest
-	10, // 9: gesta.v1.Subscriptions.ReplaySubscription:input_type -> gesta.v1.ReplaySubscriptionRequest
-	12, // 10: gesta.v1.Subscriptions.SkipEvent:input_type -> gesta.v1.SkipEventRequest
-	14, // 11: gesta.v1.Subscriptions.WaitForSubscription:input_type -> gesta.v1.WaitForSubscriptionRequest
-	17, // 12: gesta.v1.Subscriptions.Consume:input_type -> gesta.v1.ConsumeRequest
-	18, // 13: gesta.v1.Subscriptions.Pull:input_type -> gesta.v1.PullRequest
-	19, // 14: gesta.v1.Subscriptions.Settle:input_type -> gesta.v1.SettleRequest
-	20, // 15: gesta.v1.Subscriptions.Extend:input_type -> gesta.v1.ExtendRequest
-	1,  // 16: gesta.v1.Subscriptions.ListSubscriptions:output_type -> gesta.v1.ListSubscriptionsResponse
-	5,  // 17: gesta.v1.Subscriptions.PauseSubscription:output_type -> gesta.v1.PauseSubscriptionResponse
-	7,  // 18: gesta.v1.Subscriptions.RestartSubscription:output_type -> gesta.v1.RestartSubscriptionResponse
-	9,  // 19: gesta.v1.Subscriptions.RebuildSubscription:output_type -> gesta.v1.RebuildSubscriptionResponse
-	11, // 20: gesta.v1.Subscriptions.ReplaySubscription:output_type -> gesta.v1.ReplaySubscriptionResponse
-	13, // 21: gesta.v1.Subscriptions.SkipEvent:output_type -> gesta.v1.SkipEventResponse
-	15, // 22: gesta.v1.Subscriptions.WaitForSubscription:output_type -> gesta.v1.WaitForSubscriptionResponse
-	21, // 23: gesta.v1.Subscriptions.Consume:output_type -> gesta.v1.ConsumeResponse
-	22, // 24: gesta.v1.Subscriptions.Pull:output_type -> gesta.v1.PullResponse
-	23, // 25: gesta.v1.Subscriptions.Settle:output_type -> gesta.v1.SettleResponse
-	24, // 26: gesta.v1.Subscriptions.Extend:output_type -> gesta.v1.ExtendResponse
-	16, // [16:27] is the sub-list for method output_type
-	5,  // [5:16] is the sub-list for method input_type
-	5,  // [5:5] is the sub-list for extension type_name
-	5,  // [5:5] is the sub-list for extension extendee
-	0,  // [0:5] is the sub-list for field type_name
+	20, // 3: gesta.v1.HeldStream.since:type_name -> google.protobuf.Timestamp
+	20, // 4: gesta.v1.HeldStream.next:type_name -> google.protobuf.Timestamp
+	18, // 5: gesta.v1.VerifySubscriptionResponse.tables:type_name -> gesta.v1.TableVerification
+	19, // 6: gesta.v1.TableVerification.rows:type_name -> gesta.v1.RowDifference
+	0,  // 7: gesta.v1.Subscriptions.ListSubscriptions:input_type -> gesta.v1.ListSubscriptionsRequest
+	4,  // 8: gesta.v1.Subscriptions.PauseSubscription:input_type -> gesta.v1.PauseSubscriptionRequest
+	6,  // 9: gesta.v1.Subscriptions.RestartSubscription:input_type -> gesta.v1.RestartSubscriptionRequest
+	8,  // 10: gesta.v1.Subscriptions.RebuildSubscription:input_type -> gesta.v1.RebuildSubscriptionRequest
+	10, // 11: gesta.v1.Subscriptions.ReplaySubscription:input_type -> gesta.v1.ReplaySubscriptionRequest
+	12, // 12: gesta.v1.Subscriptions.SkipEvent:input_type -> gesta.v1.SkipEventRequest
+	14, // 13: gesta.v1.Subscriptions.WaitForSubscription:input_type -> gesta.v1.WaitForSubscriptionRequest
+	16, // 14: gesta.v1.Subscriptions.VerifySubscription:input_type -> gesta.v1.VerifySubscriptionRequest
+	21, // 15: gesta.v1.Subscriptions.Consume:input_type -> gesta.v1.ConsumeRequest
+	22, // 16: gesta.v1.Subscriptions.Pull:input_type -> gesta.v1.PullRequest
+	23, // 17: gesta.v1.Subscriptions.Settle:input_type -> gesta.v1.SettleRequest
+	24, // 18: gesta.v1.Subscriptions.Extend:input_type -> gesta.v1.ExtendRequest
+	1,  // 19: gesta.v1.Subscriptions.ListSubscriptions:output_type -> gesta.v1.ListSubscriptionsResponse
+	5,  // 20: gesta.v1.Subscriptions.PauseSubscription:output_type -> gesta.v1.PauseSubscriptionResponse
+	7,  // 21: gesta.v1.Subscriptions.RestartSubscription:output_type -> gesta.v1.RestartSubscriptionResponse
+	9,  // 22: gesta.v1.Subscriptions.RebuildSubscription:output_type -> gesta.v1.RebuildSubscriptionResponse
+	11, // 23: gesta.v1.Subscriptions.ReplaySubscription:output_type -> gesta.v1.ReplaySubscriptionResponse
+	13, // 24: gesta.v1.Subscriptions.SkipEvent:output_type -> gesta.v1.SkipEventResponse
+	15, // 25: gesta.v1.Subscriptions.WaitForSubscription:output_type -> gesta.v1.WaitForSubscriptionResponse
+	17, // 26: gesta.v1.Subscriptions.VerifySubscription:output_type -> gesta.v1.VerifySubscriptionResponse
+	25, // 27: gesta.v1.Subscriptions.Consume:output_type -> gesta.v1.ConsumeResponse
+	26, // 28: gesta.v1.Subscriptions.Pull:output_type -> gesta.v1.PullResponse
+	27, // 29: gesta.v1.Subscriptions.Settle:output_type -> gesta.v1.SettleResponse
+	28, // 30: gesta.v1.Subscriptions.Extend:output_type -> gesta.v1.ExtendResponse
+	19, // [19:31] is the sub-list for method output_type
+	7,  // [7:19] is the sub-list for method input_type
+	7,  // [7:7] is the sub-list for extension type_name
+	7,  // [7:7] is the sub-list for extension extendee
+	0,  // [0:7] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_subscriptions_proto_init() }
@@ -1344,7 +1729,7 @@ func file_gesta_v1_subscriptions_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_subscriptions_proto_rawDesc), len(file_gesta_v1_subscriptions_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   16,
+			NumMessages:   20,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

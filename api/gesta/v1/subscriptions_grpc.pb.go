@@ -26,6 +26,7 @@ const (
 	Subscriptions_ReplaySubscription_FullMethodName  = "/gesta.v1.Subscriptions/ReplaySubscription"
 	Subscriptions_SkipEvent_FullMethodName           = "/gesta.v1.Subscriptions/SkipEvent"
 	Subscriptions_WaitForSubscription_FullMethodName = "/gesta.v1.Subscriptions/WaitForSubscription"
+	Subscriptions_VerifySubscription_FullMethodName  = "/gesta.v1.Subscriptions/VerifySubscription"
 	Subscriptions_Consume_FullMethodName             = "/gesta.v1.Subscriptions/Consume"
 	Subscriptions_Pull_FullMethodName                = "/gesta.v1.Subscriptions/Pull"
 	Subscriptions_Settle_FullMethodName              = "/gesta.v1.Subscriptions/Settle"
@@ -55,6 +56,10 @@ type SubscriptionsClient interface {
 	SkipEvent(ctx context.Context, in *SkipEventRequest, opts ...grpc.CallOption) (*SkipEventResponse, error)
 	// WaitForSubscription waits until every event up to a position has been delivered or filtered out.
 	WaitForSubscription(ctx context.Context, in *WaitForSubscriptionRequest, opts ...grpc.CallOption) (*WaitForSubscriptionResponse, error)
+	// VerifySubscription compares a mirror's target with the source databases while both are in use. The comparison runs
+	// in the background, and each call returns its progress within a few seconds. Repeat the call with the returned `run`
+	// until `state` is no longer running. A run that is not polled for a minute is canceled.
+	VerifySubscription(ctx context.Context, in *VerifySubscriptionRequest, opts ...grpc.CallOption) (*VerifySubscriptionResponse, error)
 	// Consume streams a consumer group's events to a client and receives its acknowledgments. Events are leased to the
 	// client while the gRPC stream is open, one at a time for each event stream, in order. When the client closes its
 	// side, unsettled events are redelivered to other consumers.
@@ -145,6 +150,16 @@ func (c *subscriptionsClient) WaitForSubscription(ctx context.Context, in *WaitF
 	return out, nil
 }
 
+func (c *subscriptionsClient) VerifySubscription(ctx context.Context, in *VerifySubscriptionRequest, opts ...grpc.CallOption) (*VerifySubscriptionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(VerifySubscriptionResponse)
+	err := c.cc.Invoke(ctx, Subscriptions_VerifySubscription_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *subscriptionsClient) Consume(ctx context.Context, opts ...grpc.CallOption) (grpc.BidiStreamingClient[ConsumeRequest, ConsumeResponse], error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	stream, err := c.cc.NewStream(ctx, &Subscriptions_ServiceDesc.Streams[0], Subscriptions_Consume_FullMethodName, cOpts...)
@@ -211,6 +226,10 @@ type SubscriptionsServer interface {
 	SkipEvent(context.Context, *SkipEventRequest) (*SkipEventResponse, error)
 	// WaitForSubscription waits until every event up to a position has been delivered or filtered out.
 	WaitForSubscription(context.Context, *WaitForSubscriptionRequest) (*WaitForSubscriptionResponse, error)
+	// VerifySubscription compares a mirror's target with the source databases while both are in use. The comparison runs
+	// in the background, and each call returns its progress within a few seconds. Repeat the call with the returned `run`
+	// until `state` is no longer running. A run that is not polled for a minute is canceled.
+	VerifySubscription(context.Context, *VerifySubscriptionRequest) (*VerifySubscriptionResponse, error)
 	// Consume streams a consumer group's events to a client and receives its acknowledgments. Events are leased to the
 	// client while the gRPC stream is open, one at a time for each event stream, in order. When the client closes its
 	// side, unsettled events are redelivered to other consumers.
@@ -251,6 +270,9 @@ func (UnimplementedSubscriptionsServer) SkipEvent(context.Context, *SkipEventReq
 }
 func (UnimplementedSubscriptionsServer) WaitForSubscription(context.Context, *WaitForSubscriptionRequest) (*WaitForSubscriptionResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method WaitForSubscription not implemented")
+}
+func (UnimplementedSubscriptionsServer) VerifySubscription(context.Context, *VerifySubscriptionRequest) (*VerifySubscriptionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method VerifySubscription not implemented")
 }
 func (UnimplementedSubscriptionsServer) Consume(grpc.BidiStreamingServer[ConsumeRequest, ConsumeResponse]) error {
 	return status.Error(codes.Unimplemented, "method Consume not implemented")
@@ -411,6 +433,24 @@ func _Subscriptions_WaitForSubscription_Handler(srv interface{}, ctx context.Con
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Subscriptions_VerifySubscription_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(VerifySubscriptionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(SubscriptionsServer).VerifySubscription(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Subscriptions_VerifySubscription_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(SubscriptionsServer).VerifySubscription(ctx, req.(*VerifySubscriptionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Subscriptions_Consume_Handler(srv interface{}, stream grpc.ServerStream) error {
 	return srv.(SubscriptionsServer).Consume(&grpc.GenericServerStream[ConsumeRequest, ConsumeResponse]{ServerStream: stream})
 }
@@ -506,6 +546,10 @@ var Subscriptions_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "WaitForSubscription",
 			Handler:    _Subscriptions_WaitForSubscription_Handler,
+		},
+		{
+			MethodName: "VerifySubscription",
+			Handler:    _Subscriptions_VerifySubscription_Handler,
 		},
 		{
 			MethodName: "Pull",
