@@ -9,12 +9,14 @@ type Value []byte
 type Row []Value
 
 // RowReader reads the current rows of tables from a source or a mirror, in order to compare them. It takes no locks
-// that block writes, and is not safe for concurrent use.
+// that block writes, and is not safe for concurrent use. Each call sees everything that was committed before it, and
+// the reader remains usable after an error.
 type RowReader interface {
 	// Scan calls yield for every row of a table, in any order and with bounded memory. The row is valid only during the
 	// call.
 	Scan(ctx context.Context, t *Table, yield func(Row) error) error
 	// Lookup is like Scan, but reads only the rows with the given keys. Each key has one value for each name in t.Key.
+	// It may also yield other rows, such as those whose key is equal under a collation, but yields each row only once.
 	Lookup(ctx context.Context, t *Table, keys [][]Value, yield func(Row) error) error
 	// Close releases the reader's connections.
 	Close()
@@ -27,3 +29,11 @@ type SourceReader interface {
 	// the column IDs are zero.
 	Tables(ctx context.Context) ([]*Table, error)
 }
+
+// MismatchError is returned by the RowReader of a mirror if the target lacks the table or one of its columns.
+type MismatchError struct {
+	// Reason names what is missing, as in "column price is missing in the target".
+	Reason string
+}
+
+func (e *MismatchError) Error() string { return e.Reason }
