@@ -22,9 +22,9 @@ type Checkpoint struct {
 // TableLost reports whether the checkpoint's table has been dropped or replaced.
 func (r *Checkpoint) TableLost() bool { return r.Stored.Exists && r.Stored != r.Current }
 
-// check returns ErrMoved if the row differs from the worker's copy or does not permit the work.
-func (r *Checkpoint) check(known subscription.Row, w *Work) error {
-	if r.Counter != known.Counter || r.Paused && w.Events > 0 || r.TableLost() && !known.Lost {
+// Check returns ErrMoved if the row differs from the worker's copy or does not permit writing that many events.
+func (r *Checkpoint) Check(known subscription.Row, events int) error {
+	if r.Counter != known.Counter || r.Paused && events > 0 || r.TableLost() && !known.Lost {
 		return subscription.ErrMoved
 	}
 	return nil

@@ -9,6 +9,13 @@ import (
 
 // Dialect is the database-specific part of a Sink. It is safe for concurrent use. C is its connection type.
 type Dialect[C Conn] interface {
+	Database[C]
+	Target[C]
+	Rebuilds[C]
+}
+
+// Database provides connections and checkpoints.
+type Database[C Conn] interface {
 	// Connect returns a connection with no open transaction.
 	Connect(ctx context.Context) (C, error)
 	// Failure classifies an error from any other method. It returns classified errors, including nil, unchanged.
@@ -17,8 +24,6 @@ type Dialect[C Conn] interface {
 	Close()
 
 	Checkpoints[C]
-	Target[C]
-	Rebuilds[C]
 }
 
 // Conn is a connection that runs one transaction at a time. To save round trips, it may queue writes until Commit.

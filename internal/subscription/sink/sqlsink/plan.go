@@ -55,6 +55,7 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 	p := &Plan{Table: t.Table, Version: t.Version, Open: t.Columns.Members != ""}
 	p.NoCreate, p.Refill = t.NoCreate, t.OnLoss == "refill"
 	switch {
+	case t.Mirror: // the plan has no table
 	case len(t.Statements) > 0:
 		c.statements(p, t.Statements)
 	case len(t.Upsert) == 0:

@@ -29,7 +29,7 @@ func (s *Sink[C]) Shadow(name string) { s.dialect.Shadow(name) }
 func (s *Sink[C]) Rebuildable(ctx context.Context) (notes []string, err error) {
 	var unfit error
 	_, name := s.dialect.Name()
-	err = s.withConn(ctx, func(c C) error {
+	err = s.WithConn(ctx, func(c C) error {
 		t, err := s.dialect.Inspect(ctx, c)
 		switch {
 		case err != nil:
@@ -57,7 +57,7 @@ func (s *Sink[C]) Rebuildable(ctx context.Context) (notes []string, err error) {
 // Replace copies the shadow table's rows to the live table. It blocks the live subscription once the rebuild has almost
 // caught up.
 func (s *Sink[C]) Replace(ctx context.Context, r subscription.Replacement) (done bool, err error) {
-	err = s.withConn(ctx, func(c C) (err error) {
+	err = s.WithConn(ctx, func(c C) (err error) {
 		if done, err = s.replace(ctx, c, &r); err != nil || !done {
 			return err
 		}
@@ -92,5 +92,5 @@ func (s *Sink[C]) replace(ctx context.Context, c C, r *subscription.Replacement)
 
 // Abandon drops the shadow table, and prevents workers from recreating it.
 func (s *Sink[C]) Abandon(ctx context.Context, subscription string) error {
-	return s.withConn(ctx, func(c C) error { return s.dialect.Abandon(ctx, c, subscription) })
+	return s.WithConn(ctx, func(c C) error { return s.dialect.Abandon(ctx, c, subscription) })
 }

@@ -1,0 +1,47 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Store is the part of a transactional sink that does not depend on what it writes. Package mirror shares it.
+type Store[C Conn] struct{ db Database[C] }
+
+// NewStore returns the store for a database.
+func NewStore[C Conn](db Database[C]) Store[C] { return Store[C]{db} }
+
+// Close releases the sink's reference to its connection pool.
+func (s Store[C]) Close() { s.db.Close() }
+
+// WithConn calls f with a connection and classifies its error. Whatever f does not commit is rolled back.
+func (s Store[C]) WithConn(ctx context.Context, f func(c C) error) error {
+	c, err := s.db.Connect(ctx)
+	if err != nil {
+		return s.db.Failure(err)
+	}
+	defer c.Release()
+	return s.db.Failure(f(c))
+}
+
+// Pause sets or clears the row's pause flag. Resuming a row that is not paused leaves it unchanged.
+func (s Store[C]) Pause(ctx context.Context, lane subscription.Lane, paused bool) error {
+	return s.WithConn(ctx, func(c C) error {
+		if err := s.db.PauseCheckpoint(ctx, c, lane, paused); err != nil {
+			return err
+		}
+		return CommitRepeatable(ctx, c)
+	})
+}
+
+// CommitRepeatable commits a transaction that the caller can safely repeat. An unknown outcome then only means that the
+// database is unavailable.
+func CommitRepeatable(ctx context.Context, c Conn) error {
+	err := c.Commit(ctx)
+	if errors.Is(err, subscription.ErrUnknown) {
+		return &subscription.Failure{Fault: subscription.FaultSink, Message: err.Error()}
+	}
+	return err
+}
