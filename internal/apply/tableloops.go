@@ -31,7 +31,12 @@ func (s *Server) checkTableLoops(effects []resource.Effect) error {
 		}
 		for name, in := range into {
 			table, itself := out.Feeds(in)
-			if itself && (changes(resource.KindSource, name) || changes(resource.KindSubscription, r.Name)) {
+			switch {
+			case !itself || !changes(resource.KindSource, name) && !changes(resource.KindSubscription, r.Name):
+			case out.Mirrors():
+				return errs.New(errs.Invalid, "subscription %s would create a loop: it mirrors the tables of source %s into the database "+
+					"that the source captures; mirror them into another database", r.Name, name).With("subscription", r.Name).With("source", name)
+			default:
 				return errs.New(errs.Invalid, "subscription %s would create a loop: it writes to table %s, which source %s captures "+
 					"into a topic that the subscription reads; use another table, or exclude those events with a \"where\" filter", r.Name, table, name).
 					With("subscription", r.Name).With("source", name)

@@ -11,24 +11,40 @@ import (
 )
 
 // noteTopics warns if a subscription or derived topic names a topic that does not exist. The name may be misspelled, in
-// which case no event would ever arrive.
+// which case no event would ever arrive. It also warns about a mirror whose topics no source fills.
 func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect) {
 	var known map[string]bool
+	var sources []*resource.Source
 	for i, d := range all {
 		spec := readerOf(d.Body)
 		if spec == nil || effects[i].Action == resource.Unchanged {
 			continue
 		}
 		if known == nil {
-			known = s.topicsWith(all)
+			known, sources = s.topicsWith(all), s.tableSourcesAfter(effects)
+		}
+		if out, is := d.Body.(*resource.Subscription); is && out.Mirrors() && !slices.ContainsFunc(sources, out.MayRead) {
+			answer[i].Notes = append(answer[i].Notes, "warning: no PostgreSQL or MySQL source captures tables into "+
+				strings.Join(spec.Patterns(), ", ")+"; a mirror copies only such tables")
 		}
 		for _, name := range spec.Patterns() {
-			if !strings.Contains(name, "*") && !known[name] {
+			expected := func(in *resource.Source) bool { return in.HasPatterns() && in.MayWrite(name) }
+			if !strings.Contains(name, "*") && !known[name] && !slices.ContainsFunc(sources, expected) {
 				answer[i].Notes = append(answer[i].Notes, "topic "+name+" does not exist yet"+
 					suggest.DidYouMean(name, slices.Sorted(maps.Keys(known))))
 			}
 		}
 	}
+}
+
+// tableSourcesAfter returns the sources that will capture tables after the resources are applied.
+func (s *Server) tableSourcesAfter(effects []resource.Effect) (all []*resource.Source) {
+	for _, r := range s.resourcesAfter(resource.KindSource, effects) {
+		if in, err := r.Source(); err == nil && in.CapturesTables() {
+			all = append(all, in)
+		}
+	}
+	return all
 }
 
 // topicsWith returns the set of topics that will exist after the resources are applied.

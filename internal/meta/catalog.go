@@ -138,7 +138,7 @@ func (c *catalog) UsersOf(topic string) (users []string) {
 			uses = err == nil && slices.Contains(body.Patterns(), topic)
 		case resource.KindSource:
 			body, err := r.Source()
-			uses = err == nil && (slices.Contains(body.Topics(), topic) || body.Events != nil && body.Events.Reads(topic))
+			uses = err == nil && (body.MayWrite(topic) || body.Events != nil && body.Events.Reads(topic))
 		}
 		if uses {
 			users = append(users, r.Kind+" "+r.Name)

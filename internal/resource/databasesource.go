@@ -16,7 +16,8 @@ type rowSource struct {
 	split   func(name string) (schema, table string)
 
 	url                    Text
-	tables, excluded       []string
+	tables, excludedTables []string
+	excludedColumns        []string
 	outbox, orderBy, onGap string
 }
 
@@ -25,10 +26,10 @@ func (s *Source) rows() *rowSource {
 	switch {
 	case s.Postgres != nil:
 		p := s.Postgres
-		return &rowSource{"postgres", "schema.table", []string{"postgres", "postgresql"}, SplitTable, p.URL, p.Tables, p.ExcludeColumns, p.Outbox, p.OrderBy, p.OnGap}
+		return &rowSource{"postgres", "schema.table", []string{"postgres", "postgresql"}, SplitTable, p.URL, p.Tables, p.ExcludeTables, p.ExcludeColumns, p.Outbox, p.OrderBy, p.OnGap}
 	case s.MySQL != nil:
 		m := s.MySQL
-		return &rowSource{"mysql", "database.table", []string{"mysql", "mariadb"}, SplitDatabase, m.URL, m.Tables, m.ExcludeColumns, m.Outbox, m.OrderBy, m.OnGap}
+		return &rowSource{"mysql", "database.table", []string{"mysql", "mariadb"}, SplitDatabase, m.URL, m.Tables, m.ExcludeTables, m.ExcludeColumns, m.Outbox, m.OrderBy, m.OnGap}
 	}
 	return nil
 }
@@ -72,12 +73,14 @@ func (r *rowSource) check(s *Source, report reportFunc) {
 		report(r.system+".tables", "is missing; list the tables to capture, or set outbox")
 	case outbox && r.onGap == Resync:
 		report(r.system+".on_gap", "cannot be resync for an outbox, because its earlier rows are deleted and cannot be read again; remove on_gap")
-	case outbox && len(r.excluded) > 0:
+	case outbox && len(r.excludedColumns) > 0:
 		report(r.system+".exclude_columns", "is not supported with outbox")
 	case !outbox && r.orderBy != "":
 		report(r.system+".order_by", "is supported only with outbox; tables are read in key order")
 	}
 	r.checkTables(s, report)
+	r.checkExcludedTables(report)
+	r.checkExcludedColumns(report)
 }
 
 // checkTables validates the table names, and rejects tables that a per-table topic template maps to the same topic.
@@ -92,6 +95,10 @@ func (r *rowSource) checkTables(s *Source, report reportFunc) {
 			report(field, "is %.80q; expected %s", name, r.table)
 		case slices.Contains(r.tables[:i], name):
 			report(field, "is %.80q, which is a duplicate", name)
+		case IsPattern(table) && s.Single() == "" && !strings.Contains(s.Topic, "{"+NameTable+"}"):
+			report(field, "is a pattern whose tables would map to the same topic; add {table} to the topic name, or remove its placeholders")
+		case IsPattern(name):
+			continue // the source checks the topics of the matching tables
 		case s.Single() == "" && topics[topic] != "":
 			report(field, "maps to topic %s, as does %s; add {schema} to the topic name, or create two sources", topic, topics[topic])
 		case s.Single() == "" && event.CheckTopic(topic) != nil:
@@ -99,17 +106,50 @@ func (r *rowSource) checkTables(s *Source, report reportFunc) {
 		}
 		topics[topic] = name
 	}
-	for i, name := range r.excluded {
-		at := strings.LastIndexByte(name, '.')
-		if at < 0 || !slices.ContainsFunc(r.tables, func(t string) bool { return r.same(t, name[:at]) }) {
-			report(r.system+".exclude_columns["+strconv.Itoa(i)+"]", "is %.80q; expected %s.column for one of the captured tables", name, r.table)
+}
+
+// checkExcludedTables validates exclude_tables.
+func (r *rowSource) checkExcludedTables(report reportFunc) {
+	if len(r.excludedTables) > 0 && !slices.ContainsFunc(r.tables, IsPattern) {
+		report(r.system+".exclude_tables", "applies only to patterns, but tables has none; remove it, or use a pattern such as *")
+		return
+	}
+	listed := r.selector("", false).Listed()
+	for i, entry := range r.excludedTables {
+		field := r.system + ".exclude_tables[" + strconv.Itoa(i) + "]"
+		schema, table := r.split(entry)
+		switch {
+		case table == "" || strings.HasPrefix(entry, "."):
+			report(field, "is %.80q; expected %s", entry, r.table)
+		case slices.Contains(listed, TableName{schema, table}):
+			report(field, "is %.80q, which tables also lists; remove it from one of the two", entry)
+		case !slices.ContainsFunc(r.tables, func(pattern string) bool { return IsPattern(pattern) && r.overlap(pattern, entry) }):
+			report(field, "is %.80q, which matches no pattern in tables; expected %s", entry, r.table)
 		}
 	}
 }
 
-// same reports whether two table names are equal once the default schema is applied.
-func (r *rowSource) same(a, b string) bool {
+// overlap reports whether a table can match both patterns. A missing MySQL database can be any.
+func (r *rowSource) overlap(a, b string) bool {
+	if r.system == "mysql" { // the server may ignore case
+		a, b = strings.ToLower(a), strings.ToLower(b)
+	}
 	schemaA, tableA := r.split(a)
 	schemaB, tableB := r.split(b)
-	return schemaA == schemaB && tableA == tableB
+	return (schemaA == "" || schemaB == "" || !disjoint(schemaA, schemaB)) && !disjoint(tableA, tableB)
+}
+
+// checkExcludedColumns validates exclude_columns. Each entry names one column of one captured table.
+func (r *rowSource) checkExcludedColumns(report reportFunc) {
+	selector := r.selector("", false)
+	for i, entry := range r.excludedColumns {
+		field := r.system + ".exclude_columns[" + strconv.Itoa(i) + "]"
+		at := strings.LastIndexByte(entry, '.')
+		switch {
+		case at >= 0 && IsPattern(entry[:at]):
+			report(field, "is %.80q, but patterns are not supported here; list %s.column for each table", entry, r.table)
+		case at < 0 || !selector.Selects(r.split(entry[:at])):
+			report(field, "is %.80q; expected %s.column for one of the captured tables", entry, r.table)
+		}
+	}
 }

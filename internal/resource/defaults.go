@@ -62,7 +62,7 @@ func (s *Subscription) setDefaults() {
 		}
 	}
 	if s.OnError == "" {
-		if s.OnError = Park; strict {
+		if s.OnError = Park; strict || s.Mirrors() {
 			s.OnError = Wait
 		}
 	}

@@ -1,25 +1,39 @@
 package resource
 
 import (
+	"cmp"
 	"net/url"
-	"slices"
 	"strings"
 )
 
 // Feeds reports whether the subscription feeds itself through a table: it writes the table, and the source captures it
-// into a topic that the subscription reads. A subscription with a filter is assumed to exclude those events.
+// into a topic that the subscription reads. A subscription with a filter is assumed to exclude those events. For a
+// mirror, table is empty, and the result is true if it writes to a database that the source captures.
 func (s *Subscription) Feeds(in *Source) (table string, itself bool) {
 	from, to := in.rows(), s.To.Rows()
-	if from == nil || to == nil || to.Table == "" || s.Where != "" || s.To.Kind() != from.system {
+	if from == nil || to == nil || to.Table == "" && !to.Mirror || s.Where != "" || s.To.Kind() != from.system {
 		return "", false
 	}
 	at := s.To.address()
-	if !sameServer(at, from.url) || !slices.ContainsFunc(in.Topics(), s.Reads) {
+	if !sameServer(at, from.url) || !s.MayRead(in) {
 		return "", false
 	}
-	filled := from.qualifiedName(at, to.Table)
-	captured := func(name string) bool { return name != "" && from.qualifiedName(from.url, name) == filled }
-	return to.Table, captured(from.outbox) || slices.ContainsFunc(from.tables, captured)
+	if from.system == "postgres" && databaseOf(at) != databaseOf(from.url) {
+		return "", false
+	}
+	selector := from.selector(databaseOf(from.url), false)
+	if to.Mirror {
+		return "", in.CapturesTables() && (from.system == "postgres" || selector.selectsIn(databaseOf(at)))
+	}
+	filled := from.tableAt(at, to.Table)
+	switch {
+	case from.outbox != "":
+		return to.Table, from.tableAt(from.url, from.outbox) == filled
+	case selector.Lists(filled.Schema, filled.Table):
+		return to.Table, true
+	}
+	topic := in.TopicOf(map[string]string{NameSchema: filled.Schema, NameTable: filled.Table})
+	return to.Table, selector.Selects(filled.Schema, filled.Table) && s.Reads(topic)
 }
 
 // address returns the URL of the sink's database.
@@ -33,20 +47,19 @@ func (t *To) address() Text {
 	return Text{}
 }
 
-// qualifiedName returns a table's fully qualified name, using the database in the URL.
-func (r *rowSource) qualifiedName(at Text, name string) string {
+// tableAt parses a table name. In MySQL, the default schema is the database in the URL.
+func (r *rowSource) tableAt(at Text, name string) TableName {
 	schema, table := r.split(name)
-	database := ""
-	if u, err := url.Parse(at.Value); err == nil {
-		database = strings.Trim(u.Path, "/")
+	return TableName{cmp.Or(schema, databaseOf(at)), table}
+}
+
+// databaseOf returns the database in a URL, or "" if it has none or is a secret.
+func databaseOf(at Text) string {
+	u, err := url.Parse(at.Value)
+	if err != nil {
+		return ""
 	}
-	if r.system == "mysql" { // in MySQL, a schema is a database
-		if schema == "" {
-			schema = database
-		}
-		database = ""
-	}
-	return database + "." + schema + "." + table
+	return strings.Trim(u.Path, "/")
 }
 
 // sameServer reports whether two URLs definitely refer to the same server. Secrets are compared by name.

@@ -68,15 +68,25 @@ func (s *Source) Single() string {
 
 // TopicOf expands the placeholders in the topic name. Values are lowercased, and invalid characters become dashes. If
 // that makes the names of two selected tables or schemas equal, each name that lost characters gets a hash as a suffix.
+// For a table that a pattern selects, such a name always gets the suffix, so that it does not depend on other tables.
 func (s *Source) TopicOf(names map[string]string) string {
 	return placeholder.ReplaceAllStringFunc(s.Topic, func(in string) string {
 		kind := in[1 : len(in)-1]
 		name := strings.ToLower(names[kind])
 		valid := notInTopics.ReplaceAllString(name, "-")
-		if valid != name && s.ambiguous(names, kind) {
+		if valid != name && (s.selectsByPattern(names) || s.ambiguous(names, kind)) {
 			return fmt.Sprintf("%s-%08x", valid, crc32.ChecksumIEEE([]byte(name)))
 		}
 		return valid
+	})
+}
+
+// selectsByPattern reports whether the source has patterns and does not list the table with the given names.
+func (s *Source) selectsByPattern(names map[string]string) bool {
+	rows := s.rows()
+	return s.HasPatterns() && !slices.ContainsFunc(rows.tables, func(entry string) bool {
+		schema, table := rows.split(entry)
+		return !IsPattern(entry) && (schema == "" || strings.EqualFold(schema, names[NameSchema])) && strings.EqualFold(table, names[NameTable])
 	})
 }
 
@@ -96,14 +106,15 @@ func (s *Source) ambiguous(names map[string]string, kind string) bool {
 		schema, table := rows.split(selected)
 		other := map[string]string{NameSchema: schema, NameTable: table}
 		otherName := strings.ToLower(other[kind])
-		return otherName != name && utf8.RuneCountInString(otherName) == utf8.RuneCountInString(name) && plain(other) == topic
+		return !IsPattern(selected) && otherName != name && utf8.RuneCountInString(otherName) == utf8.RuneCountInString(name) && plain(other) == topic
 	})
 }
 
 // notInTopics matches a character that topic names cannot contain.
 var notInTopics = regexp.MustCompile(`[^a-z0-9._-]`)
 
-// Topics returns the destination topics that are known before any event arrives.
+// Topics returns the destination topics that are known before any event arrives. It omits those of the tables that
+// a pattern selects; see TopicPatterns.
 func (s *Source) Topics() (all []string) {
 	if topic := s.Single(); topic != "" {
 		return []string{topic}
@@ -113,6 +124,9 @@ func (s *Source) Topics() (all []string) {
 		return nil
 	}
 	for _, name := range rows.tables {
+		if IsPattern(name) {
+			continue
+		}
 		schema, table := rows.split(name)
 		all = append(all, s.TopicOf(map[string]string{NameSchema: schema, NameTable: table}))
 	}

@@ -41,7 +41,7 @@ type Subscription struct {
 	// OnError is the action to take when an event's retries are exhausted. `park` moves the event and the later events
 	// of its stream to the dead-letter queue. `park_event` moves only that event there. `skip` skips the event. `stop`
 	// stops the subscription. `wait` keeps retrying. With `order: strict`, `park` is not allowed. With `order: stream`,
-	// `wait` is not allowed. Default: park, or wait with strict order.
+	// `wait` is not allowed. A mirror allows only `wait` and `stop`. Default: park, or wait with strict order or a mirror.
 	OnError string `json:"on_error,omitempty" enum:"park,park_event,skip,stop,wait"`
 	// WithState delivers each event together with the entity's state after that event.
 	WithState bool `json:"with_state,omitempty"`
@@ -110,7 +110,7 @@ type SQLite struct {
 type Table struct {
 	// Mirror keeps a copy of every table that a CDC source captures into the subscription's topics. The sink creates
 	// the tables, follows their schema changes, and applies each source transaction atomically. This field cannot be
-	// combined with table or statements.
+	// combined with table, statements, filters, several lanes or strict order.
 	Mirror bool `json:"mirror,omitempty"`
 	// AllowDrop lets a mirror drop the columns and tables that are dropped in the source database. By default, it keeps
 	// them.

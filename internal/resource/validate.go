@@ -37,7 +37,14 @@ func (t *Topic) check(report reportFunc) {
 
 func (s *Subscription) check(report reportFunc) {
 	s.checkScope(report)
-	s.checkOrder(report)
+	if s.Mirrors() {
+		s.checkMirror(report)
+	} else {
+		s.checkOrder(report)
+	}
+	if s.Concurrency > maxConcurrency && s.To.Consumers == nil {
+		report("concurrency", "is %d; the maximum for a sink is %d", s.Concurrency, maxConcurrency)
+	}
 	if s.To.countSinks() > 1 {
 		report("to", "has more than one sink; create a subscription for each")
 	}
@@ -122,9 +129,6 @@ func (s *Subscription) checkOrder(report reportFunc) {
 	strict := s.Order == Strict
 	if strict && s.Concurrency > 1 {
 		report("concurrency", "is %d, but order: strict delivers one event at a time; remove one of the two", s.Concurrency)
-	}
-	if s.Concurrency > maxConcurrency && s.To.Consumers == nil {
-		report("concurrency", "is %d; the maximum for a sink is %d", s.Concurrency, maxConcurrency)
 	}
 	if strict && s.OnError == Park {
 		report("on_error", "cannot be park with order: strict; use wait, park_event, skip or stop")
@@ -229,6 +233,10 @@ func (t *Table) check(at string, report reportFunc) {
 	switch {
 	case t.Mirror && (t.Table != "" || len(t.Statements) > 0 || mapped):
 		report(at+"mirror", "cannot be combined with table, upsert, columns, delete, version or statements; a mirror takes them from the source")
+	case t.Mirror && t.NoCreate:
+		report(at+"no_create", "cannot be combined with mirror; a mirror uses the tables that exist, and creates the others")
+	case t.Mirror && t.OnLoss == "refill":
+		report(at+"on_loss", "cannot be refill for a mirror; remove it, and restart the subscription from the start after a loss")
 	case t.Mirror:
 	case t.AllowDrop:
 		report(at+"allow_drop", "requires mirror: true")
