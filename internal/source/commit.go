@@ -57,6 +57,13 @@ func (b *builder) forBackedTopic() {
 	b.lim.MetadataBytes += 64 << 10
 }
 
+// forTables raises the metadata limits for the entries tabledef.MetadataColumnText and MetadataColumnTextBefore, which
+// can be as large as the row.
+func (b *builder) forTables() {
+	b.lim.MetadataEntries += 2
+	b.lim.MetadataBytes += b.lim.EventBytes
+}
+
 // newID returns a new event ID.
 func (b *builder) newID() string {
 	b.ids++
@@ -69,7 +76,7 @@ const (
 	contentTypeJSON     = "application/json"
 )
 
-// build returns the commit for w, which contains the checkpoint update and the events.
+// build returns the commit for w, which contains the checkpoint update, the table definitions and the events.
 func (b *builder) build(w *Write) (*event.Commit, error) {
 	moved := event.Event{ID: b.newID(), Type: checkpointPatchType, ContentType: contentTypeJSON, Data: w.Patch}
 	var whole *event.State
@@ -78,6 +85,9 @@ func (b *builder) build(w *Write) (*event.Commit, error) {
 		whole.Type, whole.ContentType, whole.Data = checkpointFullType, contentTypeJSON, w.Full
 	}
 	c := event.NewSystem(event.Cursors, b.key, event.Expect{Kind: event.Exact, Revision: w.Expect}, &moved, whole)
+	if err := b.addDefinitions(c, w.Tables); err != nil {
+		return nil, err
+	}
 	if len(w.Events) == 0 {
 		return c, nil
 	}

@@ -62,7 +62,7 @@ func (w *worker) read(ctx context.Context, feed Feed) {
 
 // size estimates the memory that the batch uses.
 func (b *Batch) size() int {
-	return batchBytes + len(b.Patch) + sizeOf(b.Events)
+	return batchBytes + len(b.Patch) + sizeOf(b.Events) + definitionsSize(b.Tables)
 }
 
 // eventBytes estimates the memory that an event and its share of a commit use, excluding the payload and key.

@@ -48,6 +48,9 @@ type Environment struct {
 	// Written lists the streams that the source has written on this shard. It is nil when the source is only being
 	// checked.
 	Written StreamLister
+	// Definitions returns the latest definition of each table in the source's topics, and possibly others. It is nil
+	// when the source is only being checked.
+	Definitions func(ctx context.Context) ([]*tabledef.Table, error)
 	// Validate checks an event produced by the source against the registered schemas. It is nil if there is no
 	// registry.
 	Validate func(topic, typ string, version uint32, contentType string, data []byte) error
@@ -118,6 +121,8 @@ type Batch struct {
 	// Number starts at 1 and increases with every batch of a feed.
 	Number uint64
 	Events []Event
+	// Tables lists the table definitions that precede the events in the commit. A batch with definitions is Due.
+	Tables []*tabledef.Table
 	// Patch is the checkpoint update, as a JSON merge patch (RFC 7396). It is written in the same commit as the events.
 	Patch json.RawMessage
 	// Due forces the checkpoint to be written even if there are no events, because the upstream system is waiting for a
@@ -176,6 +181,8 @@ type Event struct {
 	// Shrink, if set, returns a smaller payload that describes the same change, or nil. It is called with Data if the
 	// event would otherwise be refused.
 	Shrink func(data []byte) []byte
+	// Table is the shape of a row's table, from which package cdc derives Batch.Tables. It is not written.
+	Table *tabledef.Table
 }
 
 // Pair is a metadata entry.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Core is the deterministic state machine of one source's worker during one leader term. It performs no I/O: the caller
@@ -71,6 +72,7 @@ const (
 // Write describes one commit: the events of a batch and the matching checkpoint update.
 type Write struct {
 	Events []Event
+	Tables []*tabledef.Table
 	// Patch is a merge patch for the checkpoint. Full is the resulting checkpoint if the commit also stores a full
 	// copy, and nil otherwise.
 	Patch, Full []byte
@@ -342,7 +344,7 @@ func (c *Core) Received(now time.Time, b Batch) {
 	if c.feed != feedOpen || c.mustClose {
 		return
 	}
-	write := len(b.Events) > 0 || b.Due
+	write := len(b.Events) > 0 || len(b.Tables) > 0 || b.Due
 	if !write {
 		if c.moved = true; c.written == nil {
 			c.written = c.at.clone()
@@ -351,7 +353,7 @@ func (c *Core) Received(now time.Time, b Batch) {
 	if err := c.applyPatch(b.Patch); err != nil {
 		c.FeedFailed(now, err)
 	} else if write {
-		c.enqueue(&Write{Events: b.Events, Marks: b.Marks, number: b.Number}, b.Patch)
+		c.enqueue(&Write{Events: b.Events, Tables: b.Tables, Marks: b.Marks, number: b.Number}, b.Patch)
 	}
 }
 
@@ -371,7 +373,7 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 	}
 	w.Expect = c.revision
 	c.revision++
-	w.size = len(w.Patch) + len(w.Full) + sizeOf(w.Events)
+	w.size = len(w.Patch) + len(w.Full) + sizeOf(w.Events) + definitionsSize(w.Tables)
 	c.writes, c.bytes = append(c.writes, w), c.bytes+w.size
 }
 

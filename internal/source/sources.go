@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/supervisor"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Options holds the dependencies of Sources.
@@ -212,6 +213,9 @@ func (m *Sources) runWorker(ctx context.Context, r *running, logger *slog.Logger
 		set.Observed = true
 		build.forBackedTopic()
 	}
+	if s.spec.CapturesTables() {
+		build.forTables()
+	}
 	// Each Kafka offset is ingested only once, and producers may reuse an ID, so IDs are not deduplicated.
 	build.verbatim = build.verbatim || s.spec.Kafka != nil
 	w := newWorker(connector, log, NewCore(set, writerID), build, logger)
@@ -246,6 +250,7 @@ func (m *Sources) open(s *source, shard uint32, log Log) (Connector, error) {
 		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.o.Limits, Validate: m.o.Validate, Encode: m.o.Encode, JSON: m.o.JSON, Reading: s.reading,
 		Has:     func(topic, key string) bool { return m.o.Topics.Has(topic, key, shard) },
 		Written: streamLister{log, s.name}, Backing: s.backing,
+		Definitions: func(ctx context.Context) ([]*tabledef.Table, error) { return loadDefinitions(ctx, log, s.spec) },
 	}, s.spec)
 }
 

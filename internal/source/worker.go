@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // worker performs the I/O for the Core of one source during one leader term.
@@ -141,6 +142,8 @@ func (w *worker) processMailbox() {
 		if c.Err == nil {
 			done.Outcome = c.Outcome
 			w.recordStats(done)
+		} else {
+			clear(w.ensured) // a topic may have been deleted
 		}
 		errs.Escalate(w.supervised, c.Err) // schema validation runs in the shard
 		w.core.Wrote(now, done, c.Err)
@@ -241,21 +244,14 @@ func (w *worker) done(c *event.Call) {
 // prepare builds the commit for a write and ensures that its topics exist on this shard.
 func (w *worker) prepare(ctx context.Context, one *Write) error {
 	if one.Built != nil {
-		return nil
+		return w.ensureTopics(ctx, one.Built.(*event.Commit), one.Tables)
 	}
 	c, err := w.build.build(one)
 	if err != nil {
 		return err
 	}
-	for i := range c.Streams[1:] {
-		topic := c.Streams[i+1].Topic
-		if w.ensured[string(topic)] {
-			continue
-		}
-		if err := w.ensureTopic(ctx, string(topic)); err != nil {
-			return err
-		}
-		w.ensured[string(topic)] = true
+	if err := w.ensureTopics(ctx, c, one.Tables); err != nil {
+		return err
 	}
 	if w.observer != nil {
 		if err := w.join(ctx, c); err != nil {
@@ -264,6 +260,34 @@ func (w *worker) prepare(ctx context.Context, one *Write) error {
 	}
 	one.Built = c
 	return nil
+}
+
+// ensureTopics creates the topics of a commit's events, and those of the tables that it defines, which may be empty.
+func (w *worker) ensureTopics(ctx context.Context, c *event.Commit, tables []*tabledef.Table) error {
+	for _, t := range tables {
+		if t.Dropped {
+			continue
+		}
+		if err := w.ensure(ctx, []byte(t.Topic)); err != nil {
+			return err
+		}
+	}
+	for i := range c.Streams {
+		if err := w.ensure(ctx, c.Streams[i].Topic); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// ensure calls ensureTopic for a user topic, unless it has succeeded before.
+func (w *worker) ensure(ctx context.Context, topic []byte) error {
+	if w.ensured[string(topic)] || event.IsSystem(topic) {
+		return nil
+	}
+	err := w.ensureTopic(ctx, string(topic))
+	w.ensured[string(topic)] = err == nil
+	return err
 }
 
 // recordStats counts a committed write.

@@ -37,19 +37,26 @@ type Table struct {
 	Key []string `json:"key,omitempty"`
 	// LastID is the highest column ID that any version has used.
 	LastID int `json:"last_id"`
+	// SourceID is the source database's ID of the table, if its columns have a Number. Only the source uses it.
+	SourceID uint32 `json:"source_id,omitempty"`
 	// Dropped is set if the table no longer exists under this name. The other fields are those of the previous version.
 	Dropped bool `json:"dropped,omitempty"`
 }
 
 // Column is a captured column.
 type Column struct {
-	// ID identifies the column within its table. It survives a rename and a change of type.
+	// ID identifies the column within its table. It survives a rename and a change of type. A column that is dropped
+	// and added again can get a new ID under the same name, from one version to the next.
 	ID   int    `json:"id"`
 	Name string `json:"name"`
 	Type Type   `json:"type"`
 	// NotNull is set if the column has a NOT NULL constraint. A source that lags reads it from a newer catalog, so older
 	// rows can still contain NULL.
 	NotNull bool `json:"not_null,omitempty"`
+	// Number is the source database's stable ID of the column, or 0. Only the source uses it.
+	Number int `json:"number,omitempty"`
+	// Formerly is the name of a renamed column in the previous version. The source clears it when it assigns ID.
+	Formerly string `json:"-"`
 }
 
 // StreamKey returns the key of the stream that holds the table's definitions. A topic name contains no slash.

@@ -55,3 +55,7 @@ type Type struct {
 // maps column names to the values in the source engine's text format. It lists only a JSON column whose value is the
 // document null rather than SQL NULL, and an array of documents that is multidimensional or contains that document.
 const MetadataColumnText = "column_text"
+
+// MetadataColumnTextBefore is like MetadataColumnText, which describes data.after, but describes data.before. Only the
+// events of a table without a key have it.
+const MetadataColumnTextBefore = "column_text_before"

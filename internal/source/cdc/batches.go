@@ -19,6 +19,9 @@ type Bounds struct {
 	Events, Bytes int
 }
 
+// fit reports whether a commit with the given number of events and bytes is within the bounds.
+func (b Bounds) fit(events, bytes int) bool { return events <= b.Events && bytes <= b.Bytes }
+
 // BoundsOf returns the bounds for a source. They leave room for the checkpoint, which is in the same commit.
 func BoundsOf(at source.Environment) Bounds {
 	return Bounds{Events: at.Limits.CommitEvents - 1, Bytes: at.Limits.CommitBytes / 4 * 3}

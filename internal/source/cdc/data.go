@@ -31,7 +31,11 @@ func (r *Events) row(t *Table, typ string, before, after []Cell, at Position) so
 	if !utf8.Valid(r.data) {
 		return r.refuse(t, row, r.db.NotUTF8, at)
 	}
-	return source.Event{Topic: t.topic, Key: t.key(row), Type: typ, Data: r.arena.Keep(r.data), Time: at.When(), Shrink: withoutOldValues}
+	e := source.Event{Topic: t.topic, Key: t.key(row), Type: typ, Data: r.arena.Keep(r.data), Time: at.When(), Shrink: withoutOldValues, Table: t.shape}
+	if len(t.ambiguous) > 0 {
+		e.Metadata = t.columnText(before, after)
+	}
+	return e
 }
 
 // withoutOldValues returns the payload of a row event with only the key in its before image, or nil if it has no such
@@ -53,7 +57,7 @@ func withoutOldValues(data []byte) []byte {
 
 func (r *Events) truncated(t *Table, at Position) source.Event {
 	r.data = append(jsonquote.AppendUnvalidated(append(r.data[:0], `{"table":`...), []byte(t.name)), '}')
-	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.arena.Keep(r.data), Time: at.When()}
+	return source.Event{Topic: t.topic, Key: strings.TrimSuffix(t.prefix, "/"), Type: TypeTruncated, Data: r.arena.Keep(r.data), Time: at.When(), Table: t.shape}
 }
 
 // refuse returns the event that replaces a row which cannot be captured. It omits the key if row is nil or a key

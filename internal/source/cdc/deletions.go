@@ -137,7 +137,8 @@ func (s *Streams) delete(ctx context.Context, rel *Relation, streams iter.Seq2[s
 		}
 		err = t.EmitDelete(rel, found.Key, func(change *Change) error {
 			b.Events = to.Append(b.Events, change, at)
-			b.Events[len(b.Events)-1].Revision = found.Revision
+			e := &b.Events[len(b.Events)-1]
+			e.Revision, e.Table = found.Revision, nil // rel may be older than the table's definition
 			return nil
 		})
 		if err == nil && (len(b.Events) == SnapshotEvents || len(b.Events) == s.MaxEvents) {

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/suggest"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // The event types of row changes.
@@ -107,8 +108,10 @@ type Table struct {
 	name, topic string
 	prefix      string // key prefix, if several tables share a topic
 	columns     []column
-	keys        []int  // indexes of the key columns
-	refused     string // why the table's rows cannot be captured, if so
+	keys        []int           // indexes of the key columns
+	refused     string          // why the table's rows cannot be captured, if so
+	ambiguous   []int           // indexes of the captured columns that can have ambiguous values
+	shape       *tabledef.Table // see Events.Shape
 }
 
 type column struct {
@@ -138,6 +141,9 @@ func (r *Events) Table(rel *Relation) *Table {
 		c := &rel.Columns[i]
 		excluded := c.Excluded || r.db.Excludes(rel, c.Name)
 		t.columns = append(t.columns, column{member: append(jsonquote.AppendUnvalidated(nil, []byte(c.Name)), ':'), codec: r.db.Codec(c), excluded: excluded})
+		if codec, is := t.columns[i].codec.(AmbiguousCodec); is && !excluded && codec.CanBeAmbiguous() {
+			t.ambiguous = append(t.ambiguous, i)
+		}
 		if c.Key {
 			t.keys = append(t.keys, i)
 		}
@@ -145,6 +151,7 @@ func (r *Events) Table(rel *Relation) *Table {
 			t.refused = "column " + c.Name + " is part of the row key and cannot be excluded; remove it from exclude_columns"
 		}
 	}
+	t.shape = r.shapeOf(rel, t)
 	r.tables[rel] = t
 	return t
 }
@@ -162,6 +169,8 @@ func (d *Database) refersTo(name string, rel *Relation, column string) bool {
 }
 
 func (d *Database) same(a, b string) bool { return a == b || d.Folded && strings.EqualFold(a, b) }
+
+func (d *Database) isHome(schema string) bool { return d.Home != "" && d.same(schema, d.Home) }
 
 // CheckExcluded returns a note for each entry of exclude_columns that names a key column, and source.UnknownColumns if
 // any entry names no column at all.
@@ -202,9 +211,9 @@ func TopicOf(s *resource.Source, rel *Relation) string {
 // KeyPrefix returns the prefix that identifies a table in the keys of a topic shared by several tables.
 func (d *Database) KeyPrefix(s *resource.Source, rel *Relation) string {
 	switch {
-	case s.Single() == "" || len(d.Tables) == 1:
+	case s.Single() == "" || len(d.Tables) == 1 && !resource.IsPattern(d.Tables[0]):
 		return ""
-	case d.Home != "" && d.same(rel.Schema, d.Home):
+	case d.isHome(rel.Schema):
 		return escapeKey(rel.Table) + "/"
 	}
 	return escapeKey(rel.Schema+"."+rel.Table) + "/"

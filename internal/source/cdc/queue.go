@@ -24,6 +24,7 @@ type Queue struct {
 	progressAt  time.Time       // time of the last take or confirmation, or when the backlog began
 	err         error
 	waiters     []waiter
+	definitions *Definitions // nil if the source writes none
 
 	added, taken chan struct{} // signaled when a batch is added or taken
 }
@@ -49,6 +50,9 @@ func NewQueue() *Queue {
 	return &Queue{added: make(chan struct{}, 1), taken: make(chan struct{}, 1)}
 }
 
+// Describe makes Put write the definitions of the tables in its batches. It must be called before the first Put.
+func (q *Queue) Describe(d *Definitions) { q.definitions = d }
+
 func signal(c chan struct{}) {
 	select {
 	case c <- struct{}{}:
@@ -58,6 +62,9 @@ func signal(c chan struct{}) {
 
 // Put numbers a batch and adds it to the queue, blocking while the queue is full. upTo is the upstream position that
 // may be confirmed once the batch is committed, or 0.
+//
+// b.Tables holds shapes; see Events.Shape. Put replaces them with the definitions that these shapes and those of the
+// events require. It returns a *source.Stop if a table cannot be defined.
 func (q *Queue) Put(ctx context.Context, b source.Batch, upTo uint64) (uint64, error) {
 	size := eventBytes
 	for i := range b.Events {
@@ -77,6 +84,22 @@ func (q *Queue) Put(ctx context.Context, b source.Batch, upTo uint64) (uint64, e
 		}
 	}
 	defer q.mu.Unlock()
+	if q.definitions == nil {
+		b.Tables = nil
+		return q.add(b, size, upTo), nil
+	}
+	before, definitionsSize, err := q.definitions.attach(&b, size)
+	if err != nil {
+		return 0, err
+	}
+	for i := range before {
+		q.add(before[i].Batch, before[i].bytes, 0)
+	}
+	return q.add(b, size+definitionsSize, upTo), nil
+}
+
+// add appends a batch and returns its number. The caller holds mu.
+func (q *Queue) add(b source.Batch, size int, upTo uint64) uint64 {
 	if len(q.unconfirmed) == 0 {
 		q.progressAt = time.Now()
 	}
@@ -86,7 +109,7 @@ func (q *Queue) Put(ctx context.Context, b source.Batch, upTo uint64) (uint64, e
 	q.bytes += size
 	q.unconfirmed = append(q.unconfirmed, batchPosition{q.number, upTo})
 	signal(q.added)
-	return q.number, nil
+	return q.number
 }
 
 // End makes Take return err once the queue is empty.

@@ -1,6 +1,7 @@
 package cdc
 
 import (
+	"slices"
 	"sync"
 
 	"github.com/gesta-db/gesta/internal/source"
@@ -10,6 +11,7 @@ import (
 type State struct {
 	mu     sync.Mutex
 	status source.FeedStatus
+	tables map[string]int // index in status.Tables
 }
 
 // Change updates the status under the lock.
@@ -24,9 +26,41 @@ func (s *State) Phase(name string) {
 	s.Change(func(is *source.FeedStatus) { is.Phase = name })
 }
 
+// Table updates the snapshot progress of a table, given as schema.table. The first call adds it as waiting.
+func (s *State) Table(name string, by func(*source.TableProgress)) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i, known := s.tables[name]
+	if !known {
+		if s.tables == nil {
+			s.tables = map[string]int{}
+		}
+		i = len(s.status.Tables)
+		s.tables[name], s.status.Tables = i, append(s.status.Tables, source.TableProgress{Table: name})
+	}
+	by(&s.status.Tables[i])
+}
+
+// ForgetTable removes the snapshot progress of a dropped table.
+func (s *State) ForgetTable(name string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	i, known := s.tables[name]
+	if !known {
+		return
+	}
+	delete(s.tables, name)
+	s.status.Tables = slices.Delete(s.status.Tables, i, i+1)
+	for ; i < len(s.status.Tables); i++ {
+		s.tables[s.status.Tables[i].Table] = i
+	}
+}
+
 // Status returns a copy of the status.
 func (s *State) Status() source.FeedStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.status
+	status := s.status
+	status.Tables = slices.Clone(status.Tables)
+	return status
 }

@@ -1,0 +1,91 @@
+package source
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/tabledef"
+)
+
+// loadDefinitions returns the latest definition of each table in the topics that match a source's topic name.
+func loadDefinitions(ctx context.Context, log streamReader, s *resource.Source) ([]*tabledef.Table, error) {
+	topic := []byte(event.Tables)
+	prefix, _, hasPlaceholder := strings.Cut(s.Topic, "{")
+	if !hasPlaceholder {
+		prefix += "/"
+	}
+	// Head serves as a read barrier, so that all acknowledged writes are visible.
+	if _, _, err := log.Head(ctx, topic, nil); err != nil {
+		return nil, err
+	}
+	var all []*tabledef.Table
+	for after := []byte(nil); ; {
+		heads, more, err := log.Streams(topic, []byte(prefix), after, after != nil, listPageSize)
+		if err != nil {
+			return nil, err
+		}
+		for _, head := range heads {
+			t, err := loadDefinition(ctx, log, head)
+			if err != nil {
+				return nil, fmt.Errorf("cannot read the table definition %q: %w", head.Key, err)
+			}
+			if t != nil {
+				all = append(all, t)
+			}
+		}
+		if !more || len(heads) == 0 {
+			return all, nil
+		}
+		after = heads[len(heads)-1].Key
+	}
+}
+
+// loadDefinition returns the definition at the head of a stream, or nil if the log no longer has it.
+func loadDefinition(ctx context.Context, log streamReader, head event.StreamHead) (*tabledef.Table, error) {
+	l, err := log.Load(ctx, event.LoadSpec{Topic: []byte(event.Tables), Key: head.Key, After: head.Revision - 1, AtMost: head.Revision, Bytes: 1})
+	if err != nil || len(l.Events) == 0 {
+		return nil, err
+	}
+	var e eventwire.Recorded
+	if err := eventwire.DecodeRecorded(l.Events[len(l.Events)-1], &e); err != nil {
+		return nil, err
+	}
+	t := &tabledef.Table{}
+	return t, json.Unmarshal(e.Data, t)
+}
+
+// addDefinitions appends table definitions to c. Several versions of one table share a stream, in order.
+func (b *builder) addDefinitions(c *event.Commit, tables []*tabledef.Table) error {
+	streams := map[string]int{}
+	for _, t := range tables {
+		data, err := json.Marshal(t)
+		if err != nil {
+			return err
+		}
+		key := t.StreamKey()
+		e := &event.Event{ID: b.newID(), Source: b.source, Type: tabledef.EventType, ContentType: contentTypeJSON, Data: data}
+		one := event.NewSystem(event.Tables, key, event.Expect{}, e, nil)
+		if i, exists := streams[key]; exists {
+			c.Streams[i].Events = append(c.Streams[i].Events, one.Streams[0].Events...)
+			c.Bytes += one.Bytes
+			continue
+		}
+		streams[key] = len(c.Streams)
+		c.With(one)
+	}
+	return nil
+}
+
+// definitionsSize estimates the memory that the definitions use in a commit.
+func definitionsSize(tables []*tabledef.Table) (n int) {
+	const columnBytes = 128
+	for _, t := range tables {
+		n += eventBytes + len(t.Columns)*columnBytes
+	}
+	return n
+}
