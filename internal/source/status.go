@@ -115,12 +115,29 @@ func (w *worker) status(name string) *gestav1.SourceStatus {
 	}
 	f := w.open.Status()
 	s.Phase, s.RowsRead, s.RowsTotal, s.Position = f.Phase, f.Read, f.Total, f.Position
+	s.Tables = snapshotsOf(f.Tables)
 	s.LagBytes, s.HeldBytes, s.Warnings = f.LagBytes, f.Held, append(s.Warnings, f.Warnings...)
 	if core.upstreamErr == nil && w.stats.newest.Add(-w.stats.lag).Before(f.Since) {
 		s.LagSeconds = 0
 	}
 	s.LagSeconds = max(s.LagSeconds, f.Lag.Seconds())
 	return s
+}
+
+// snapshotsOf converts the snapshot progress of a feed's tables, and sorts it by name.
+func snapshotsOf(tables []TableProgress) (all []*gestav1.TableSnapshot) {
+	for _, t := range tables {
+		state := "pending"
+		switch {
+		case t.Done:
+			state = "done"
+		case t.Started:
+			state = "reading"
+		}
+		all = append(all, &gestav1.TableSnapshot{Table: t.Table, State: state, RowsRead: t.Read, RowsTotal: t.Total})
+	}
+	slices.SortFunc(all, func(a, b *gestav1.TableSnapshot) int { return cmp.Compare(a.GetTable(), b.GetTable()) })
+	return all
 }
 
 // Status returns the status of the named source on the shards that this node leads, or of all sources if name is empty.
