@@ -39,10 +39,10 @@ func (r *Events) row(t *Table, typ string, before, after []Cell, at Position) so
 }
 
 // withoutOldValues returns the payload of a row event with only the key in its before image, or nil if it has no such
-// image. An update carries the row twice, so it can exceed the event size limit although the row itself fits.
+// image or no key. An update carries the row twice, so it can exceed the event size limit although the row itself fits.
 func withoutOldValues(data []byte) []byte {
 	var row struct{ Key, Before, After, Unchanged json.RawMessage }
-	if json.Unmarshal(data, &row) != nil || row.Before == nil {
+	if json.Unmarshal(data, &row) != nil || row.Before == nil || string(row.Key) == "{}" {
 		return nil
 	}
 	smaller := slices.Concat([]byte(`{"key":`), row.Key, []byte(`,"before":`), row.Key)

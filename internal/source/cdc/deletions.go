@@ -112,16 +112,16 @@ func (s *Streams) DeleteStale(ctx context.Context, rel *Relation, since uint64, 
 }
 
 // DeleteFormer generates deletions for the streams that are named after a table's former key and cannot belong to a row
-// under its current one. It must precede the table's snapshot, because a consumer that still identifies rows by the
-// former key removes them.
+// under its current one, which is all of them if it has none. It must precede the table's snapshot, because a consumer
+// that still identifies rows by the former key removes them.
 func (s *Streams) DeleteFormer(ctx context.Context, former, current *Relation, to Translator, at Position) error {
 	t := s.Keyed(current)
-	if t == nil || s.Keyed(former) == nil {
+	if s.Keyed(former) == nil || t == nil && len(s.Events.Table(current).keys) > 0 {
 		return nil
 	}
 	return s.delete(ctx, former, func(yield func(source.Stream, error) bool) {
 		for found, err := range s.Stale(ctx, former, math.MaxUint64) {
-			if (err != nil || t.KeyTexts(found.Key) == nil) && !yield(found, err) {
+			if (err != nil || t == nil || t.KeyTexts(found.Key) == nil) && !yield(found, err) {
 				return
 			}
 		}
