@@ -23,6 +23,7 @@ type Core struct {
 	known, loading bool   // whether the stored checkpoint has been loaded, or is being loaded
 	revision       uint64 // revision of the checkpoint stream once all queued writes are committed
 	changes        int    // number of patches since the last full checkpoint
+	fullBytes      int    // size of the last full checkpoint that this worker wrote
 
 	// at is the checkpoint including every received batch. If it has changes that are not yet part of a write, written
 	// is the checkpoint without them; otherwise written is nil.
@@ -119,8 +120,9 @@ const (
 	// maxWrites and maxBytes limit the writes in flight. They are large enough to keep the disk busy, but only a small
 	// part of a shard's queue.
 	maxWrites, maxBytes = 4096, 8 << 20
-	// fullInterval is the number of patches after which a full checkpoint is written.
-	fullInterval = 100
+	// fullInterval is the number of patches after which a full checkpoint is written. A large checkpoint is written less
+	// often, so that it costs at most fullBytesPerPatch for each commit.
+	fullInterval, fullBytesPerPatch = 100, 64
 )
 
 // NewCore returns a Core. writerID must be unique among all workers.
@@ -368,8 +370,9 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 	if len(w.Patch) == 0 {
 		w.Patch = []byte("{}")
 	}
-	if c.changes++; c.revision == 0 || c.changes >= fullInterval {
+	if c.changes++; c.revision == 0 || c.changes >= max(fullInterval, c.fullBytes/fullBytesPerPatch) {
 		w.Full, c.changes = c.at.encode(), 0
+		c.fullBytes = len(w.Full)
 	}
 	w.Expect = c.revision
 	c.revision++
