@@ -3,7 +3,6 @@ package source
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -205,9 +204,6 @@ func (g *Gap) Error() string { return g.Message }
 type Stop struct{ Message string }
 
 func (s *Stop) Error() string { return s.Message }
-
-// ErrReconnect, returned by a feed, makes the worker open a new feed at the checkpoint. It is not reported as a failure.
-var ErrReconnect = errors.New("the feed must be reopened")
 
 // FeedStatus describes a feed's progress in the upstream system.
 type FeedStatus struct {

@@ -20,7 +20,8 @@ type Drainer interface {
 }
 
 // ErrReopen is returned by Drain if the feed has ended itself because only a new feed can deliver the remaining changes,
-// for example with a new snapshot. The drain continues with that feed.
+// for example with a new snapshot. The drain continues with that feed. If Feed.Next returns it, the worker opens a new
+// feed at the checkpoint and reports no failure.
 var ErrReopen = errors.New("the feed must be reopened")
 
 // condition is a predicate that a caller is waiting for. The worker's loop evaluates it after each step.

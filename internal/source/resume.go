@@ -88,7 +88,7 @@ func (c *Core) Resumed(ticket uint64) bool { return c.resume.done >= ticket }
 
 // fail records an upstream error and schedules a retry or an automatic resync.
 func (c *Core) fail(now time.Time, err error) {
-	if errors.Is(err, ErrReconnect) { // back off only if the feeds commit nothing
+	if errors.Is(err, ErrReopen) { // back off only if the feeds commit nothing
 		c.reopenAt, c.wait = now.Add(c.wait), min(max(2*c.wait, firstRetry), maxWait)
 		return
 	}
