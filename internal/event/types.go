@@ -261,6 +261,8 @@ type ReadSpec struct {
 	// Quiet reports progress only with events, or after a large number of skipped events. Without it, a following read
 	// also reports progress once per second.
 	Quiet bool
+	// Commits requests Batch.Commits. It is ignored in a backward read.
+	Commits bool
 	// Stale reads the local replica without checking that it is up to date.
 	Stale bool
 	// Limit ends the read after this many events; 0 means no limit.
@@ -331,6 +333,9 @@ type Batch struct {
 	// Events are encoded gesta.v1.RecordedEvent messages, exactly as stored unless the read migrates them. The list can
 	// be empty if all events were filtered out or the batch only reports Live.
 	Events [][]byte
+	// Commits divides Events into commits, if the read requests it. It holds the offset of the first event that the
+	// batch has of each commit. It is empty if the events come from a node whose version does not report commits.
+	Commits []uint64
 	// Position is the end of the batch. A read from it continues after it or, backward, at it.
 	Position position.Position
 	// Others holds the read's positions in the other shards of a partitioned topic. All events of a batch come from the

@@ -250,7 +250,7 @@ func (l *loader) isRetained(revision uint64) (bool, error) {
 
 // state reads the snapshot record at loc, and checks that it belongs to this stream and revision.
 func (l *loader) state(revision uint64, loc index.Loc) (event.SnapshotRecord, error) {
-	payload, _, err := l.r.record(loc)
+	_, payload, _, err := l.r.record(loc)
 	if err != nil {
 		return event.SnapshotRecord{}, err
 	}
@@ -360,7 +360,7 @@ func (l *loader) firstState(from uint64) (revision uint64, loc index.Loc, ok boo
 
 // beginsAt reports whether an event is flagged as the start of its stream.
 func (l *loader) beginsAt(p index.Posting) (bool, error) {
-	payload, _, err := l.r.record(p.Loc)
+	_, payload, _, err := l.r.record(p.Loc)
 	if err != nil {
 		return false, err
 	}
@@ -402,7 +402,7 @@ func (l *loader) beginAt(p index.Posting) error {
 // event reads the event of a posting and adds it to the result. The event must have the next revision. A tombstone
 // discards everything loaded before it.
 func (l *loader) event(p index.Posting) error {
-	payload, _, err := l.r.record(p.Loc)
+	_, payload, _, err := l.r.record(p.Loc)
 	if err != nil {
 		return err
 	}

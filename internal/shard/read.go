@@ -104,6 +104,7 @@ type reader struct {
 	at          [128]index.Posting // buffer for fetched
 	fetched     []index.Posting    // postings that were fetched but not yet examined
 	lastEntry   uint64             // entry of the last posting consumed, or 0 after a skip
+	commit      openCommit         // used only if the read reports commits
 
 	resolves      bool           // the starting point was trimmed, so the first batch reports the actual start
 	resolved      uint64         // the actual start offset
@@ -130,8 +131,8 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 		if r.abandoned() {
 			return event.Batch{}, ctx.Err()
 		}
-		r.batch = event.Batch{Events: r.batch.Events[:0]}
-		r.arena, r.bytes = r.arena[:0], 0
+		r.batch = event.Batch{Events: r.batch.Events[:0], Commits: r.batch.Commits[:0]}
+		r.arena, r.bytes, r.commit = r.arena[:0], 0, openCommit{}
 		next, left, resolves, resolved := r.next, r.remaining, r.resolves, r.resolved
 		caughtUp, err := r.fillLocked()
 		if errors.Is(err, errAbandoned) {
@@ -255,6 +256,9 @@ func (r *reader) consider(payload []byte, v *eventwire.View, copied bool) error 
 			r.resolves, r.resolved = false, v.Offset
 		}
 		r.addToBatch(wanted, copied && &wanted[0] == &payload[0])
+		if r.spec.Commits && !r.spec.Backwards {
+			r.addToCommit(v.Offset)
+		}
 	}
 	return nil
 }

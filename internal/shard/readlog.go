@@ -50,14 +50,18 @@ func (r *reader) fillLog(to uint64) (bool, error) {
 func (r *reader) walk(data []byte, copied bool) error {
 	w := seglog.WalkRecords(data)
 	v := &r.view
-	for w.Next() {
-		if event.Kind(w.Kind()).Base() != event.KindEvent {
+	for startsCommit := true; w.Next(); {
+		kind := event.Kind(w.Kind())
+		if kind.Base() != event.KindEvent {
 			continue
 		}
 		if err := eventwire.ViewRecorded(w.Payload(), v); err != nil {
 			return err
 		}
-		if v.Offset < r.next {
+		if startsCommit && v.Offset > r.commit.offset {
+			r.commit.offset = 0
+		}
+		if startsCommit = kind.Ends(); v.Offset < r.next {
 			continue
 		}
 		if r.limitReached() {

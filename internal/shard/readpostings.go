@@ -7,6 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
+	"github.com/gesta-db/gesta/internal/seglog"
 )
 
 // fillPostings fills the batch with the events that the index lists for a stream, a topic or a filter. It returns true
@@ -176,15 +177,26 @@ func (r *reader) recordOf(p index.Posting) (payload []byte, inMemory bool, err e
 			return nil, false, err
 		}
 	}
-	return r.record(p.Loc)
+	if r.commit.offset != 0 {
+		if err := r.skipToRecord(p.Loc); err != nil {
+			return nil, false, err
+		}
+	}
+	kind, payload, inMemory, err := r.record(p.Loc)
+	r.commit.passRecord(p.Loc, kind, payload)
+	return payload, inMemory, err
 }
 
-// record returns the payload of the record at loc. inMemory is set if it came from the tail cache; otherwise the next
-// disk read overwrites it.
-func (r *reader) record(loc index.Loc) (payload []byte, inMemory bool, err error) {
+// record returns the kind and payload of the record at loc, whose size is only a hint. inMemory is set if the payload
+// came from the tail cache; otherwise the next disk read overwrites it.
+func (r *reader) record(loc index.Loc) (kind event.Kind, payload []byte, inMemory bool, err error) {
 	if data, ok := r.s.tail.entry(loc.Entry); ok {
-		return recordAt(data, loc), true, nil
+		w := seglog.WalkRecords(data[loc.Off:])
+		if !w.Next() {
+			return 0, nil, false, errs.New(errs.Corrupt, "entry %d of shard %d has no record at byte %d", loc.Entry, r.s.o.Number, loc.Off)
+		}
+		return event.Kind(w.Kind()), w.Payload(), true, nil
 	}
-	_, payload, err = r.file().Record(loc.Entry, loc.Off, loc.Size)
-	return payload, false, err
+	stored, payload, err := r.file().Record(loc.Entry, loc.Off, loc.Size)
+	return event.Kind(stored), payload, false, err
 }

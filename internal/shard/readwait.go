@@ -105,6 +105,6 @@ func (r *reader) progressTimerFired() bool {
 func (r *reader) releaseBuffers() {
 	r.arena, r.disk = nil, nil
 	if clear(r.batch.Events[:cap(r.batch.Events)]); cap(r.batch.Events) > len(r.at) {
-		r.batch.Events = nil
+		r.batch.Events, r.batch.Commits = nil, nil
 	}
 }

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -25,6 +26,10 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 		return nil, err
 	}
 	s, err := t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
+	if q.Commits && errs.CodeOf(err) == errs.Unsupported { // an older version, which does not report commits
+		q.Commits = false
+		s, err = t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read shard %d: %w", shard, err)
 	}
@@ -38,7 +43,7 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 	q := &peerv1.ReadRequest{
 		Shard: shard, Scope: peerv1.ReadScope(spec.Scope), Topic: spec.Topic, Key: spec.Key, From: spec.From.String(), Backwards: spec.Backwards,
 		Follow: spec.Follow, Limit: spec.Limit, Stale: spec.Stale, TellEnd: spec.ReportEnd, Types: spec.Types, KeyPrefix: spec.KeyPrefix, Tags: spec.Tags,
-		Latest: spec.Latest != nil,
+		Latest: spec.Latest != nil, Commits: spec.Commits,
 	}
 	if spec.Where != nil {
 		if text, ok := spec.Where.(fmt.Stringer); ok {
@@ -58,7 +63,7 @@ func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err er
 	}
 	spec = event.ReadSpec{
 		Scope: event.Scope(q.GetScope()), Topic: q.GetTopic(), Key: q.GetKey(), Backwards: q.GetBackwards(), Follow: q.GetFollow(), Limit: q.GetLimit(), Stale: q.GetStale(), ReportEnd: q.GetTellEnd(),
-		Types: q.GetTypes(), KeyPrefix: q.GetKeyPrefix(), Tags: q.GetTags(),
+		Types: q.GetTypes(), KeyPrefix: q.GetKeyPrefix(), Tags: q.GetTags(), Commits: q.GetCommits(),
 	}
 	if s := q.GetScope(); s < peerv1.ReadScope_READ_SCOPE_STREAM || s > peerv1.ReadScope_READ_SCOPE_ALL {
 		return spec, errs.New(errs.Unsupported, "unsupported read scope %d; upgrade this node", s)
@@ -134,12 +139,26 @@ func batchFields(c *wire.Codec, b *event.Batch) {
 		wire.Number(c, 4, &b.ResolvedOffset)
 		wire.Number(c, 5, &b.Unmigrated.Events)
 		c.Text(6, &b.Unmigrated.First)
+		offsetsField(c, 7, &b.Commits)
+	}
+}
+
+// offsetsField encodes or decodes a packed repeated fixed64 field.
+func offsetsField(c *wire.Codec, number uint32, offsets *[]uint64) {
+	var packed []byte
+	if !c.Reading() {
+		for _, offset := range *offsets {
+			packed = binary.LittleEndian.AppendUint64(packed, offset)
+		}
+	}
+	for c.Part(number, &packed); c.Reading() && len(packed) >= 8; packed = packed[8:] {
+		*offsets = append(*offsets, binary.LittleEndian.Uint64(packed))
 	}
 }
 
 // batchFrame encodes a batch as a ReadResponse. Each event's bytes are copied once, unchanged.
 func batchFrame(b *event.Batch) rpc.Encoded {
-	size := 64 + len(b.Unmigrated.First)
+	size := 72 + len(b.Unmigrated.First) + 8*len(b.Commits)
 	for _, e := range b.Events {
 		size += 1 + protowire.SizeBytes(len(e))
 	}

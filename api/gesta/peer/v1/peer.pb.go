@@ -1475,7 +1475,9 @@ type ReadRequest struct {
 	Stale   bool   `protobuf:"varint,14,opt,name=stale,proto3" json:"stale,omitempty"`
 	TellEnd bool   `protobuf:"varint,15,opt,name=tell_end,json=tellEnd,proto3" json:"tell_end,omitempty"` // released name; plain-words:ignore
 	// Apply schema migrations to events before filtering and returning them.
-	Latest        bool `protobuf:"varint,16,opt,name=latest,proto3" json:"latest,omitempty"`
+	Latest bool `protobuf:"varint,16,opt,name=latest,proto3" json:"latest,omitempty"`
+	// Fill in ReadResponse.commits.
+	Commits       bool `protobuf:"varint,17,opt,name=commits,proto3" json:"commits,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1622,6 +1624,13 @@ func (x *ReadRequest) GetLatest() bool {
 	return false
 }
 
+func (x *ReadRequest) GetCommits() bool {
+	if x != nil {
+		return x.Commits
+	}
+	return false
+}
+
 // ReadResponse is a batch of events.
 type ReadResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1633,8 +1642,10 @@ type ReadResponse struct {
 	// The number of events that could not be migrated, and a description of the first failure.
 	Unmigrated      uint64 `protobuf:"varint,5,opt,name=unmigrated,proto3" json:"unmigrated,omitempty"`
 	FirstUnmigrated string `protobuf:"bytes,6,opt,name=first_unmigrated,json=firstUnmigrated,proto3" json:"first_unmigrated,omitempty"`
-	unknownFields   protoimpl.UnknownFields
-	sizeCache       protoimpl.SizeCache
+	// For each commit, the offset of its first event in this batch.
+	Commits       []uint64 `protobuf:"fixed64,7,rep,packed,name=commits,proto3" json:"commits,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReadResponse) Reset() {
@@ -1707,6 +1718,13 @@ func (x *ReadResponse) GetFirstUnmigrated() string {
 		return x.FirstUnmigrated
 	}
 	return ""
+}
+
+func (x *ReadResponse) GetCommits() []uint64 {
+	if x != nil {
+		return x.Commits
+	}
+	return nil
 }
 
 // FetchRequest identifies a file of a Raft group.
@@ -2727,7 +2745,7 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\adetails\x18\x03 \x03(\v2#.gesta.peer.v1.Failure.DetailsEntryR\adetails\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x9b\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb5\x03\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12.\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x18.gesta.peer.v1.ReadScopeR\x05scope\x12\x14\n" +
@@ -2746,7 +2764,8 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\x06caller\x18\r \x01(\tR\x06caller\x12\x14\n" +
 	"\x05stale\x18\x0e \x01(\bR\x05stale\x12\x19\n" +
 	"\btell_end\x18\x0f \x01(\bR\atellEnd\x12\x16\n" +
-	"\x06latest\x18\x10 \x01(\bR\x06latest\"\xda\x01\n" +
+	"\x06latest\x18\x10 \x01(\bR\x06latest\x12\x18\n" +
+	"\acommits\x18\x11 \x01(\bR\acommits\"\xf4\x01\n" +
 	"\fReadResponse\x12\x16\n" +
 	"\x06events\x18\x01 \x03(\fR\x06events\x12*\n" +
 	"\x05place\x18\x02 \x01(\v2\x14.gesta.peer.v1.PlaceR\x05place\x12\x12\n" +
@@ -2755,7 +2774,8 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\n" +
 	"unmigrated\x18\x05 \x01(\x04R\n" +
 	"unmigrated\x12)\n" +
-	"\x10first_unmigrated\x18\x06 \x01(\tR\x0ffirstUnmigrated\"l\n" +
+	"\x10first_unmigrated\x18\x06 \x01(\tR\x0ffirstUnmigrated\x12\x18\n" +
+	"\acommits\x18\a \x03(\x06R\acommits\"l\n" +
 	"\fFetchRequest\x12\x14\n" +
 	"\x05group\x18\x01 \x01(\rR\x05group\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
