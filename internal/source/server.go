@@ -228,11 +228,16 @@ func (s *Server) PauseSource(ctx context.Context, q *gestav1.PauseSourceRequest)
 		if err := requireName(q.GetName()); err != nil {
 			return answer, err
 		}
-		if err := s.broadcast(ctx, methodDrain, q.GetName()); err != nil {
+		if err := s.Drain(ctx, q.GetName()); err != nil {
 			return answer, err
 		}
 	}
 	return answer, s.pauseAndWait(ctx, q.GetName())
+}
+
+// Drain waits until a source has committed every change that was made upstream before the call. It does not pause it.
+func (s *Server) Drain(ctx context.Context, name string) error {
+	return s.broadcast(ctx, methodDrain, name)
 }
 
 // pauseAndWait pauses a source and waits until it has stopped. A source whose shard has no leader counts as stopped.

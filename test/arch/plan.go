@@ -123,6 +123,9 @@ var plan = map[string]rule{
 	// The built-in source that derives topics from other topics. The node registers it.
 	"internal/source/derived": {layer: layerServices, imports: []string{"internal/source", "internal/event", "internal/filter", "internal/resource"}},
 
+	// verify compares a mirror with its sources. It reaches both through interfaces.
+	"internal/verify": {layer: layerServices, imports: []string{"internal/resource"}},
+
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {layer: layerServices, imports: []string{"internal/shard", "internal/index", "internal/event", "internal/resource"}},
 
@@ -192,7 +195,7 @@ var plan = map[string]rule{
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
 	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/clusteradmin", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
-		"internal/apply", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
+		"internal/apply", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
 	"internal/cli/bench": {layer: layerTop, imports: []string{".", "client"}},
 	"internal/cli/demo":  {layer: layerTop, imports: []string{"client"}},
 	// localcluster runs the binary and uses only its public interfaces.
