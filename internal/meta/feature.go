@@ -23,8 +23,11 @@ const (
 	FeatureKafkaBacked = 4
 	// FeatureRemovals adds retention policies and removal records in shard logs.
 	FeatureRemovals = 5
+	// FeatureMirrors adds mirrors and table patterns. An older member would take a mirror for a sink without a table,
+	// and a pattern for a table name.
+	FeatureMirrors = 6
 	// Feature is the highest level that this release supports.
-	Feature = FeatureRemovals
+	Feature = FeatureMirrors
 	// FeatureAutomatic is the highest level that a cluster adopts automatically. A higher level is adopted on the first
 	// use of one of its features, so that a downgrade remains possible until then.
 	FeatureAutomatic = FeatureLayouts
@@ -33,6 +36,8 @@ const (
 // requiredLevel returns the feature level that a command requires, and a description of the feature.
 func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
+	case c.Declare != nil && c.Declare.Replicates():
+		return FeatureMirrors, "a mirror or a table pattern"
 	case c.Declare != nil && c.Declare.Removes():
 		return FeatureRemovals, "a retention policy"
 	case c.DropTopic != nil, c.CloseTopic != nil:

@@ -95,6 +95,22 @@ func (a *Application) HasKafkaBacked() bool {
 // Removes reports whether the application contains a topic with a retention policy.
 func (a *Application) Removes() bool { return a.anyTopic(func(t *Topic) bool { return t.Keep != nil }) }
 
+// Replicates reports whether the application contains a mirror, or a source that selects tables by a pattern.
+func (a *Application) Replicates() bool {
+	return slices.ContainsFunc(a.Items, func(d Item) bool {
+		if d.Kind != KindSource && d.Kind != KindSubscription {
+			return false
+		}
+		switch body, _ := Parse(d.Kind, d.Spec); body := body.(type) {
+		case *Source:
+			return body.HasPatterns()
+		case *Subscription:
+			return body.Mirrors()
+		}
+		return false
+	})
+}
+
 // anyTopic reports whether the application contains a topic that satisfies the predicate.
 func (a *Application) anyTopic(predicate func(*Topic) bool) bool {
 	return slices.ContainsFunc(a.Items, func(d Item) bool {

@@ -1,0 +1,26 @@
+package meta
+
+import (
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// Only the resources that an older release would misread raise the feature level.
+func TestMirrorsAndPatternsNeedFeatureLevel(t *testing.T) {
+	for _, c := range []struct {
+		kind, spec string
+		want       uint32
+	}{
+		{resource.KindSource, `{"topic":"a","postgres":{"tables":["a"]}}`, FeatureResources},
+		{resource.KindSource, `{"topic":"a","postgres":{"tables":["a","b*"]}}`, FeatureMirrors},
+		{resource.KindSource, `{"topic":"a","mysql":{"tables":["*"]}}`, FeatureMirrors},
+		{resource.KindSubscription, `{"topic":"a*","to":{"sqlite":{"table":"a"}}}`, FeatureResources},
+		{resource.KindSubscription, `{"topic":"a","to":{"sqlite":{"mirror":true}}}`, FeatureMirrors},
+	} {
+		apply := command{Declare: &resource.Application{Items: []resource.Item{{Kind: c.kind, Name: "a", Spec: []byte(c.spec)}}}}
+		if got, _ := apply.requiredLevel(); got != c.want {
+			t.Errorf("%s requires level %d, want %d", c.spec, got, c.want)
+		}
+	}
+}
