@@ -30,6 +30,7 @@ var systemSchemas = map[string][]string{
 // TableSelector decides by name which tables a source captures. The connector must also skip the objects that patterns
 // never select, such as views and partitions. It is immutable.
 type TableSelector struct {
+	source             *Source
 	foldCase           bool
 	listed             []TableName // as written
 	isListed           map[TableName]bool
@@ -40,7 +41,9 @@ type TableSelector struct {
 // Selector returns the selector for the tables of a PostgreSQL or MySQL source. defaultDatabase is the database in a
 // MySQL source's URL. foldCase is set if the server ignores the case of table names.
 func (s *Source) Selector(defaultDatabase string, foldCase bool) *TableSelector {
-	return s.rows().selector(defaultDatabase, foldCase)
+	t := s.rows().selector(defaultDatabase, foldCase)
+	t.source = s
+	return t
 }
 
 func (r *rowSource) selector(defaultDatabase string, foldCase bool) *TableSelector {
@@ -92,6 +95,13 @@ func (t *TableSelector) Selects(schema, table string) bool {
 	matches := func(pattern TableName) bool { return pattern.matches(name) }
 	return t.isListed[name] || slices.ContainsFunc(t.patterns, matches) && !slices.ContainsFunc(t.excluded, matches) &&
 		!matchesAny(internalTables, name.Table) && !matchesAny(t.systemSchemas, name.Schema)
+}
+
+// Routes reports whether the source writes a table's events to a topic, with or without a key prefix.
+func (t *TableSelector) Routes(schema, table, topic string, prefixed bool) bool {
+	s := t.source
+	shared := s.Single() != "" && (len(t.listed) > 1 || len(t.patterns) > 0)
+	return prefixed == shared && topic == s.TopicOf(map[string]string{NameSchema: schema, NameTable: table})
 }
 
 // selectsIn reports whether the source can select any table of a schema.
