@@ -8,8 +8,9 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// carryForward re-appends the system state (cursors, checkpoints and similar) that is stored before a segment, so that
-// it survives the trim.
+// carryForward re-appends the system state (cursors, table definitions and similar) that is stored before a segment, so
+// that it survives the trim. The copy of a table definition must omit the metadata, which describes rows that precede
+// the original.
 func (f *trimmer) carryForward(ctx context.Context, segment uint64) error {
 	all, err := f.Shard.StreamsBlockingTrim(segment)
 	if err != nil {

@@ -8,7 +8,8 @@ import (
 )
 
 // System topics are always compacted, regardless of any policy. A cursor stream keeps its last full snapshot and the
-// changes since then. Every other system stream keeps only its newest event.
+// changes since then. Table definitions are all kept, because they describe older row events. Every other system stream
+// keeps only its newest event.
 
 // systemRule is the policy of the system topics. systemMode is a sentinel that defers the choice to systemStreams.
 var (
@@ -23,8 +24,11 @@ func newSystemStreams() systemStreams {
 	return systemStreams{shard.CompactionMode{States: event.States{All: true}}, shard.CompactionMode{Newest: true}}
 }
 
-// modeFor returns the compaction mode of a system stream. A cursor's key has two parts.
+// modeFor returns the compaction mode of a system stream, or nil to keep its events. A cursor's key has two parts.
 func (o *systemStreams) modeFor(topic, key []byte) *shard.CompactionMode {
+	if string(topic) == event.Tables {
+		return nil
+	}
 	if string(topic) == event.Cursors && bytes.IndexByte(key, '/') > 0 {
 		return &o.cursor
 	}

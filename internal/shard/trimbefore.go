@@ -12,14 +12,15 @@ import (
 )
 
 // TrimBefore deletes all segments before the one that starts at the given entry index. They must be sealed. If that
-// would delete the latest state of a cursor or of an erasure request, it returns a conflict that names the system
-// stream, which the caller must append again first. Other system streams describe events and are deleted with them.
+// would delete the latest state of a cursor, an erasure request or a table definition, it returns a conflict that names
+// the system stream, which the caller must append again first. Other system streams describe events and are deleted
+// with them.
 func (s *Shard) TrimBefore(ctx context.Context, segment uint64) error {
 	return s.TrimForgetting(ctx, segment, func(string) bool { return false })
 }
 
 // durableTopics lists the system topics whose state outlives the surrounding events.
-var durableTopics = [...]string{event.Cursors, event.Erasures}
+var durableTopics = [...]string{event.Cursors, event.Erasures, event.Tables}
 
 // TrimForgetting is like TrimBefore, but may also drop the cursors for which forgets returns true, because their
 // resource no longer exists.
@@ -76,7 +77,7 @@ func (s *store) planTrimSegment(from, segment, firstKept uint64, losses map[stri
 			l.Floor = max(l.Floor, head.Revision)
 		}
 		losses[l.Topic] = l
-		if slices.Contains(durableTopics[:], string(topic)) && !forgets(string(key)) {
+		if slices.Contains(durableTopics[:], string(topic)) && (string(topic) != event.Cursors || !forgets(string(key))) {
 			err = s.checkSystemStream(topic, key, head, segment, firstKept)
 		}
 		return err == nil

@@ -12,8 +12,9 @@ import (
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
-// loadDefinitions returns the latest definition of each table in the topics that match a source's topic name.
-func loadDefinitions(ctx context.Context, log streamReader, s *resource.Source) ([]*tabledef.Table, error) {
+// loadDefinitions returns the latest definition of each table in the topics that match a source's topic name. If a
+// topic has been deleted, its definitions get an empty Source, so that the source writes them again and recreates it.
+func loadDefinitions(ctx context.Context, log streamReader, s *resource.Source, topics Topics) ([]*tabledef.Table, error) {
 	topic := []byte(event.Tables)
 	prefix, _, hasPlaceholder := strings.Cut(s.Topic, "{")
 	if !hasPlaceholder {
@@ -34,9 +35,13 @@ func loadDefinitions(ctx context.Context, log streamReader, s *resource.Source) 
 			if err != nil {
 				return nil, fmt.Errorf("cannot read the table definition %q: %w", head.Key, err)
 			}
-			if t != nil {
-				all = append(all, t)
+			if t == nil {
+				continue
 			}
+			if len(topics.Shards(t.Topic)) == 0 {
+				t.Source = ""
+			}
+			all = append(all, t)
 		}
 		if !more || len(heads) == 0 {
 			return all, nil
@@ -69,6 +74,13 @@ func (b *builder) addDefinitions(c *event.Commit, tables []*tabledef.Table) erro
 		}
 		key := t.StreamKey()
 		e := &event.Event{ID: b.newID(), Source: b.source, Type: tabledef.EventType, ContentType: contentTypeJSON, Data: data}
+		if t.Previous != nil {
+			previous, err := json.Marshal(t.Previous)
+			if err != nil {
+				return err
+			}
+			e.Metadata = map[string]string{tabledef.MetadataPrevious: string(previous)}
+		}
 		one := event.NewSystem(event.Tables, key, event.Expect{}, e, nil)
 		if i, exists := streams[key]; exists {
 			c.Streams[i].Events = append(c.Streams[i].Events, one.Streams[0].Events...)
@@ -83,7 +95,7 @@ func (b *builder) addDefinitions(c *event.Commit, tables []*tabledef.Table) erro
 
 // definitionsSize estimates the memory that the definitions use in a commit.
 func definitionsSize(tables []*tabledef.Table) (n int) {
-	const columnBytes = 128
+	const columnBytes = 256 // including the previous version
 	for _, t := range tables {
 		n += eventBytes + len(t.Columns)*columnBytes
 	}

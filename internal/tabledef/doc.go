@@ -10,6 +10,9 @@
 //     next definition.
 //   - A row may lack a column of its definition only if the value is NULL or unchanged, or the row is a deletion.
 //   - Row events that a release wrote before definitions existed have none.
+//   - Definitions are never compacted. Before retention deletes the newest one, it appends a copy without metadata. Row
+//     events that precede a table's earliest retained definition are described by its [MetadataPrevious] entry or, if
+//     it has none, by the definition itself.
 //
 // # Values
 //

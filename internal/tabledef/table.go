@@ -5,6 +5,10 @@ import "slices"
 // EventType is the type of the events that hold definitions.
 const EventType = "gesta.table"
 
+// MetadataPrevious is the metadata entry of a definition that holds the preceding version in JSON. It describes the
+// earlier row events once retention has deleted that version's own event.
+const MetadataPrevious = "previous"
+
 // Engine is a source's database engine.
 type Engine string
 
@@ -41,6 +45,8 @@ type Table struct {
 	SourceID uint32 `json:"source_id,omitempty"`
 	// Dropped is set if the table no longer exists under this name. The other fields are those of the previous version.
 	Dropped bool `json:"dropped,omitempty"`
+	// Previous is the value of MetadataPrevious while the source writes the definition. It is nil otherwise.
+	Previous *Table `json:"-"`
 }
 
 // Column is a captured column.

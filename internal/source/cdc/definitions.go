@@ -56,7 +56,7 @@ func (d *Definitions) Latest(shape *tabledef.Table) *tabledef.Table {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if e := d.tables[keyOf(shape)]; e != nil && d.sameTable(e.table, shape) {
+	if e := d.tables[keyOf(shape)]; e != nil && e.table.Source != "" && d.sameTable(e.table, shape) {
 		return e.table
 	}
 	return nil
@@ -69,8 +69,8 @@ func (d *Definitions) Changed(shape *tabledef.Table) bool {
 	return shape != nil && !d.current(d.tables[keyOf(shape)], shape)
 }
 
-// Live returns the latest definitions of the tables that the source still selects and that are not dropped, sorted by
-// name.
+// Live returns the latest definitions of the tables that the source still writes to the same streams and that are not
+// dropped, sorted by name.
 func (d *Definitions) Live() (all []*tabledef.Table) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -84,7 +84,8 @@ func (d *Definitions) Live() (all []*tabledef.Table) {
 }
 
 func (d *Definitions) live(t *tabledef.Table) bool {
-	return t.Source == d.source && !t.Dropped && d.selector.Selects(t.Schema, t.Name)
+	return t.Source == d.source && !t.Dropped && d.selector.Selects(t.Schema, t.Name) &&
+		d.selector.Routes(t.Schema, t.Name, t.Topic, t.KeyPrefix != "")
 }
 
 func (d *Definitions) sameTable(a, b *tabledef.Table) bool {
@@ -95,7 +96,7 @@ func (d *Definitions) sameTable(a, b *tabledef.Table) bool {
 func (d *Definitions) current(e *defined, shape *tabledef.Table) bool {
 	switch {
 	case shape.Dropped:
-		return e == nil || e.table.Dropped || !d.sameTable(e.table, shape)
+		return e == nil || e.table.Dropped || e.table.Source == "" || !d.sameTable(e.table, shape)
 	case e == nil:
 		return false
 	}
@@ -120,7 +121,7 @@ func (d *Definitions) define(changed []*tabledef.Table, shape *tabledef.Table) (
 		next := *previous
 		next.Version, next.Dropped = next.Version+1, true
 		*e = defined{table: &next}
-		return append(changed, &next), nil
+		return append(changed, withPrevious(&next, previous)), nil
 	}
 	if e != nil && d.live(previous) && !d.sameTable(previous, shape) {
 		return nil, sharedTopic(previous.QualifiedName(), shape.QualifiedName(), shape.Topic)
@@ -131,7 +132,16 @@ func (d *Definitions) define(changed []*tabledef.Table, shape *tabledef.Table) (
 	next := nextVersion(previous, shape)
 	next.Source, next.Engine = d.source, d.engine
 	d.tables[keyOf(shape)] = &defined{next, shape}
-	return append(changed, next), nil
+	return append(changed, withPrevious(next, previous)), nil
+}
+
+// withPrevious returns a definition as it is written. It copies t, so that the latest one retains no older versions.
+func withPrevious(t, previous *tabledef.Table) *tabledef.Table {
+	written := *t
+	if previous.Version > 0 {
+		written.Previous = previous
+	}
+	return &written
 }
 
 // changes returns the definitions that must precede a batch's events.
@@ -179,7 +189,7 @@ func (d *Definitions) attach(b *source.Batch, eventsSize int) (before []queued, 
 	changed, err := d.changes(b)
 	var last queued
 	for _, t := range changed {
-		data, _ := json.Marshal(t) // cannot fail
+		data, _ := json.Marshal([]*tabledef.Table{t, t.Previous}) // cannot fail
 		n := eventBytes + len(t.StreamKey()) + len(data)
 		if n > d.bounds.Bytes+definitionSlack {
 			err = &source.Stop{Message: fmt.Sprintf("the definition of table %s has %d bytes, which is too large for a commit; "+

@@ -1,0 +1,45 @@
+package retention
+
+import (
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// A trim keeps the newest definition of a table, although its key looks like the cursor of a deleted resource.
+func TestTrimKeepsNewestTableDefinition(t *testing.T) {
+	r := newRig(t)
+	r.f.Forgets = func(string) bool { return true }
+	for _, version := range []string{"1", "2"} {
+		e := &event.Event{ID: "v" + version, Type: "gesta.table", Data: []byte(version), Metadata: map[string]string{"previous": "{}"}}
+		if _, err := r.s.Append(t.Context(), event.NewSystem(event.Tables, "beats/", event.Expect{}, e, nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	r.append("beats", 2000)
+	r.settle()
+	portions, err := r.s.Portions()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := r.s.TrimForgetting(t.Context(), portions[1].Segment, r.f.Forgets); err == nil {
+		t.Fatal("the shard trimmed the only copy of a definition")
+	}
+	r.clock.Advance(2 * time.Minute)
+	r.rules["beats"] = Rule{Events: 100}
+	if r.round(); r.events("beats") == 2000 {
+		t.Fatal("nothing was trimmed")
+	}
+	got, err := r.f.newest(t.Context(), event.Tables, "beats/")
+	if err != nil || got == nil || string(got.Data) != "2" || len(got.Metadata) > 0 {
+		t.Errorf("newest definition = %+v, %v; want version 2 without metadata", got, err)
+	}
+}
+
+func TestTableDefinitionsAreNotCompacted(t *testing.T) {
+	streams := newSystemStreams()
+	if mode := streams.modeFor([]byte(event.Tables), []byte("beats/")); mode != nil {
+		t.Errorf("compaction mode = %+v, want none", mode)
+	}
+}
