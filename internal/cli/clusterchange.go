@@ -66,8 +66,8 @@ func (a *app) await(server *client.Client, o output, until func(client.ClusterSt
 		last = s.NodeID
 		done, pending := until(s)
 		if done {
-			if !o.json() {
-				a.note("done; the cluster tolerates: %s", toleranceText(a.settledTolerance(server, s)))
+			if tolerance := a.settledTolerance(server, s); !o.json() {
+				a.note("done; the cluster tolerates: %s", toleranceText(tolerance))
 			}
 			return last, nil
 		}
@@ -86,8 +86,8 @@ func (a *app) await(server *client.Client, o output, until func(client.ClusterSt
 // toleranceTimeout limits the wait for a new leader to hear from its followers. Nodes report their health once a second.
 const toleranceTimeout = 3 * time.Second
 
-// settledTolerance returns the number of node failures that the cluster tolerates after a change. The first report of a
-// new leader can list healthy followers as lost or behind, so it briefly waits for a status without such followers.
+// settledTolerance returns the number of node failures that the cluster tolerates after a change. A new leader or a new
+// voter can make healthy followers appear lost or behind, so it briefly waits for a status without such followers.
 func (a *app) settledTolerance(server *client.Client, s client.ClusterStatus) int {
 	ctx, cancel := context.WithTimeout(a.ctx, toleranceTimeout)
 	defer cancel()
@@ -109,18 +109,11 @@ func hasDegradedGroup(s client.ClusterStatus) bool {
 	return false
 }
 
-// voterContactTimeout is how long a removal waits for all remaining voters to report. A new voter has only just started
-// responding, but the wait is limited because other voters may be down.
-const voterContactTimeout = 5 * time.Second
-
 // replicasReplaced returns a condition that is met when node has no replicas and every group's membership has settled.
 func replicasReplaced(node string) func(client.ClusterStatus) (bool, string) {
-	began := time.Now()
 	return func(s client.ClusterStatus) (bool, string) {
-		stillWaiting := time.Since(began) < voterContactTimeout
 		for _, g := range s.Groups {
-			short := g.Tolerates < (len(g.Voters)-1)/2
-			if !g.Settled || short && stillWaiting || slices.Contains(g.Voters, node) || slices.Contains(g.Learners, node) {
+			if !g.Settled || slices.Contains(g.Voters, node) || slices.Contains(g.Learners, node) {
 				return false, groupStateText(g)
 			}
 		}
