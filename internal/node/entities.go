@@ -68,8 +68,8 @@ func (m *metrics) entityMetrics() {
 	e.idle, e.budget = forgotten.WithLabelValues("idle"), forgotten.WithLabelValues("budget")
 	e.resets = m.counter("gesta_entity_resets_total", "Times that an entity was reloaded from the log because an append was lost or another writer changed its stream.")
 	e.kinds.faults = m.counterVec("gesta_handler_faults_total", "Handler faults, by cause: an invalid result (result), an error or timeout (failure), or a snapshot that could not be stored (state).", "kind", "what")
-	e.kinds.opened = m.counterVec("gesta_handler_breakers_opened_total", "Times that a circuit breaker opened after repeated handler failures.", "kind")
-	e.kinds.open = m.gaugeVec("gesta_handler_breakers_open", "Open circuit breakers. A breaker opens after repeated handler failures for one entity or in one handler process; the affected commands then fail immediately.", "kind")
+	e.kinds.opened = m.counterVec("gesta_handler_breakers_opened_total", "Times that a handler process's circuit breaker opened after repeated failures.", "kind")
+	e.kinds.open = m.gaugeVec("gesta_handler_breakers_open", "Open circuit breakers of handler processes. A breaker opens after repeated failures in one process; the affected commands then fail immediately. The breakers of single entities are not counted.", "kind")
 	e.handlers = m.gauge("gesta_handlers", "Attached handler processes.")
 	e.kinds.init()
 }
