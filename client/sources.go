@@ -36,6 +36,20 @@ type SourceStatus struct {
 	Failed    time.Time `json:"failed,omitzero"`
 	// Warnings lists problems that need attention but do not stop ingestion.
 	Warnings []string `json:"warnings,omitempty"`
+	// Tables lists the tables whose snapshot is pending or running, and those completed since the source last
+	// connected.
+	Tables []TableSnapshot `json:"tables,omitempty"`
+}
+
+// TableSnapshot is the progress of one table's snapshot.
+type TableSnapshot struct {
+	// Table is the table's name, as schema.table.
+	Table string `json:"table"`
+	// State is pending, reading or done.
+	State string `json:"state"`
+	// RowsRead is the number of rows read. RowsTotal is the estimated total, or 0 if unknown.
+	RowsRead  uint64 `json:"rows_read"`
+	RowsTotal uint64 `json:"rows_total"`
 }
 
 // Sources returns the status of the named source on each of its shards, or of all sources if name is empty. Errors:
@@ -54,6 +68,11 @@ func (c *Client) Sources(ctx context.Context, name string) ([]SourceStatus, erro
 			RowsRead: s.GetRowsRead(), RowsTotal: s.GetRowsTotal(), Position: s.GetPosition(), LagBytes: s.GetLagBytes(),
 			LagSeconds: s.GetLagSeconds(), HeldBytes: s.GetHeldBytes(), Commits: s.GetCommits(), Events: s.GetEvents(),
 			Refused: s.GetRefused(), LastError: s.GetLastError(), Failed: timeOf(s.GetFailed()), Warnings: s.GetWarnings(),
+		}
+		for _, t := range s.GetTables() {
+			all[i].Tables = append(all[i].Tables, TableSnapshot{
+				Table: t.GetTable(), State: t.GetState(), RowsRead: t.GetRowsRead(), RowsTotal: t.GetRowsTotal(),
+			})
 		}
 	}
 	return all, nil

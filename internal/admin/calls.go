@@ -70,6 +70,8 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Subscriptions_ReplaySubscription_FullMethodName, needs: authz.Operate, http: "POST /v1/subscriptions/{name}/replay"},
 	{rpc: gestav1.Subscriptions_SkipEvent_FullMethodName, needs: authz.Operate, http: "POST /v1/subscriptions/{name}/skip"},
 	{rpc: gestav1.Subscriptions_WaitForSubscription_FullMethodName, needs: authz.Observe, http: "POST /v1/subscriptions/{name}/wait"},
+	// A verification reads the databases with the cluster's credentials, and returns the keys of their rows.
+	{rpc: gestav1.Subscriptions_VerifySubscription_FullMethodName, needs: authz.Admin, http: "POST /v1/subscriptions/{name}/verify"},
 	{rpc: gestav1.Subscriptions_Pull_FullMethodName, needs: authz.Consume, topic: "name", http: "POST /v1/subscriptions/{name}/pull"},
 	{rpc: gestav1.Subscriptions_Settle_FullMethodName, needs: authz.Consume, topic: "name", http: "POST /v1/subscriptions/{name}/settle"},
 	{rpc: gestav1.Subscriptions_Extend_FullMethodName, needs: authz.Consume, topic: "name", http: "POST /v1/subscriptions/{name}/extend"},

@@ -67,7 +67,7 @@ type rollbackCmd struct {
 type deleteCmd struct {
 	remote `embed:""`
 	Expect *uint64 `name:"expect" placeholder:"N" help:"Delete only if no resource has changed since resource version N, as printed by the last apply or dry run."`
-	Force  bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot in the upstream database. For a schema, delete it even if its migrations are in use; readers then get events as they were written, without conversion."`
+	Force  bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot in the upstream database. For a schema, delete it even if its migrations, aliases or Protobuf messages apply to stored events; readers then get events as they were written, without conversion."`
 	Kind   string  `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access or issuer."`
 	Name   string  `arg:"" name:"name" help:"Resource name."`
 }
@@ -82,7 +82,7 @@ func (deleteCmd) Help() string {
 
 - subscription: stops delivery. Data that was already delivered remains in the sink.
 
-- schema: stops validating events against it. Fails if its migrations convert stored events on read, unless you pass --force.`
+- schema: stops validating events against it. Fails if its migrations, aliases or Protobuf messages convert stored events on read, unless you pass --force.`
 }
 
 type schemaCmd struct {

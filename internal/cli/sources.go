@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -51,6 +52,12 @@ type sourcesResyncCmd struct {
 	namedSource `embed:""`
 }
 
+// Help returns the detailed help for gesta sources resync.
+func (sourcesResyncCmd) Help() string {
+	return "A database source takes a new snapshot of its tables. A derived topic reads its input again, and receives a " +
+		"second copy of its events. An outbox source, a Kafka source and a Kafka-backed topic cannot be resynced."
+}
+
 func (c *sourcesListCmd) Run(a *app) error {
 	server, err := a.connect(c.remote)
 	if err != nil {
@@ -65,7 +72,7 @@ func (c *sourcesListCmd) Run(a *app) error {
 		column{title: "phase"}, column{title: "read", right: true}, column{title: "lag", right: true}, column{title: "events", right: true},
 		column{title: "reason"})
 	for _, s := range all {
-		reason, _, _ := strings.Cut(s.Reason, "\n")
+		reason, _, _ := strings.Cut(cmp.Or(s.Reason, snapshotSummary(s.Tables)), "\n")
 		more, err := l.add(s, s.Source, number(uint64(s.Shard)), s.State, s.Phase, rowsRead(&s), sourceLag(&s), thousands(s.Events), reason)
 		if !more || err != nil {
 			return err
@@ -115,6 +122,9 @@ func (c *sourcesDescribeCmd) Run(a *app) error {
 			"events", thousands(s.Events), "rejected", thousands(s.Refused), "last error", s.LastError, "last error at", timeText(s.Failed),
 			"warnings", strings.Join(s.Warnings, "; "))
 		if err != nil {
+			return err
+		}
+		if err := a.printTableSnapshots(c.output, s.Tables); err != nil {
 			return err
 		}
 	}

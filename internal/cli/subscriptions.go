@@ -20,6 +20,7 @@ type subscriptionsCmd struct {
 	Skip     subscriptionsSkipCmd     `cmd:"" name:"skip" help:"Skip one failing event, identified by its stream and revision or by --lane."`
 	Replay   subscriptionsReplayCmd   `cmd:"" name:"replay" help:"Redeliver parked events from the dead-letter queue."`
 	Wait     subscriptionsWaitCmd     `cmd:"" name:"wait" help:"Wait until a subscription has processed a position (read-your-writes)."`
+	Verify   subscriptionsVerifyCmd   `cmd:"" name:"verify" help:"Compare a mirror's tables with the source database, and list the rows that differ."`
 }
 
 // laneFlag provides --lane, which selects one lane of a subscription.

@@ -24,6 +24,7 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/verify"
 )
 
 // Node is a running server.
@@ -52,8 +53,9 @@ type Node struct {
 	subscriptions *subscription.Subscriptions
 	sources       *source.Sources
 	retention     atomic.Pointer[retention.Server]
-	removeSource  func(ctx context.Context, name string) error // set before requests are served
-	consumers     *subscription.Server                         // set before requests are served
+	sourceServer  *source.Server       // set before requests are served
+	verifier      *verify.Server       // set before requests are served
+	consumers     *subscription.Server // set before requests are served
 
 	stopBackground context.CancelFunc
 	stopWebhooks   context.CancelFunc // set once the node is serving
@@ -149,7 +151,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		}
 	}
 	n.startSources(o)
-	n.startSubscriptions(o.sinks, o.sinkUsage) // after sources, which subscriptions wait for
+	n.startSubscriptions(o) // after sources, which subscriptions wait for
 	n.startRetention(o)
 	n.startSchemas()
 	n.awaitAccess(ctx)
@@ -276,6 +278,10 @@ func (n *Node) startBackground() {
 	n.publishReadiness()
 	n.serving.Go(func() { n.followSubscriptions(ctx) })
 	n.serving.Go(func() { n.authn.Run(ctx) })
+	n.serving.Go(func() {
+		<-ctx.Done()
+		n.verifier.Close()
+	})
 	if p := n.engine.peers; p != nil {
 		n.serving.Go(func() { p.recheckLoop(ctx) })
 	}

@@ -22,6 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/transport"
+	"github.com/gesta-db/gesta/internal/verify"
 )
 
 // peers owns the peer transport and dispatches requests from other nodes to the local components.
@@ -34,6 +35,7 @@ type peers struct {
 
 	subscriptions atomic.Pointer[subscription.Server]
 	sources       atomic.Pointer[source.Server]
+	verifier      atomic.Pointer[verify.Server]
 	resources     atomic.Pointer[apply.Server]
 	access        atomic.Pointer[authn.Server]
 	schemas       atomic.Pointer[registry.Server]
@@ -139,6 +141,9 @@ func (p *peers) Call(ctx context.Context, _ transport.Peer, method string, body 
 		answer, handled, err = s.AnswerPeer(ctx, method, body)
 	}
 	if s := p.sources.Load(); !handled && s != nil {
+		answer, handled, err = s.AnswerPeer(ctx, method, body)
+	}
+	if s := p.verifier.Load(); !handled && s != nil {
 		answer, handled, err = s.AnswerPeer(ctx, method, body)
 	}
 	if s := p.resources.Load(); !handled && s != nil {

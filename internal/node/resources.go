@@ -52,7 +52,7 @@ func (n *Node) serveResources(sinks map[string]subscription.Factory, sources map
 		Removes:      n.forecastRetention,
 		Writes:       n.engine.host.Writes,
 		Serves:       func(kind string) string { service, _ := n.engine.host.Service(kind); return service },
-		RemoveSource: func(ctx context.Context, name string) error { return n.removeSource(ctx, name) },
+		RemoveSource: func(ctx context.Context, name string) error { return n.sourceServer.Remove(ctx, name) },
 	})
 	gestav1.RegisterResourcesServer(n.gate.Admin(), server)
 	if n.engine.peers != nil {

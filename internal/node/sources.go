@@ -44,7 +44,7 @@ func (n *Node) startSources(o *options) {
 		}
 		return answers
 	})
-	n.removeSource = server.Remove
+	n.sourceServer = server
 	gestav1.RegisterSourcesServer(n.gate.Admin(), server)
 	if n.engine.peers != nil {
 		n.engine.peers.sources.Store(server)
@@ -111,13 +111,11 @@ func (n *Node) checkSource(ctx context.Context, open source.Factory, r *resource
 }
 
 func (n *Node) checkUpstream(ctx context.Context, open source.Factory, r *resource.Resource, s *resource.Source, backing *resource.KafkaTopic, by event.Reading) ([]string, error) {
-	if by == nil {
-		by = n.reading()
+	at := n.sourceEnvironment(r)
+	if at.Backing = backing; by != nil {
+		at.Reading = by
 	}
-	origin, err := open(source.Environment{
-		ID: r.ID, Name: r.Name, Shard: r.Shard, From: r.From, Limits: &n.config.Limits, Has: func(string, string) bool { return true }, Backing: backing,
-		Validate: n.engine.schemas.Validate, Encode: n.engine.schemas.EncodeData, JSON: n.engine.schemas.Data, Reading: by,
-	}, s)
+	origin, err := open(at, s)
 	if err != nil {
 		return nil, err
 	}
@@ -138,6 +136,16 @@ func (n *Node) checkUpstream(ctx context.Context, open source.Factory, r *resour
 		err = errs.New(errs.Unavailable, "upstream check failed: %w", err)
 	}
 	return notes, err
+}
+
+// sourceEnvironment returns the environment for a connector that only inspects its upstream system.
+func (n *Node) sourceEnvironment(r *resource.Resource) source.Environment {
+	schemas := n.engine.schemas
+	return source.Environment{
+		ID: r.ID, Name: r.Name, Shard: r.Shard, From: r.From, Limits: &n.config.Limits,
+		Has:      func(string, string) bool { return true },
+		Validate: schemas.Validate, Encode: schemas.EncodeData, JSON: schemas.Data, Reading: n.reading(),
+	}
 }
 
 // storedExclusions returns the exclude_columns of the stored source with the given ID, or nil if there is none.

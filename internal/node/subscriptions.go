@@ -44,11 +44,11 @@ func WithSinkUsage(taken func() SinkUsage) Option { return func(o *options) { o.
 const busyBytes = 1 << 20
 
 // startSubscriptions registers the subscription API, and runs the subscriptions on the shards that this node leads.
-func (n *Node) startSubscriptions(sinks map[string]subscription.Factory, usage func() SinkUsage) {
+func (n *Node) startSubscriptions(o *options) {
 	language := sync.OnceValue(filter.New)
 	n.subscriptions = subscription.NewSubscriptions(subscription.Options{
 		Mine: n.ownsFiles, Leads: n.leadsShard,
-		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().TopicShards, Factories: sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
+		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().TopicShards, Factories: o.sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (subscription.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, Reading: n.reading,
@@ -56,12 +56,14 @@ func (n *Node) startSubscriptions(sinks map[string]subscription.Factory, usage f
 		State:            n.stateAfter, Commands: n.openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.currentIdentity().ClusterID) },
 	})
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
-	n.metrics.sinkUsageMetrics(usage)
+	n.metrics.sinkUsageMetrics(o.sinkUsage)
 	server := subscription.NewServer(n.subscriptions, n.engine.host.Meta(), n.callOthers)
 	n.consumers = server
-	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), server)
+	n.verifier = n.newVerifier(o)
+	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), subscriptionsAPI{server, n.verifier})
 	if n.engine.peers != nil {
 		n.engine.peers.subscriptions.Store(server)
+		n.engine.peers.verifier.Store(n.verifier)
 	}
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { n.subscriptions.Lead(ctx, lead.Shard, lead) })
 }

@@ -1,0 +1,99 @@
+package node
+
+import (
+	"context"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/verify"
+)
+
+// subscriptionsAPI implements the Subscriptions service.
+type subscriptionsAPI struct {
+	*subscription.Server
+	verifier *verify.Server
+}
+
+// VerifySubscription starts, polls or cancels the comparison of a mirror with its sources.
+func (a subscriptionsAPI) VerifySubscription(
+	ctx context.Context, q *gestav1.VerifySubscriptionRequest,
+) (*gestav1.VerifySubscriptionResponse, error) {
+	return a.verifier.VerifySubscription(ctx, q)
+}
+
+// newVerifier returns the server that compares mirrors with their sources.
+func (n *Node) newVerifier(o *options) *verify.Server {
+	return verify.NewServer(verify.Options{
+		Store: n.engine.host.Meta(), Sources: n.sourceServer, Subscriptions: n.consumers, Mine: n.ownsFiles,
+		Logger: n.log.With("part", "verify"),
+		OpenSource: func(ctx context.Context, r *resource.Resource, s *resource.Source) (tabledef.SourceReader, error) {
+			return readSourceTables(ctx, o.sources[s.Kind()], n.sourceEnvironment(r), s)
+		},
+		OpenMirror: func(ctx context.Context, id string, s *resource.Subscription) (tabledef.RowReader, error) {
+			return readMirrorTables(ctx, o.sinks[s.To.Kind()], id, s)
+		},
+		Others: func(ctx context.Context, method string, body []byte) (answers []verify.Answer) {
+			for _, a := range n.callOthers(ctx, method, body) {
+				answers = append(answers, verify.Answer(a))
+			}
+			return answers
+		},
+	})
+}
+
+// readSourceTables connects to the database of a source.
+func readSourceTables(
+	ctx context.Context, open source.Factory, at source.Environment, s *resource.Source,
+) (tabledef.SourceReader, error) {
+	if open != nil {
+		connector, err := open(at, s)
+		if err != nil {
+			return nil, err
+		}
+		if tables, ok := connector.(source.TableReader); ok {
+			return tables.ReadTables(ctx)
+		}
+	}
+	return nil, errs.New(errs.Unsupported, "this build cannot read the tables of a %s source", s.Kind())
+}
+
+// readMirrorTables connects to the target of a mirror.
+func readMirrorTables(
+	ctx context.Context, open subscription.Factory, id string, s *resource.Subscription,
+) (tabledef.RowReader, error) {
+	unsupported := errs.New(errs.Unsupported, "this build cannot read the tables of a %s mirror", s.To.Kind())
+	if open == nil {
+		return nil, unsupported
+	}
+	to, err := open(s)
+	if err != nil {
+		return nil, err
+	}
+	mirror, ok := to.TxSink.(subscription.Mirror)
+	if !ok {
+		to.TxSink.Close()
+		return nil, unsupported
+	}
+	reader, err := mirror.ReadTables(ctx, id)
+	if err != nil {
+		mirror.Close()
+		return nil, err
+	}
+	return mirrorReader{reader, mirror}, nil
+}
+
+// mirrorReader is a reader that owns its sink.
+type mirrorReader struct {
+	tabledef.RowReader
+	sink subscription.Mirror
+}
+
+// Close closes the reader and the sink.
+func (r mirrorReader) Close() {
+	r.RowReader.Close()
+	r.sink.Close()
+}
