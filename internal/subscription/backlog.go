@@ -79,7 +79,7 @@ func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upT
 			b.Since = again
 		}
 		for at, h := range c.Holds {
-			if h.Offset <= upTo {
+			if h.Offset <= upTo && !h.Refused {
 				b.Held[at] = h
 			}
 		}

@@ -25,9 +25,17 @@ const (
 type Settings struct {
 	// Name is the subscription's name. It appears in the commands that status messages suggest.
 	Name string
+	// Lane is the lane's number, for the same purpose.
+	Lane int
 	// Exact is set for a TxSink. One transaction at a time writes the events and advances the checkpoint.
 	Exact bool
-	// Strict delivers one event at a time, in log order.
+	// Units is set for a SQL sink, whose events are grouped into units; see assembler.
+	Units bool
+	// Mirror delivers whole units in log order and never parks a stream. It requires Exact.
+	Mirror bool
+	// Refusals records gesta.refused events as parked events instead of passing them to the sink. It requires Exact.
+	Refusals bool
+	// Strict delivers one unit at a time, in log order.
 	Strict  bool
 	OnError Policy
 	// Shared is set for a consumer group. Consumers work at their own pace, so one failure does not slow the others.
@@ -168,16 +176,21 @@ func (c *Core) Wants() bool {
 	return c.load == ioDone && c.health.stopped == "" && c.window.bytes < c.set.WindowBytes && len(c.window.items) < c.set.Window
 }
 
-// Read adds the next matching events to the window. upTo is the position up to which the log has been scanned.
+// Read adds the next matching events to the window, in whole units. upTo is the position up to which the log has been
+// scanned.
 func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.Position) {
 	if c.now = now; epoch != c.epoch {
 		return
 	}
+	c.window.begun = true
 	for _, e := range events {
+		if !e.joined {
+			c.window.units++
+		}
 		s := c.window.stream(HoldKey{Topic: string(e.View.Topic), Key: string(e.View.Key)})
 		s.items++
 		c.window.bytes += len(e.Recorded)
-		it := &item{event: e, stream: s}
+		it := &item{event: e, stream: s, unit: c.window.units}
 		if slices.Contains(c.cursor.Ahead, e.View.Offset) {
 			it.state = done
 		}
@@ -203,7 +216,11 @@ func (c *Core) advancePosition() {
 func (c *Core) Next(now time.Time) Work {
 	var w Work
 	c.now = now
-	blocked := c.health.stopped != "" || c.health.until.After(now)
+	if c.window.outdated && c.Ready() && c.health.stopped == "" {
+		c.reload()
+		c.health.until = time.Time{}
+	}
+	blocked := c.health.isBlocked(now)
 	switch {
 	case c.load != ioDone && !blocked:
 		w.Load = c.load == ioNeeded
@@ -268,7 +285,8 @@ func (c *Core) nextDelivery() *Delivery {
 	if c.turn {
 		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.set.Strict)
 	}
-	if d.items == nil {
+	// A mirror stores a command's effect on its own, because its next batch may fail indefinitely.
+	if d.items == nil && !(c.set.Mirror && c.writes.must) {
 		d.items = c.window.pick(&c.set, &c.health)
 	}
 	if d.items == nil && !c.turn {
@@ -286,6 +304,7 @@ func (c *Core) send(d *Delivery) {
 	c.seq++
 	d.ID, d.at = c.seq, c.now
 	c.deliveries.inFlight[d.ID] = d
+	d.Events = slices.Grow(d.Events, len(d.items))
 	for _, it := range d.items {
 		it.state = inFlight
 		it.stream.inFlight++
@@ -299,6 +318,9 @@ func (c *Core) send(d *Delivery) {
 	}
 	if len(d.items) > 0 {
 		c.counts.Attempts++
+	}
+	if c.set.Mirror {
+		moveDefinitionsFirst(d.Events)
 	}
 	if c.set.Exact {
 		d.Known, d.Next = c.known, c.cursorAfter(d)
@@ -314,6 +336,10 @@ func (c *Core) cursorAfter(d *Delivery) []byte {
 	if d.replay != nil {
 		next = next.clone()
 		next.advance(d.replay.key, d.items[len(d.items)-1])
+	}
+	if c.affectsRefusals(d) {
+		next = next.clone()
+		next.updateRefusals(d.items, c.set.Mirror)
 	}
 	return next.Encode()
 }
@@ -374,9 +400,14 @@ func (c *Core) succeeded(d *Delivery) {
 	if d.replay != nil {
 		c.replayed(d)
 	}
+	var refused uint64
+	if c.affectsRefusals(d) {
+		refused = c.cursor.updateRefusals(d.items, c.set.Mirror)
+	}
 	if n := len(d.items); n > 0 {
 		c.cursor.Reached = c.cursor.reachedAfter(d)
-		c.counts.Delivered += uint64(n)
+		c.counts.Delivered += uint64(n) - refused
+		c.counts.Parked += refused
 		c.rate.add(c.now, n)
 		if !c.set.Exact { // a TxSink has already stored its checkpoint with the events
 			c.writes.addCompleted(c.now, n)

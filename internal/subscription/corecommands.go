@@ -1,6 +1,7 @@
 package subscription
 
 import (
+	"maps"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -22,8 +23,8 @@ func (c *Core) Settled() bool {
 // lost.
 func (c *Core) Loads() int { return c.loads }
 
-// Restart moves the lane to another position and drops all holds. Events that were delivered before are redelivered and
-// marked as repeated.
+// Restart moves the lane to another position and drops its holds, except the refusals up to that position. Events that
+// were delivered before are redelivered and marked as repeated.
 func (c *Core) Restart(now time.Time, at position.Position) {
 	c.now = now
 	next := Cursor{Position: at, Restart: c.cursor.nextRestart(c.now), Repeated: max(c.cursor.Repeated, c.cursor.Position.Offset, c.sent),
@@ -31,26 +32,40 @@ func (c *Core) Restart(now time.Time, at position.Position) {
 	if !c.set.Exact {
 		next.Reached = at.Offset
 	}
+	next.Holds = maps.Clone(c.cursor.Holds)
+	maps.DeleteFunc(next.Holds, func(_ HoldKey, h Hold) bool { return !h.Refused || h.Offset > at.Offset })
 	c.reset(next)
 	c.health.resume()
 	c.health.revision = 0
 	c.writes.must = true
 }
 
-// Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero.
+// Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero. The
+// zero key also ends the wait for a stalled split transaction.
 func (c *Core) Replay(now time.Time, p HoldKey) error {
 	if c.now = now; c.needsResume() {
 		return errNeedsResume
 	}
-	found := false
+	found, refused := false, false
 	for q, h := range c.cursor.Holds {
 		if p != (HoldKey{}) && p != q && p != q.Stream() {
+			continue
+		}
+		if h.Refused {
+			refused = true
 			continue
 		}
 		h.Tries, h.Since, h.Next = 0, 0, now.UnixMilli()
 		c.cursor.Holds[q], found = h, true
 	}
-	if !found && p != (HoldKey{}) {
+	all, stalled := p == HoldKey{}, c.stalledTransaction(now)
+	switch {
+	case all && stalled != nil:
+		stalled.release()
+	case found || all && c.health.isBlocked(now):
+	case refused:
+		return errReplayRefused
+	case !all:
 		return errs.New(errs.NotFound, "no parked event at %s; see `gesta subscriptions describe`", p)
 	}
 	c.retries.scheduleRetry(now)
@@ -65,8 +80,8 @@ func (c *Core) Skip(now time.Time, p HoldKey, revision uint64) error {
 		return errNeedsResume
 	}
 	h, held := c.cursor.Holds[p]
-	if !held && p.Alone == 0 {
-		p.Alone = revision
+	if alone := (HoldKey{p.Topic, p.Key, revision}); p.Alone == 0 && (!held || c.cursor.Holds[alone].Refused) {
+		p = alone
 		h, held = c.cursor.Holds[p]
 	}
 	switch {
@@ -87,6 +102,9 @@ func (c *Core) Skip(now time.Time, p HoldKey, revision uint64) error {
 
 // skipWaiting skips an event that blocks the whole lane, and reports whether it found one.
 func (c *Core) skipWaiting(p HoldKey, revision uint64) bool {
+	if c.set.Mirror {
+		return c.skipInFailingUnit(p, revision)
+	}
 	if c.health.at != p || c.health.revision != revision {
 		return false
 	}

@@ -54,6 +54,10 @@ type Hold struct {
 	Next int64 `json:"next,omitempty"`
 	// Reason is the part of the failure that is safe to store.
 	Reason string `json:"reason,omitempty"`
+	// Refused marks a change that its source could not capture, so that there is nothing to replay. If Unlisted is set,
+	// the hold stands for that many such changes, of any stream.
+	Refused  bool `json:"refused,omitempty"`
+	Unlisted int  `json:"unlisted,omitempty"`
 }
 
 // Parked reports whether the hold waits for an operator instead of a retry.

@@ -155,6 +155,13 @@ func settingsOf(s *resource.Subscription) Settings {
 	set.OnError = map[string]Policy{
 		resource.ParkEvent: ParkEvent, resource.Skip: SkipEvent, resource.Stop: StopAll, resource.Wait: WaitForIt,
 	}[s.OnError]
+	if t := s.To.Rows(); t != nil {
+		// A subscription that selects only the placeholders stores them on purpose.
+		set.Refusals = (t.Mirror || len(t.Upsert) > 0) && !slices.Equal(s.Types, []string{resource.TypeRefused})
+		if t.Mirror {
+			set.forMirror()
+		}
+	}
 	return set
 }
 
@@ -165,6 +172,11 @@ func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err e
 		src.Cluster = m.o.Cluster()
 	}
 	spec := event.ReadSpec{Scope: event.ScopeAll, Types: toBytes(s.spec.Types), Tags: toBytes(s.spec.Tags), KeyPrefix: []byte(s.spec.KeyPrefix)}
+	spec.Commits, src.reads = s.spec.To.Rows() != nil, s.topics(lane)
+	src.topics = func() topicShards {
+		all, _ := m.topics()
+		return all
+	}
 	patterns := s.spec.Patterns()
 	one := len(patterns) == 1 && event.CheckTopic(patterns[0]) == nil && s.scopes == nil
 	if one {
@@ -176,7 +188,7 @@ func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err e
 	s.applySchemas(&src, &spec)
 	// these two sinks accept only commands and known event types
 	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil
-	where := &condition{topics: s.topics(lane), all: one, keep: src.Keep, migrator: src.migrator, removals: spec.Removals}
+	where := &condition{topics: src.reads, all: one, keep: src.Keep, migrator: src.migrator, removals: spec.Removals}
 	if s.spec.Where != "" {
 		if where.where, err = m.o.Compile(string(s.spec.Where)); err != nil {
 			return src, err

@@ -19,8 +19,8 @@ import (
 const recheckAfter = time.Second
 
 // dropDeleted returns the events that have not been deleted since they were read. It returns an error if retention has
-// trimmed one of them, because a lane must not skip those silently. table is set for a TxSink, and selects the remedy
-// that the error suggests.
+// trimmed one of them, because a lane must not skip those silently. table is set if the sink can be rebuilt, and
+// selects the remedy that the error suggests.
 func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Event, error) {
 	now := time.Now()
 	waited := func(e Event) bool { return now.Sub(e.readAt) > recheckAfter }
@@ -36,7 +36,7 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 	var some []Event
 	for i := range events {
 		e := &events[i]
-		if offset := e.View.Offset; waited(*e) && offset < newest {
+		if offset := e.View.Offset; waited(*e) && offset < newest && !e.isDefinition() {
 			offset, err = firstLocalOffset(ctx, log, event.ReadSpec{
 				Scope: event.ScopeStream, Topic: e.View.Topic, Key: e.View.Key, From: event.Point{Kind: event.Number, Number: e.View.Revision},
 			})
@@ -75,7 +75,7 @@ const removalDelay = 5 * time.Second
 // the sink must receive the tombstone.
 func (c *Core) unparkDeleted(stream HoldKey) {
 	for p, h := range c.cursor.Holds {
-		if p.Stream() == stream && h.Parked() {
+		if p.Stream() == stream && h.Parked() && !h.Refused {
 			h.Tries, h.Since, h.Next = 0, 0, c.now.Add(removalDelay).UnixMilli()
 			c.cursor.Holds[p] = h
 			c.retries.scheduleRetry(c.now.Add(removalDelay))

@@ -1,7 +1,6 @@
 package subscription
 
 import (
-	"bytes"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,9 +28,8 @@ type condition struct {
 
 	mu    sync.Mutex
 	where Condition // nil if the subscription has no expression
-	// readsTopic caches its last argument and result.
-	lastTopic []byte
-	lastMatch bool
+	// matches caches the results of topics.
+	matches map[string]bool
 
 	errorsMu     sync.Mutex // separate from mu, so that a slow evaluation does not block status requests
 	filterErrors FilterErrors
@@ -86,14 +84,21 @@ func (c *condition) Match(recorded []byte, v *eventwire.View) (_ bool, err error
 	return ok && err == nil, nil
 }
 
-// readsTopic reports whether the lane reads the topic. It caches the last result, because consecutive events often
-// share a topic.
+// readsTopic reports whether the lane reads the topic. It caches the results, because matching patterns is slow.
 func (c *condition) readsTopic(topic []byte) bool {
-	if c.lastTopic == nil || !bytes.Equal(c.lastTopic, topic) {
-		c.lastTopic, c.lastMatch = bytes.Clone(topic), c.topics(string(topic))
+	match, known := c.matches[string(topic)]
+	if !known {
+		if c.matches == nil || len(c.matches) == maxCachedTopics {
+			c.matches = map[string]bool{}
+		}
+		match = c.topics(string(topic))
+		c.matches[string(topic)] = match
 	}
-	return c.lastMatch
+	return match
 }
+
+// maxCachedTopics limits the size of condition.matches.
+const maxCachedTopics = 1024
 
 // recordError counts an event on which the expression failed, unless it has been counted before.
 func (c *condition) recordError(v *eventwire.View, why error) {

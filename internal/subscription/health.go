@@ -7,10 +7,10 @@ import (
 )
 
 // This file attributes failures to the event or the sink by comparing streams. The events of a failed batch are retried
-// one at a time. An event that fails on its own gets a hold and is retried, while other streams continue. If another
-// stream's next event succeeds, the failure is attributed to the first event, and the error policy applies after enough
-// attempts. If that event fails too, the sink is considered down: failures are not counted, and the lane periodically
-// probes with a single event.
+// one unit at a time, and those of a failed unit one at a time. An event that fails on its own gets a hold and is
+// retried, while other streams continue. If another stream's next event succeeds, the failure is attributed to the first
+// event, and the error policy applies after enough attempts. If that event fails too, the sink is considered down:
+// failures are not counted, and the lane periodically probes with a single unit.
 
 // health is the core's assessment of the sink.
 type health struct {
@@ -90,6 +90,13 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 		v := &d.items[0].event.View
 		h.at, h.revision = d.items[0].stream.key, v.Revision
 	}
+	if c.set.Units && f.Fault == FaultUnclear && f.Lost && len(d.items) > 0 && !d.items[0].lost {
+		d.items[0].lost = true // more likely a database restart than a bad event, and isolating one would split units
+		return
+	}
+	if c.set.Mirror && len(d.items) > 0 && c.failedMirror(d, f) {
+		return
+	}
 	switch {
 	case f.Fault == FaultStop:
 		c.health.stop(f.Error())
@@ -106,9 +113,10 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	case f.Fault == FaultPark && len(d.items) == 1:
 		c.parkAt(d, f)
 	case f.Fault == FaultSize && len(d.items) > 1:
-		h.batchSize = len(d.items) / 2
+		h.batchSize = min(len(d.items)/2, c.window.narrow(d))
 		h.growAt = c.now.Add(sizeBackoffFactor * c.now.Sub(d.at))
 	case len(d.items) > 1 || !alone && f.Fault == FaultUnclear:
+		c.window.narrow(d)
 		h.batchSize, h.concurrency, h.widenAt = 1, 1, c.now.Add(widenAfter)
 	default:
 		c.eventFailed(d, f)
@@ -375,6 +383,9 @@ func (h *health) raiseConcurrency(now time.Time, limit int) {
 	h.concurrency = min(h.concurrency*2, limit)
 	h.widenAt = now.Add(widenAfter)
 }
+
+// isBlocked reports whether the whole lane is stopped or backing off.
+func (h *health) isBlocked(now time.Time) bool { return h.stopped != "" || h.until.After(now) }
 
 // resume clears a stop and any backoff, so that delivery continues immediately.
 func (h *health) resume() {

@@ -19,6 +19,9 @@ const maxDeletedChecks = 100
 func annotateDeleted(ctx context.Context, log Log, all []Held) {
 	for i := range all[:min(len(all), maxDeletedChecks)] {
 		h := &all[i]
+		if h.Refused {
+			continue
+		}
 		next, err := firstRevisionFrom(ctx, log, h)
 		switch {
 		case err != nil || next == h.Revision:

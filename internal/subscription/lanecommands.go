@@ -1,6 +1,7 @@
 package subscription
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,9 +21,15 @@ import (
 
 // Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero.
 func (m *Subscriptions) Replay(ctx context.Context, name string, at HoldKey) error {
-	return m.applyToAny(ctx, name, nil, func(r *laneRunner) error {
-		return r.execute(ctx, func(c *Core) error { return c.Replay(time.Now(), at) })
+	var refused error // reported last, so that the other lanes are still replayed
+	err := m.applyToAny(ctx, name, nil, func(r *laneRunner) error {
+		err := r.execute(ctx, func(c *Core) error { return c.Replay(time.Now(), at) })
+		if errs.CodeOf(err) == errs.Rejected {
+			refused, err = err, nil
+		}
+		return err
 	})
+	return cmp.Or(err, refused)
 }
 
 // Skip skips the failing event of a stream, provided that it has the given revision.
@@ -150,11 +157,17 @@ func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64)
 }
 
 // handled reports whether the lane has completed all events up to an offset. It returns an error if one of them is
-// parked, because waiting would not help.
+// parked, because waiting would not help. A refusal counts only once the lane has caught up, since a later event can
+// resolve it.
 func (s *Status) handled(upTo uint64) (bool, error) {
-	waits := false
+	waits := s.preparing || s.Position.Offset < upTo
+	var refusal error
 	for _, h := range s.Held {
 		if h.Offset > upTo {
+			continue
+		}
+		if h.Refused {
+			refusal = errs.New(errs.Rejected, "the copy lacks the change at revision %d of %s (%s); %s", h.Revision, h.Stream(), h.Reason, refusalRemedy)
 			continue
 		}
 		if h.Parked() {
@@ -162,13 +175,16 @@ func (s *Status) handled(upTo uint64) (bool, error) {
 		}
 		waits = true
 	}
-	return !waits && s.Position.Offset >= upTo, nil
+	if waits {
+		return false, nil
+	}
+	return refusal == nil, refusal
 }
 
 // waitReason explains why the lane has not reached the offset.
 func (s *Status) waitReason(upTo uint64) string {
 	for _, h := range s.Held {
-		if h.Offset <= upTo {
+		if h.Offset <= upTo && !h.Refused {
 			return fmt.Sprintf("%s failed at revision %d (%s) and is being retried", h.HoldKey, h.Revision, h.Reason)
 		}
 	}

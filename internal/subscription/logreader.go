@@ -20,6 +20,8 @@ type logReader struct {
 	at         position.Position
 	room       chan struct{}                      // each signal permits reading more events
 	cancelRead atomic.Pointer[context.CancelFunc] // cancels the current read
+	units      *unitReader                        // nil unless the sink is a SQL sink
+	withheld   int                                // the bytes charged to the lane for the unit that units withholds
 }
 
 const (
@@ -36,10 +38,11 @@ var errReaderIdle = errors.New("the reader is idle")
 
 // run reads the log until ctx is done. It reopens the reader after a failure and after requestProgress.
 func (f *logReader) run(ctx context.Context) {
+	defer func() { f.w.account.add(-f.withheld) }()
 	for ctx.Err() == nil {
 		reading, cancel := context.WithCancel(ctx)
 		f.cancelRead.Store(&cancel)
-		err := f.read(reading)
+		err := f.read(reading, ctx)
 		again := reading.Err() != nil || errors.Is(err, errReaderIdle)
 		cancel()
 		if errs.Escalate(ctx, err) {
@@ -51,7 +54,7 @@ func (f *logReader) run(ctx context.Context) {
 		if code := errs.CodeOf(err); code == errs.Invalid || code == errs.Trimmed {
 			why := &Failure{Fault: FaultStop, Message: err.Error() + thenResume}
 			if code == errs.Trimmed {
-				why = trimmedFailure(f.at.Offset, err, f.w.src.TxSink != nil)
+				why = trimmedFailure(f.at.Offset, err, f.w.isRebuildable())
 			}
 			f.w.post(func() { f.w.core.Stop(why) })
 			continue // the read blocks until an operator resumes the lane
@@ -70,8 +73,9 @@ func (f *logReader) requestProgress() {
 }
 
 // read opens one reader at the log reader's position and forwards its batches to the worker. It returns errReaderIdle
-// when the reader should be closed to free its memory.
-func (f *logReader) read(ctx context.Context) error {
+// when the reader should be closed to free its memory. epoch is the context for reads that requestProgress must not
+// interrupt.
+func (f *logReader) read(ctx, epoch context.Context) error {
 	if err := f.waitForRoom(ctx, nil); err != nil {
 		return err
 	}
@@ -89,7 +93,7 @@ func (f *logReader) read(ctx context.Context) error {
 	}
 	defer r.Close()
 	for read, live := 0, false; ; {
-		b, err := r.Next(ctx)
+		b, err := f.next(ctx, r, live)
 		if err != nil {
 			return err
 		}
@@ -99,7 +103,7 @@ func (f *logReader) read(ctx context.Context) error {
 		for _, recorded := range b.Events {
 			read += len(recorded)
 		}
-		if err := f.forwardBatch(ctx, &b); err != nil {
+		if err := f.forwardBatch(ctx, epoch, &b, live); err != nil {
 			return err
 		}
 		if b.Live && read > 0 || !live && read > turnBytes && f.w.account.budget.hasWaiters() {
@@ -111,23 +115,23 @@ func (f *logReader) read(ctx context.Context) error {
 	}
 }
 
-// forwardBatch passes a batch to the worker, split as necessary to stay within the memory budget.
-func (f *logReader) forwardBatch(ctx context.Context, b *event.Batch) error {
+// next returns the reader's next batch. At the end of the log, a lane that withholds a unit reopens the reader
+// periodically, because the commit that completes the unit may have no event that wakes it.
+func (f *logReader) next(ctx context.Context, r event.Reader, live bool) (event.Batch, error) {
+	if live && f.withheld > 0 {
+		defer time.AfterFunc(partPollInterval, func() { f.w.post(f.requestProgress) }).Stop()
+	}
+	return r.Next(ctx)
+}
+
+// forwardBatch passes a batch to the worker, split as necessary to stay within the memory budget. live is set if the
+// reader has reached the end of the log.
+func (f *logReader) forwardBatch(ctx, epoch context.Context, b *event.Batch, live bool) error {
 	for left := b.Events; ; {
 		n, size := f.w.account.take(left)
-		events, last, err := f.w.src.take(left[:n], f.w.src.Keep)
-		if err != nil {
-			f.w.account.add(-size)
+		var err error
+		if left, err = f.forward(epoch, b, left, n, size, live); err != nil || len(left) == 0 {
 			return err
-		}
-		upTo, live := b.Position, b.Live
-		if left = left[n:]; len(left) > 0 {
-			upTo.Offset, live = last, false
-		}
-		f.at = upTo
-		f.postEvents(events, size, upTo, live)
-		if len(left) == 0 {
-			return nil
 		}
 		if err := f.waitForRoom(ctx, f.shouldYield()); err != nil {
 			return err
@@ -135,16 +139,58 @@ func (f *logReader) forwardBatch(ctx context.Context, b *event.Batch) error {
 	}
 }
 
-// postEvents passes the worker events for which size bytes of memory have been reserved.
-func (f *logReader) postEvents(events []Event, size int, upTo position.Position, live bool) {
+// forward passes on the first n of a batch's remaining events, for which size bytes have been reserved, and returns the
+// others. For a SQL sink, it exceeds the reservation to complete the last commit.
+func (f *logReader) forward(ctx context.Context, b *event.Batch, left [][]byte, n, size int, live bool) (_ [][]byte, err error) {
+	if f.units != nil {
+		more, bytes, err := restOfCommit(b, left, n)
+		if err != nil {
+			f.w.account.add(-size)
+			return nil, err
+		}
+		f.w.account.add(bytes)
+		n, size = n+more, size+bytes
+	}
+	events, last, err := f.w.src.take(left[:n], f.w.src.Keep)
+	upTo := b.Position
+	if left = left[n:]; len(left) > 0 {
+		upTo.Offset = last
+	}
+	if err == nil && f.units != nil {
+		events, err = f.units.assemble(ctx, b, events, f.at, upTo, live && len(left) == 0)
+	}
+	if err != nil {
+		f.w.account.add(-size)
+		return nil, err
+	}
+	f.at = upTo
+	f.postEvents(events, size, b.Live && len(left) == 0)
+	return left, nil
+}
+
+// postEvents passes the worker the events up to the reader's position, and releases the size bytes of memory that were
+// reserved for reading them.
+func (f *logReader) postEvents(events []Event, size int, live bool) {
+	upTo := f.at
+	var awaited *awaitedTransaction
+	if u := f.units; u != nil {
+		awaited, upTo.Offset = u.awaited(upTo.Offset), u.completeUpTo(upTo.Offset)
+		size, f.withheld = size+f.withheld-u.bytes, u.bytes
+	}
 	taken := f.w.post(func() {
-		f.w.onRead(f.epoch, events, upTo, live)
+		f.w.onRead(f.epoch, events, upTo, live, awaited)
 		f.w.account.count(f.w.core.window.bytes)
 		f.w.account.add(-size)
 	})
 	if !taken {
 		f.w.account.add(-size)
 	}
+}
+
+// hasRoom reports whether the memory budget permits reading more events. An incomplete unit may exceed the budget once
+// it is all that the lane holds, because nothing else would free memory.
+func (f *logReader) hasRoom() bool {
+	return f.w.account.free() > 0 || f.w.account.bytes.Load() <= int64(f.withheld)
 }
 
 // shouldYield returns a function that reports whether a blocked reader should be closed, either because it has waited
@@ -165,7 +211,7 @@ func (f *logReader) waitForRoom(ctx context.Context, shouldYield func() bool) er
 	for {
 		select {
 		case <-f.room:
-			if f.w.account.free() > 0 {
+			if f.hasRoom() {
 				return nil
 			}
 		case <-ctx.Done():

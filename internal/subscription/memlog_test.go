@@ -23,6 +23,11 @@ type memLog struct {
 	states map[string]*event.State
 	at     map[string]uint64 // revision of each snapshot in states
 	grown  chan struct{}
+	heads  map[HoldKey]uint64 // revision of each stream
+	// noCommits simulates a node whose version does not report commits.
+	noCommits bool
+	// tableReads counts the reads of table definitions.
+	tableReads int
 	// writes counts the workers' appends.
 	writes int
 	// closed is set once the term has ended.
@@ -49,7 +54,7 @@ func (l *memLog) remove(offset uint64) {
 }
 
 func newMemLog() *memLog {
-	return &memLog{grown: make(chan struct{}), states: map[string]*event.State{}, at: map[string]uint64{}}
+	return &memLog{grown: make(chan struct{}), states: map[string]*event.State{}, at: map[string]uint64{}, heads: map[HoldKey]uint64{}}
 }
 
 func (l *memLog) append(topic, key, typ string, n int) {
@@ -70,6 +75,8 @@ func (l *memLog) head(topic, key []byte) (h event.Head) {
 	return h
 }
 
+func streamKey(s *event.Append) HoldKey { return HoldKey{Topic: string(s.Topic), Key: string(s.Key)} }
+
 func (l *memLog) Append(_ context.Context, c *event.Commit) (o event.Outcome, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -77,23 +84,26 @@ func (l *memLog) Append(_ context.Context, c *event.Commit) (o event.Outcome, er
 		return o, errs.New(errs.NoLeader, "the term is over")
 	}
 	s := &c.Streams[0]
-	revision := l.head(s.Topic, s.Key).Revision
-	if !s.Expect.Met(revision) {
+	if revision := l.heads[streamKey(s)]; !s.Expect.Met(revision) {
 		return o, errs.New(errs.Conflict, "revision %d", revision)
 	}
-	for _, p := range s.Events {
-		revision++
-		e := Event{Recorded: eventwire.AppendRecorded(nil, p.Bytes, uint64(len(l.events))+1, revision, s.Topic, s.Key, time.Now().UnixNano())}
-		if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
-			return o, err
+	commit, now := uint64(len(l.events))+1, time.Now().UnixNano()
+	for i := range c.Streams {
+		s := &c.Streams[i]
+		for _, p := range s.Events {
+			l.heads[streamKey(s)]++
+			e := Event{Commit: commit, Recorded: eventwire.AppendRecorded(nil, p.Bytes, uint64(len(l.events))+1, l.heads[streamKey(s)], s.Topic, s.Key, now)}
+			if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
+				return o, err
+			}
+			l.events = append(l.events, e)
 		}
-		l.events = append(l.events, e)
 	}
 	if event.IsSystem(s.Topic) {
 		l.writes++
 	}
 	if c.State != nil {
-		l.states[string(s.Key)], l.at[string(s.Key)] = c.State, revision
+		l.states[string(s.Key)], l.at[string(s.Key)] = c.State, l.heads[streamKey(s)]
 	}
 	close(l.grown)
 	l.grown = make(chan struct{})
@@ -129,15 +139,21 @@ func (l *memLog) Read(_ context.Context, spec event.ReadSpec) (event.Reader, err
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	r := &memReader{l: l, spec: spec}
+	if string(spec.Topic) == event.Tables {
+		l.tableReads++
+	}
 	if spec.Backwards { // only the first event of a backward read is supported
+		r.next = len(l.events)
 		for i := range l.events {
-			if wanted, _ := r.wants(&l.events[i]); wanted {
+			if wanted, _ := r.wants(&l.events[i]); wanted && (spec.From.Kind != event.AtPosition || uint64(i) < spec.From.Position.Offset) {
 				r.next = i
 			}
 		}
 		return r, nil
 	}
 	switch spec.From.Kind {
+	case event.End:
+		r.next = len(l.events)
 	case event.AtPosition:
 		r.next = int(spec.From.Position.Offset)
 		if spec.From.Position.Offset+1 < l.first {
@@ -164,13 +180,18 @@ func (r *memReader) Close() {}
 func (r *memReader) Next(ctx context.Context) (b event.Batch, err error) {
 	for {
 		r.l.mu.Lock()
-		for ; r.next < len(r.l.events) && len(b.Events) < 100; r.next++ {
-			if wanted, err := r.wants(&r.l.events[r.next]); err != nil {
+		for commit := uint64(0); r.next < len(r.l.events) && (len(b.Events) < 100 || r.l.events[r.next].Commit == commit); r.next++ {
+			e := &r.l.events[r.next]
+			if wanted, err := r.wants(e); err != nil {
 				r.l.mu.Unlock()
 				return b, err
-			} else if wanted {
-				b.Events = append(b.Events, r.l.events[r.next].Recorded)
+			} else if !wanted {
+				continue
 			}
+			if r.spec.Commits && !r.l.noCommits && e.Commit != commit {
+				b.Commits = append(b.Commits, e.View.Offset)
+			}
+			b.Events, commit = append(b.Events, e.Recorded), e.Commit
 		}
 		b.Position = r.l.position(r.next)
 		grown := r.l.grown

@@ -45,7 +45,8 @@ type Replacement struct {
 const MaxSwitchLag = 10_000
 
 // Behind returns the lag of a rebuild's checkpoint relative to the live one, in events. If the rebuild has a hold that
-// the live subscription lacks, waiting will not help, and the lag is math.MaxUint64.
+// the live subscription lacks, waiting will not help, and the lag is math.MaxUint64. Refusals do not count, because
+// both tables lack those changes.
 func Behind(live, rebuilt []byte) (events uint64, err error) {
 	var was, now Cursor
 	for _, c := range []struct {
@@ -59,8 +60,8 @@ func Behind(live, rebuilt []byte) (events uint64, err error) {
 			return 0, err
 		}
 	}
-	for p := range now.Holds {
-		if _, too := was.Holds[p]; !too {
+	for p, h := range now.Holds {
+		if _, too := was.Holds[p]; !too && !h.Refused {
 			return math.MaxUint64, nil
 		}
 	}
@@ -137,6 +138,8 @@ func validateRebuild(live *resource.Resource, all []resource.Resource) error {
 		return refuse("is itself a rebuild of another subscription; specify that subscription instead")
 	case !of.isTransactional():
 		return refuse("does not write to a table; use `gesta subscriptions restart` to redeliver events")
+	case of.spec.Mirrors():
+		return refuse("is a mirror and cannot be rebuilt; %s", mirrorRepair)
 	case of.hasStatements():
 		return refuse("uses custom statements and cannot be rebuilt; create another subscription that writes " +
 			"to new tables, or pause this one, empty its tables and restart it with --emptied")

@@ -77,8 +77,19 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 	if err != nil {
 		return 0, err
 	}
-	if !to.Dry || r.sub.hasStatements() {
-		err = order(func(c *Core) error { return r.restartCore(c, at, to) })
+	var noRewind error
+	if r.sub.spec.Mirrors() {
+		if noRewind, err = w.rewindProblem(ctx, r.name(), at); err != nil {
+			return 0, err
+		}
+	}
+	if !to.Dry || r.sub.hasStatements() || noRewind != nil {
+		err = order(func(c *Core) error {
+			if noRewind != nil && at.Offset < c.cursor.Reached {
+				return noRewind
+			}
+			return r.restartCore(c, at, to)
+		})
 	}
 	return newest - min(at.Offset, newest), err
 }

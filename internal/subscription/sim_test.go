@@ -2,6 +2,7 @@ package subscription
 
 import (
 	"cmp"
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -50,6 +51,8 @@ type simulation struct {
 	calm, restarted bool
 	// consumers, if not nil, handles deliveries as a consumer group.
 	consumers func(*simWorker, *Delivery)
+	// source, if not nil, writes the log like a CDC source, and the sink is a SQL sink.
+	source *simSource
 }
 
 // newest is the per-stream state of a sink that discards stale deliveries.
@@ -66,6 +69,7 @@ type simWorker struct {
 	epoch   uint64
 	wake    time.Time
 	fed     uint64
+	units   assembler
 }
 
 const simHistory = 7
@@ -89,6 +93,10 @@ func newSimulation(t *testing.T, seed uint64, exact bool) *simulation {
 }
 
 func (w *simulation) grow(n int) {
+	if w.source != nil {
+		w.growTransactions(n)
+		return
+	}
 	streams := 1 + w.r.IntN(5)
 	revisions := map[string]uint64{}
 	for _, e := range w.log {
@@ -103,7 +111,7 @@ func (w *simulation) grow(n int) {
 }
 
 // selects omits some events, like a filter.
-func selects(e *Event) bool { return e.View.Offset%7 != 3 }
+func selects(e *Event) bool { return e.View.Offset%7 != 3 || e.isDefinition() }
 
 func (w *simulation) logf(format string, args ...any) {
 	if *seed != 0 {
@@ -166,8 +174,12 @@ func (w *simulation) read(s *simWorker) bool {
 	}
 	if s.epoch != epoch {
 		s.epoch, s.fed = epoch, at.Offset
+		s.units = assembler{maxEvents: simMaxJoined, maxBytes: maxJoinedBytes}
 	}
 	upTo := min(s.fed+1+w.r.Uint64N(6), uint64(len(w.log)))
+	for w.source != nil && upTo < uint64(len(w.log)) && w.source.commit[upTo+1] == w.source.commit[upTo] {
+		upTo++
+	}
 	if upTo == s.fed {
 		return false
 	}
@@ -177,7 +189,9 @@ func (w *simulation) read(s *simWorker) bool {
 			events = append(events, e)
 		}
 	}
-	s.fed = upTo
+	if s.fed = upTo; w.source != nil {
+		events, upTo = w.assemble(s, events)
+	}
 	s.core.Read(w.now, epoch, events, position.Position{Shard: 1, History: simHistory, Offset: upTo})
 	w.work(s)
 	return true
@@ -297,6 +311,9 @@ func (w *simulation) deliver(s *simWorker, d *Delivery) {
 }
 
 func (w *simulation) refusal(d *Delivery) error {
+	if w.outage && w.source != nil && w.source.healthy {
+		return &Failure{Fault: FaultSink}
+	}
 	if w.outage {
 		return []error{fmt.Errorf("away"), &Failure{Fault: FaultSink, Code: "503"}}[w.r.IntN(2)]
 	}
@@ -312,7 +329,7 @@ func (w *simulation) commit(d *Delivery) error {
 	if d.Known.Counter != w.row.Counter {
 		return ErrMoved
 	}
-	if w.chance(20) {
+	if w.chance(20) && w.source.mayLose(d) {
 		return ErrUnknown
 	}
 	if err := w.refusal(d); err != nil {
@@ -322,6 +339,9 @@ func (w *simulation) commit(d *Delivery) error {
 	w.logf("row%s %s", offsets(d), d.Next)
 	for _, e := range d.Events {
 		w.effect(&e)
+	}
+	if w.source != nil {
+		w.checkBatch(d.Events)
 	}
 	if w.chance(20) {
 		return ErrUnknown
@@ -383,7 +403,7 @@ func (w *simulation) check() {
 		}
 	}
 	for p, h := range c.Holds {
-		if h.Parked() && !w.poison[h.Offset] && !w.calm {
+		if h.Parked() && !h.Refused && !w.poison[h.Offset] && !w.calm {
 			w.t.Fatalf("step %d: %s is parked at revision %d, which the sink accepts", w.steps, p, h.Revision)
 		}
 	}
@@ -397,8 +417,8 @@ func holds(c *Cursor, e *Event) bool {
 	p := HoldKey{Topic: string(e.View.Topic), Key: string(e.View.Key)}
 	h, ok := c.Holds[p]
 	p.Alone = e.View.Revision
-	_, alone := c.Holds[p]
-	return alone || ok && e.View.Revision >= h.Revision
+	single, alone := c.Holds[p]
+	return alone && !single.Refused || ok && e.View.Revision >= h.Revision
 }
 
 // operate performs a random operator command, or appends events.
@@ -409,10 +429,11 @@ func (w *simulation) operate(s *simWorker) {
 	switch w.r.IntN(3) {
 	case 0:
 		w.logf("replays all")
-		if err := s.core.Replay(w.now, HoldKey{}); err != nil {
-			w.t.Fatal(err)
-		}
+		w.replayAll(s)
 	case 1:
+		if w.set.Mirror {
+			w.skipInMirror(s)
+		}
 		if !w.set.Exact && !w.restarted {
 			w.restarted = true
 			w.logf("restarts")
@@ -422,6 +443,12 @@ func (w *simulation) operate(s *simWorker) {
 		w.grow(w.r.IntN(5))
 	}
 	w.work(s)
+}
+
+func (w *simulation) replayAll(s *simWorker) {
+	if err := s.core.Replay(w.now, HoldKey{}); err != nil && !errors.Is(err, errReplayRefused) {
+		w.t.Fatal(err)
+	}
 }
 
 // settle ends all faults and runs a new worker until it has caught up.
@@ -438,9 +465,7 @@ func (w *simulation) settle() {
 		w.step()
 		c := w.cursor()
 		if n%50 == 49 && s.core.Ready() {
-			if err := s.core.Replay(w.now, HoldKey{}); err != nil {
-				w.t.Fatal(err)
-			}
+			w.replayAll(s)
 			w.work(s)
 		}
 		if !slices.ContainsFunc(w.log, func(e Event) bool { return selects(&e) && !finished(&c, &e) }) {
@@ -457,7 +482,7 @@ func (w *simulation) settle() {
 	}
 }
 
-func simulate(t *testing.T, exact bool) {
+func simulate(t *testing.T, exact bool, prepare ...func(*simulation)) {
 	first, last := uint64(1), uint64(seeds())
 	if *seed != 0 {
 		first, last = *seed, *seed
@@ -465,6 +490,9 @@ func simulate(t *testing.T, exact bool) {
 	for n := first; n <= last; n++ {
 		ok := t.Run(fmt.Sprint(n), func(t *testing.T) {
 			w := newSimulation(t, n, exact)
+			for _, f := range prepare {
+				f(w)
+			}
 			for range cmp.Or(w.r.IntN(600), 1) {
 				w.step()
 			}

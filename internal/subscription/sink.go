@@ -33,11 +33,14 @@ type Event struct {
 	// event of type tabledef.EventType, which only a mirror receives, it is the new definition.
 	Table *tabledef.Table
 	// Commit identifies the commit that contains the event. It is set only for SQL sinks, and is equal for two events
-	// exactly if they were committed together.
+	// exactly if they were committed together. A definition has a value of its own. If the events come from a node
+	// whose version does not report commits, consecutive commits can have the same value.
 	Commit uint64
 
 	migrateErr error     // set if the event could not be migrated
 	readAt     time.Time // when the event was read from the log
+	joined     bool      // the event belongs to the same unit as the preceding one
+	initial    bool      // the event is a definition that a mirror receives before the events after its checkpoint
 }
 
 // Sink is an at-least-once destination. It does not store the checkpoint, so it may receive an event more than once.

@@ -54,6 +54,8 @@ type Status struct {
 	// loaded is set if the worker has loaded its checkpoint. Otherwise, last is its previous checkpoint, if any.
 	loaded bool
 	last   *Cursor
+	// preparing is set while a mirror may lack the definitions up to Position.
+	preparing bool
 }
 
 // Lag returns the number of the shard's events after the checkpoint position.
@@ -79,7 +81,7 @@ type Held struct {
 
 // Status returns the part of the lane's status that the core knows.
 func (c *Core) Status(now time.Time) Status {
-	s := Status{State: Running, Counts: c.counts, Rate: c.rate.valueAt(now), loaded: c.load == ioDone}
+	s := Status{State: Running, Counts: c.counts, Rate: c.rate.valueAt(now), loaded: c.load == ioDone, preparing: c.isPreparing()}
 	if s.setProgress(&c.cursor); !s.loaded && c.loads > 0 {
 		last := c.cursor.clone()
 		s.last = &last
@@ -88,10 +90,14 @@ func (c *Core) Status(now time.Time) Status {
 	if h.last != nil {
 		s.LastError = h.last.Error()
 	}
-	switch {
+	switch retrying := h.sinkDown || h.tries > 0 || h.stuck(now); {
+	case h.stopped != "" && c.set.Mirror && h.tries > 0:
+		s.State, s.Reason = Stopped, h.stopped+c.mirrorRemedy()
 	case h.stopped != "":
 		s.State, s.Reason = Stopped, h.stopped
-	case h.sinkDown, h.tries > 0, h.stuck(now):
+	case retrying && c.set.Mirror:
+		s.State, s.Reason = Retrying, fmt.Sprintf("delivery is stalled: %s%s", h.last, c.mirrorRemedy())
+	case retrying:
 		s.State, s.Reason = Retrying, c.health.stallReason(c.set.Name)
 	case c.load != ioDone:
 		s.State, s.Reason = Starting, s.LastError
@@ -102,10 +108,16 @@ func (c *Core) Status(now time.Time) Status {
 			s.State, s.Reason = Retrying, stale
 		} else if since := c.deliveries.oldestInFlight(); !since.IsZero() && now.Sub(since) >= slowResponse && !c.set.Shared { // slow consumers are normal
 			s.Reason = "waiting for the sink to respond since " + since.UTC().Format(time.RFC3339)
+		} else if t := c.stalledTransaction(now); t != nil {
+			s.Reason = t.reason(c.set.Name)
+		} else {
+			s.Reason = s.refusalReason()
 		}
 	}
-	if len(c.window.items) > 0 {
-		s.Oldest = time.Unix(0, c.window.items[0].event.View.Recorded)
+	if i := slices.IndexFunc(c.window.items, func(it *item) bool { return !it.event.initial }); i >= 0 {
+		s.Oldest = time.Unix(0, c.window.items[i].event.View.Recorded)
+	} else if t := c.window.awaited; t != nil {
+		s.Oldest = time.Unix(0, t.recorded)
 	}
 	return s
 }
@@ -207,6 +219,7 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 		r.idleLag.set(*s.last, true)
 	}
 	if !s.loaded {
+		s.preparing = r.sub.spec.Mirrors() && !r.sub.paused
 		lost = errors.Join(lost, r.Guard(func() error { return m.idleStatus(ctx, r, &s) }))
 	}
 	cause := r.Panic()
@@ -235,12 +248,19 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	return s
 }
 
-// newestOffset returns the offset of the shard's newest user event. If the shard may be led by another node, it asks
-// the leader.
-func (m *Subscriptions) newestOffset(ctx context.Context, r *laneRunner) (uint64, error) {
-	if !r.remote {
-		newest, _ := m.o.Shard(r.lane.Shard)
-		return newest, nil
+// newestOffset returns the offset of the shard's newest user event or, for a mirror, table definition. If the shard may
+// be led by another node, it asks the leader.
+func (m *Subscriptions) newestOffset(ctx context.Context, r *laneRunner) (newest uint64, err error) {
+	last := event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.End}, Backwards: true, Stale: !r.remote}
+	if r.remote {
+		newest, err = firstOffset(ctx, r.log, last)
+	} else {
+		newest, _ = m.o.Shard(r.lane.Shard)
 	}
-	return firstOffset(ctx, r.log, event.ReadSpec{Scope: event.ScopeAll, From: event.Point{Kind: event.End}, Backwards: true})
+	if err != nil || !r.sub.spec.Mirrors() {
+		return newest, err
+	}
+	last.Scope, last.Topic = event.ScopeTopic, []byte(event.Tables)
+	definition, err := firstOffset(ctx, r.log, last)
+	return max(newest, definition), err
 }

@@ -116,13 +116,14 @@ func (c *Core) passItem(it *item) {
 	c.advancePosition()
 }
 
-// SkipFailing skips the failing event. If a retry is in flight, it is canceled first.
+// SkipFailing skips the failing event, or a mirror's failing unit. If a retry is in flight, it is canceled first.
 func (c *Core) SkipFailing(now time.Time) error {
 	if c.now = now; c.needsResume() {
 		return errNeedsResume
 	}
 	it := c.blockingItem()
 	switch {
+	case c.set.Mirror && c.skipFailingUnit():
 	case it != nil && it.state == inFlight:
 		c.deliveries.skipInFlight(it)
 	case it != nil:

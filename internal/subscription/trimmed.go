@@ -33,7 +33,7 @@ func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 		err := checkRetained(ctx, w.log, &w.src.Spec, at)
 		w.post(func() {
 			if w.checkingTrim = false; errs.CodeOf(err) == errs.Trimmed && c.epoch == epoch && c.cursor.Position == at {
-				c.Stop(trimmedFailure(at.Offset, err, w.src.TxSink != nil))
+				c.Stop(trimmedFailure(at.Offset, err, w.isRebuildable()))
 			}
 		})
 	})
@@ -52,8 +52,8 @@ func checkRetained(ctx context.Context, log Log, of *event.ReadSpec, at position
 const trimmedPrefix = "trimmed: undelivered events were deleted"
 
 // trimmedFailure returns the failure for a subscription that lagged for longer than its retention hold. after is the
-// offset that the lane had reached, and err is the log's Trimmed error. table is set for a TxSink, for which the
-// message also suggests a rebuild.
+// offset that the lane had reached, and err is the log's Trimmed error. table is set if the message should also
+// suggest a rebuild.
 func trimmedFailure(after uint64, err error, table bool) *Failure {
 	first := "the first retained event"
 	if offset := errs.As(err).Details["first_offset"]; offset != "" {

@@ -8,6 +8,11 @@ type window struct {
 	read    uint64  // the offset up to which the log has been scanned
 	streams map[HoldKey]*stream
 	scan    uint64 // number of calls to pick, each of which is one scan of the items
+	units   uint64 // the last unit number
+
+	begun    bool                // the log reader has reported its first result
+	outdated bool                // the events must be read again
+	awaited  *awaitedTransaction // nil unless the log reader withholds an incomplete unit
 }
 
 // newWindow returns an empty window that begins at a checkpoint.
@@ -25,7 +30,9 @@ func newWindow(at *Cursor) window {
 type item struct {
 	event  Event
 	stream *stream
+	unit   uint64 // equal for the items that are delivered together; 0 in a replay
 	state  state
+	lost   bool // a delivery that began with this item has lost its connection
 }
 
 // state is the delivery state of an item.
@@ -37,8 +44,14 @@ const (
 	done // delivered, skipped or parked individually
 )
 
-// offset returns the offset of the event in its shard.
-func (it *item) offset() uint64 { return it.event.View.Offset }
+// offset returns the offset of the event in its shard. It is 0 for an initial definition, which precedes all other
+// events wherever it is in the log.
+func (it *item) offset() uint64 {
+	if it.event.initial {
+		return 0
+	}
+	return it.event.View.Offset
+}
 
 // stream is the state of a stream that has a hold or has events in the window.
 type stream struct {
@@ -73,7 +86,7 @@ func (w *window) forget(s *stream) {
 func (w *window) edge(checkpoint uint64, sent bool) (passed int, offset uint64) {
 	for i, it := range w.items {
 		if it.state != done && !it.stream.held && (!sent || it.state != inFlight) {
-			return i, max(it.offset()-1, checkpoint)
+			return i, max(it.offset(), checkpoint+1) - 1
 		}
 	}
 	return len(w.items), max(w.read, checkpoint)
@@ -86,7 +99,7 @@ func (w *window) ahead(n int, loaded []uint64) (offsets []uint64) {
 		return nil
 	}
 	for _, it := range w.items[n:] {
-		if it.state != waiting {
+		if it.state != waiting && !it.event.initial {
 			offsets = append(offsets, it.offset())
 		}
 	}
@@ -99,27 +112,31 @@ func (w *window) ahead(n int, loaded []uint64) (offsets []uint64) {
 }
 
 // pick selects the next batch from the window. It preserves the order of each stream, and omits streams that have a
-// hold or an event in flight.
+// hold or an event in flight. The batch exceeds its limits if that is necessary to complete its last unit.
 func (w *window) pick(set *Settings, h *health) []*item {
 	w.scan++
-	if set.Strict {
+	switch {
+	case set.Mirror:
+		return w.pickInOrder(h.batchSize, set.BatchBytes)
+	case set.Strict:
 		return w.pickFirst()
-	}
-	if h.batchSize == 1 && h.probing() {
+	case h.batchSize == 1 && h.probing():
 		return w.pickProbe(h.suspect != nil)
 	}
 	var picked []*item
 	bytes := 0
 	for _, it := range w.items {
+		mayEnd := len(picked) > 0 && it.unit != picked[len(picked)-1].unit
+		if mayEnd && len(picked) >= h.batchSize {
+			break
+		}
 		if !it.due() {
 			continue
 		}
-		if bytes += len(it.event.Recorded); len(picked) > 0 && bytes > set.BatchBytes {
+		if bytes += len(it.event.Recorded); mayEnd && bytes > set.BatchBytes {
 			break
 		}
-		if picked = append(picked, it); len(picked) == h.batchSize {
-			break
-		}
+		picked = append(picked, it)
 	}
 	return picked
 }
@@ -130,26 +147,31 @@ func (it *item) due() bool {
 	return it.state == waiting && !s.held && s.inFlight == 0
 }
 
-// pickFirst selects the first incomplete event of a stream without a hold, for strict order.
+// pickFirst selects the unit of the first incomplete event of a stream without a hold, for strict order.
 func (w *window) pickFirst() []*item {
-	for _, it := range w.items {
+	for i, it := range w.items {
 		if it.state != done && !it.stream.held {
-			return []*item{it}
+			return w.pickUnit(i)
 		}
 	}
 	return nil
 }
 
 // pickProbe selects one event from the stream that failed least recently, to provide evidence about a failure. While
-// there is a suspect, only streams that have not failed since their last success qualify.
+// there is a suspect, only streams that have not failed since their last success qualify. If no event is passed
+// over, the probe is the event's whole unit, so that an outage does not split one.
 func (w *window) pickProbe(hasSuspect bool) []*item {
 	var best *item
-	for _, it := range w.items {
+	first := 0
+	for i, it := range w.items {
 		s := it.stream
 		if s.scanned == w.scan || !it.due() {
 			continue
 		}
 		s.scanned = w.scan
+		if best == nil {
+			first = i
+		}
 		if best == nil || s.failed < best.stream.failed {
 			best = it
 		}
@@ -159,6 +181,9 @@ func (w *window) pickProbe(hasSuspect bool) []*item {
 	}
 	if best == nil || best.stream.failed != 0 && hasSuspect {
 		return nil
+	}
+	if best == w.items[first] {
+		return w.pickUnit(first)
 	}
 	return []*item{best}
 }

@@ -3,7 +3,6 @@ package subscription
 import (
 	"context"
 	"errors"
-	"io"
 	"log/slog"
 	"slices"
 	"sync"
@@ -19,7 +18,8 @@ import (
 // Source describes the events that a lane reads and the sink that receives them.
 type Source struct {
 	Lane Lane
-	// Spec selects events by scope, topic and filters. Keep, if not nil, filters them further.
+	// Spec selects events by scope, topic and filters. Keep, if not nil, filters them further. Spec.Commits is set for
+	// a SQL sink, which receives whole units and table definitions.
 	Spec event.ReadSpec
 	Keep func(*eventwire.View) bool
 	// Start is the position of a lane that has no checkpoint. Offset 0 means before the first retained event.
@@ -37,6 +37,8 @@ type Source struct {
 	Cluster string
 
 	json     func(*eventwire.View) []byte // Options.JSON, or the converter of the schema view
+	reads    func(topic string) bool      // reports whether the lane reads a topic; needed with Spec.Commits
+	topics   func() topicShards           // returns the topics that exist; may be nil
 	migrator *migrator                    // nil if events are delivered as stored
 	totals   *totals                      // the subscription's counters; may be nil
 	memory   *memory                      // the node's budget; if nil, the worker gets its own
@@ -97,7 +99,7 @@ const (
 
 // newWorker returns a worker that has not been started.
 func newWorker(src Source, set Settings, log Log, throttle Throttle, logger *slog.Logger) *worker {
-	set.Exact = src.TxSink != nil
+	set.Exact, set.Units, set.Lane = src.TxSink != nil, src.Spec.Commits, src.Lane.Number
 	if src.memory == nil {
 		src.memory = newMemory(0)
 	}
@@ -164,7 +166,8 @@ func (w *worker) step(ctx context.Context) time.Time {
 			d.cancel()
 		}
 		for _, ask := range k.Streams {
-			w.spawn(func() { w.replay(ctx, ask) })
+			units := w.reader.units
+			w.spawn(func() { w.replay(ctx, ask, units) })
 		}
 		if k.Write != nil {
 			w.spawn(func() { w.write(ctx, k.Write) })
@@ -255,9 +258,12 @@ func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	if err := w.throttle.Acquire(ctx, w.src.Lane.Shard); err != nil {
 		return err
 	}
-	events, err := dropDeleted(ctx, w.log, d.Events, w.src.TxSink != nil)
+	events, err := dropDeleted(ctx, w.log, d.Events, w.isRebuildable())
 	if err != nil {
 		return err
+	}
+	if w.core.set.Refusals {
+		events = withoutRefused(events)
 	}
 	if err := checkMigrated(events); err != nil {
 		return err
@@ -278,6 +284,9 @@ func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	return nil
 }
 
+// isRebuildable reports whether a rebuild may be a remedy for the lane's sink.
+func (w *worker) isRebuildable() bool { return w.src.TxSink != nil && !w.core.set.Mirror }
+
 // write writes a checkpoint to the log and passes the result to the core. It runs outside the worker's loop.
 func (w *worker) write(ctx context.Context, k *Write) {
 	err := w.logCursor.write(ctx, k.Cursor)
@@ -295,7 +304,13 @@ func (w *worker) read(ctx context.Context) {
 		ctx, cancel := context.WithCancel(ctx)
 		f := &logReader{w: w, epoch: epoch, at: at, room: make(chan struct{}, 1)}
 		w.epoch, w.stopReading, w.reader = epoch, cancel, f
+		if w.src.Spec.Commits {
+			f.units = newUnitReader(w)
+		}
 		w.spawn(func() { f.run(ctx) })
+		if w.core.set.Mirror {
+			w.spawn(func() { f.watchDefinitions(ctx) })
+		}
 	}
 	if ok && w.core.Wants() {
 		select {
@@ -306,8 +321,11 @@ func (w *worker) read(ctx context.Context) {
 }
 
 // onRead passes the log reader's events to the core. live is set if they reach the end of the log, in which case the
-// lane's position is current and pending status requests are answered.
-func (w *worker) onRead(epoch uint64, events []Event, upTo position.Position, live bool) {
+// lane's position is current and pending status requests are answered. awaited describes what the reader withholds.
+func (w *worker) onRead(epoch uint64, events []Event, upTo position.Position, live bool, awaited *awaitedTransaction) {
+	if epoch == w.core.epoch {
+		w.core.window.awaited = awaited
+	}
 	if w.core.Read(time.Now(), epoch, events, upTo); live {
 		w.answerStatus()
 	}
@@ -349,66 +367,6 @@ func (w *worker) answerStatus() {
 		got <- w.core.Status(time.Now())
 	}
 	w.statusWaiters = nil
-}
-
-// replay reads a held stream and passes the result to the core.
-func (w *worker) replay(ctx context.Context, ask StreamRead) {
-	events, more, err := w.readStream(ctx, ask)
-	if errs.Escalate(ctx, err) {
-		return
-	}
-	w.post(func() {
-		if err != nil {
-			w.core.ReplayFailed(time.Now(), ask)
-			return
-		}
-		w.core.Replayed(time.Now(), ask, events, more)
-	})
-}
-
-// readStream reads one batch of a held stream's events. more is true if the requested range has further events.
-func (w *worker) readStream(ctx context.Context, ask StreamRead) (events []Event, more bool, err error) {
-	spec := w.src.Spec
-	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(ask.HoldKey.Topic), []byte(ask.HoldKey.Key)
-	spec.KeyPrefix, spec.Stale = nil, true
-	spec.From = event.Point{Kind: event.Number, Number: ask.Revision}
-	releaseReader, err := w.account.budget.acquireReader(ctx)
-	if err != nil {
-		return nil, false, err
-	}
-	defer releaseReader()
-	r, err := w.log.Read(ctx, spec)
-	if err != nil {
-		return nil, false, err
-	}
-	defer r.Close()
-	limit := min(replayBytes, w.account.budget.share()/maxReplays)
-	beyond := func(v *eventwire.View) bool {
-		return v.Offset > ask.UpTo || ask.HoldKey.Alone != 0 && v.Revision > ask.Revision
-	}
-	for size, over := 0, false; !over; {
-		b, err := r.Next(ctx)
-		if errors.Is(err, io.EOF) {
-			return events, false, nil
-		}
-		if err != nil {
-			return nil, false, err
-		}
-		some, _, err := w.src.take(b.Events, func(v *eventwire.View) bool {
-			over = over || beyond(v)
-			return !over && (w.src.Keep == nil || w.src.Keep(v))
-		})
-		if err != nil {
-			return nil, false, err
-		}
-		for _, e := range some {
-			size += len(e.Recorded)
-		}
-		if events = append(events, some...); !over && (size >= limit || len(events) >= replayEvents) {
-			return events, true, nil
-		}
-	}
-	return events, false, nil
 }
 
 // finish waits briefly for in-flight work and writes the checkpoint while that is still possible.

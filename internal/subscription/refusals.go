@@ -1,0 +1,142 @@
+package subscription
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// A gesta.refused event stands for a change that its source could not capture. A sink that keeps a copy of a table lacks
+// that change, so its lane records a refusal: an individually parked hold, stored in the same transaction as the batch.
+// A stream has at most one, for its newest refused change.
+
+// maxRefusals and maxRefusalBytes limit the refusals of a checkpoint, which is written with every batch. One additional
+// hold counts those that do not fit.
+const (
+	maxRefusals     = 100
+	maxRefusalBytes = 64 << 10
+)
+
+// refusalRemedy tells an operator how to resolve a refusal.
+const refusalRemedy = "fix the cause and change the row again or run `gesta sources resync SOURCE`, or accept the loss with `gesta subscriptions skip`"
+
+// errReplayRefused rejects a replay that would affect only refusals.
+var errReplayRefused = errs.New(errs.Rejected, "a change that its source refused cannot be replayed, because the log does not contain it "+
+	"(any other parked events are being replayed); %s", refusalRemedy)
+
+// isRefused reports whether the event is the placeholder for a change that its source refused.
+func (e *Event) isRefused() bool { return string(e.View.Type) == resource.TypeRefused }
+
+// withoutRefused removes the placeholders from a batch.
+func withoutRefused(events []Event) []Event {
+	for i := range events {
+		if events[i].isRefused() {
+			return slices.DeleteFunc(events, func(e Event) bool { return e.isRefused() })
+		}
+	}
+	return events
+}
+
+// affectsRefusals reports whether the success of d can change the checkpoint's refusals.
+func (c *Core) affectsRefusals(d *Delivery) bool {
+	return c.set.Refusals && (len(c.cursor.Holds) > 0 || slices.ContainsFunc(d.items, func(it *item) bool { return it.event.isRefused() }))
+}
+
+// refusalSet indexes the refusals among the holds of a checkpoint.
+type refusalSet struct {
+	holds    map[HoldKey]Hold
+	byStream map[HoldKey]HoldKey
+	bytes    int
+	overflow HoldKey // the hold that counts the unlisted refusals, or zero
+}
+
+// updateRefusals adds the refusals among delivered items and removes those that the items resolve. It returns the number
+// of refused changes.
+func (c *Cursor) updateRefusals(items []*item, mirror bool) (refused uint64) {
+	s := refusalSet{holds: c.Holds, byStream: map[HoldKey]HoldKey{}}
+	for p, h := range c.Holds {
+		if h.Unlisted > 0 {
+			s.overflow = p
+		} else if h.Refused {
+			s.byStream[p.Stream()], s.bytes = p, s.bytes+p.size(h)
+		}
+	}
+	for _, it := range items {
+		if it.event.isRefused() {
+			s.add(it)
+			refused++
+		} else if p, ok := s.byStream[it.stream.key]; ok && p.Alone < it.event.View.Revision && it.event.replacesStream(mirror) {
+			s.remove(p)
+		}
+	}
+	return refused
+}
+
+// add records a refused change.
+func (s *refusalSet) add(it *item) {
+	v, p := &it.event.View, it.stream.key
+	p.Alone = v.Revision
+	h := Hold{Revision: v.Revision, Offset: v.Offset, Recorded: v.Recorded, Since: time.Unix(0, v.Recorded).UnixMilli(), Refused: true}
+	earlier, replaces := s.byStream[p.Stream()]
+	if replaces {
+		h = s.holds[earlier] // the copy has been incomplete since then
+		h.Revision = v.Revision
+		s.remove(earlier)
+	}
+	if !replaces && (len(s.byStream) >= maxRefusals || s.bytes >= maxRefusalBytes) {
+		if s.overflow == (HoldKey{}) {
+			s.overflow, s.holds[p] = p, h
+		}
+		h = s.holds[s.overflow]
+		h.Unlisted++
+		h.Reason = fmt.Sprintf("too many refused changes to list; this entry stands for %d of them and remains until it is skipped", h.Unlisted)
+		s.holds[s.overflow] = h
+		return
+	}
+	var payload struct{ Reason string }
+	_ = json.Unmarshal(it.event.data(), &payload) // the reason is optional
+	h.Reason = truncateReason("refused by the source: " + cmp.Or(payload.Reason, "no reason given"))
+	s.holds[p], s.byStream[p.Stream()], s.bytes = h, p, s.bytes+p.size(h)
+}
+
+// remove drops a refusal.
+func (s *refusalSet) remove(p HoldKey) {
+	s.bytes -= p.size(s.holds[p])
+	delete(s.holds, p)
+	delete(s.byStream, p.Stream())
+}
+
+// replacesStream reports whether applying the event makes the earlier changes of its stream irrelevant. The stream of a
+// table without a key, which also receives the refusals that name no row, stands for many rows. Only a truncation
+// replaces those, and only a mirror applies one.
+func (e *Event) replacesStream(mirror bool) bool {
+	typ := string(e.View.Type)
+	if typ == resource.TypeTruncated {
+		return mirror
+	}
+	if key := string(e.View.Key); key == "" || e.Table != nil && key == strings.TrimSuffix(e.Table.KeyPrefix, "/") {
+		return false
+	}
+	if typ != rowRead && typ != rowInserted && typ != rowUpdated && typ != rowDeleted {
+		return e.Removes()
+	}
+	var row struct {
+		Key       map[string]json.RawMessage
+		Unchanged []string
+	}
+	return json.Unmarshal(e.data(), &row) == nil && len(row.Key) > 0 && len(row.Unchanged) == 0
+}
+
+// refusalReason returns a status reason if the lane has refusals, and "" otherwise.
+func (s *Status) refusalReason() string {
+	if !slices.ContainsFunc(s.Held, func(h Held) bool { return h.Refused }) {
+		return ""
+	}
+	return "the copy lacks changes that the source refused; " + refusalRemedy
+}

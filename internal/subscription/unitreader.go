@@ -1,0 +1,197 @@
+package subscription
+
+import (
+	"context"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retry"
+)
+
+// unitReader is the part of a logReader that only the lane of a SQL sink has. It adds commits and table definitions to
+// the events, and passes them on in whole units; see assembler.
+type unitReader struct {
+	assembler
+	tables *tableCatalog
+	mirror bool
+	topics func() topicShards // Source.topics
+
+	started   bool            // a mirror's initial definitions have been passed on
+	sentEarly map[uint64]bool // the offsets of those definitions
+	lastPart  time.Time       // when the last part of a split transaction was read
+	released  atomic.Bool     // an operator has asked for the pending unit to be delivered as it is
+}
+
+const (
+	// partPollInterval is how often a lane at the end of the log checks whether a split transaction has ended.
+	partPollInterval = 250 * time.Millisecond
+	// partTimeout is how long a lane other than a mirror's waits there for the next part.
+	partTimeout = time.Minute
+	// topicDelay is the time within which every node is assumed to learn of a new topic.
+	topicDelay = time.Minute
+)
+
+// newUnitReader returns the unitReader for one epoch of a worker.
+func newUnitReader(w *worker) *unitReader {
+	return &unitReader{
+		assembler: assembler{maxEvents: maxJoinedEvents, maxBytes: maxJoinedBytes},
+		tables:    newTableCatalog(w.log, &w.src), mirror: w.core.set.Mirror, topics: w.src.topics,
+	}
+}
+
+// describe sets Commit and Table in events from a batch.
+func (u *unitReader) describe(ctx context.Context, b *event.Batch, events []Event) error {
+	for i := range events {
+		events[i].Commit = commitOf(b.Commits, &events[i].View)
+	}
+	return u.tables.annotate(ctx, events)
+}
+
+// restOfCommit returns the number and total size of the events after the first n that belong to the same commit as the
+// last of those.
+func restOfCommit(b *event.Batch, recorded [][]byte, n int) (more, size int, err error) {
+	if n == len(recorded) {
+		return 0, 0, nil
+	}
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(recorded[n-1], &v); err != nil {
+		return 0, 0, err
+	}
+	commit := commitOf(b.Commits, &v)
+	for _, r := range recorded[n:] {
+		if err := eventwire.ViewRecorded(r, &v); err != nil || commitOf(b.Commits, &v) != commit {
+			return more, size, err
+		}
+		more, size = more+1, size+len(r)
+	}
+	return more, size, nil
+}
+
+// assemble takes the lane's events between two positions, which are whole commits of a batch, and returns the units
+// that are complete. live is set if the reader has reached the end of the log. After an error, the same events can be
+// passed again.
+func (u *unitReader) assemble(ctx context.Context, b *event.Batch, events []Event, from, upTo position.Position, live bool) ([]Event, error) {
+	if err := u.describe(ctx, b, events); err != nil {
+		return nil, err
+	}
+	if u.findParts(events) {
+		u.lastPart = time.Now()
+	}
+	for _, t := range u.split {
+		if t.last != 0 {
+			continue
+		}
+		if err := t.findEnd(ctx, u.tables.log, upTo); err != nil {
+			return nil, err
+		}
+		if t.last == 0 && live && (t.key == nil || u.stopsWaiting()) {
+			t.last = upTo.Offset
+		}
+	}
+	var initial []Event
+	if u.mirror {
+		var err error
+		if initial, events, err = u.addDefinitions(ctx, events, from, upTo); err != nil {
+			return nil, err
+		}
+	}
+	complete := u.add(events, upTo.Offset)
+	if len(u.pending) == 0 {
+		u.released.Store(false)
+	}
+	if len(initial) > 0 {
+		return append(initial, complete...), nil
+	}
+	return complete, nil
+}
+
+// stopsWaiting reports whether the parts read so far are to be delivered without the rest of their transaction.
+func (u *unitReader) stopsWaiting() bool {
+	return u.released.Load() || !u.mirror && time.Since(u.lastPart) >= partTimeout
+}
+
+// addDefinitions merges the definitions between two positions into the events of that range. The first call also
+// returns the definitions that must precede the range.
+func (u *unitReader) addDefinitions(ctx context.Context, events []Event, from, upTo position.Position) (initial, merged []Event, err error) {
+	if err := u.tables.refresh(ctx, upTo.Offset); err != nil {
+		return nil, nil, err
+	}
+	if !u.started {
+		if initial, err = u.tables.initial(ctx, from); err != nil {
+			return nil, nil, err
+		}
+		u.started, u.sentEarly = true, map[uint64]bool{}
+		for i := range initial {
+			u.sentEarly[initial[i].View.Offset] = true
+		}
+		isOrphan := u.orphans()
+		initial = slices.DeleteFunc(initial, func(e Event) bool { return isOrphan(&e) })
+	}
+	definitions := u.tables.between(from.Offset, upTo.Offset)
+	if len(definitions) == 0 {
+		return initial, events, nil
+	}
+	merged = make([]Event, 0, len(events)+len(definitions))
+	isOrphan := u.orphans()
+	for _, d := range definitions {
+		for len(events) > 0 && events[0].View.Offset < d.View.Offset {
+			merged, events = append(merged, events[0]), events[1:]
+		}
+		if !u.sentEarly[d.View.Offset] && !isOrphan(d) {
+			merged = append(merged, *d)
+			merged[len(merged)-1].readAt = time.Now()
+		}
+	}
+	return initial, append(merged, events...), nil
+}
+
+// orphans returns a function that reports whether the topic of a definition has been deleted. A recent definition never
+// counts, because this node may not have learned of its topic yet.
+func (u *unitReader) orphans() func(*Event) bool {
+	var existing topicShards
+	if u.topics != nil {
+		existing = u.topics()
+	}
+	return func(e *Event) bool {
+		_, exists := existing[e.Table.Topic]
+		return existing != nil && !exists && time.Since(time.Unix(0, e.View.Recorded)) > topicDelay
+	}
+}
+
+// awaited describes the split transaction for whose end the lane is waiting, or returns nil.
+func (u *unitReader) awaited(upTo uint64) *awaitedTransaction {
+	t := u.openAt(upTo)
+	if t == nil || len(u.pending) == 0 {
+		return nil
+	}
+	return &awaitedTransaction{
+		source: t.source, id: t.id, recorded: u.pending[0].View.Recorded, since: u.lastPart,
+		release: func() { u.released.Store(true) },
+	}
+}
+
+// watchDefinitions wakes a mirror's log reader whenever a definition is written, until ctx is done. The reader does not
+// notice a commit that has no row events.
+func (f *logReader) watchDefinitions(ctx context.Context) {
+	tables := f.units.tables
+	wake := func() {
+		f.w.post(func() {
+			if tables.isOutdated() {
+				f.w.core.Reread(f.epoch)
+			}
+			f.requestProgress()
+		})
+	}
+	for {
+		err := tables.scan(ctx, event.ReadSpec{Follow: true, Stale: true, Quiet: true}, wake)
+		if errs.Escalate(ctx, err) || retry.Sleep(ctx, time.Second) != nil {
+			return
+		}
+		wake() // the log reader reports a persistent error
+	}
+}
