@@ -1,26 +1,35 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"fmt"
+	"sync"
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Sink is the mirror for a SQL database. It may be used by several lanes concurrently.
 type Sink[C sqlsink.Conn] struct {
 	sqlsink.Store[C]
 	dialect Dialect[C]
+	// name is the subscription's name.
+	name                        string
+	allowDrop, noCreate, refill bool
+	// idle maps each subscription.Lane to its *lane between calls. A call takes it out, and puts it back only if it
+	// succeeds, so that everything is read again after an error.
+	idle sync.Map
 }
 
 var _ subscription.Mirror = (*Sink[sqlsink.Conn])(nil)
 
 // New returns the mirror for the subscription with the given name and settings.
-func New[C sqlsink.Conn](_ string, _ *resource.Table, dialect Dialect[C]) *Sink[C] {
-	return &Sink[C]{Store: sqlsink.NewStore[C](dialect), dialect: dialect}
+func New[C sqlsink.Conn](name string, settings *resource.Table, dialect Dialect[C]) *Sink[C] {
+	return &Sink[C]{Store: sqlsink.NewStore[C](dialect), dialect: dialect, name: name,
+		allowDrop: settings.AllowDrop, noCreate: settings.NoCreate, refill: settings.OnLoss == "refill"}
 }
 
 // Reach validates the subscription against the database. It leaves nothing behind.
@@ -28,17 +37,110 @@ func (s *Sink[C]) Reach(ctx context.Context) error {
 	return s.WithConn(ctx, func(c C) error { return s.dialect.CheckMirror(ctx, c) })
 }
 
-// Load implements subscription.TxSink.
-func (*Sink[C]) Load(context.Context, subscription.Lane) (subscription.Row, error) {
-	return subscription.Row{}, errors.ErrUnsupported
+// Load returns the lane's row, after waiting for any transaction that has locked it. If a table has been dropped or
+// replaced, it also returns a FaultStop failure. Passing that row to Commit continues with the tables as they are.
+func (s *Sink[C]) Load(ctx context.Context, id subscription.Lane) (row subscription.Row, err error) {
+	s.idle.Delete(id)
+	l := &lane[C]{Sink: s, id: id}
+	err = s.WithConn(ctx, func(c C) error {
+		if err := s.dialect.CreateRecords(ctx, c); err != nil {
+			return err
+		}
+		r, err := s.dialect.LoadCheckpoint(ctx, c, id)
+		if err != nil {
+			return err
+		}
+		err = l.load(ctx, c, r)
+		row = r.Row
+		return err
+	})
+	if l.known = row; err == nil && !row.Paused {
+		l.finish(ctx)
+	}
+	return row, err
 }
 
-// Commit implements subscription.TxSink.
-func (*Sink[C]) Commit(context.Context, subscription.Lane, subscription.Row, []byte, []subscription.Event) error {
-	return errors.ErrUnsupported
+func (l *lane[C]) load(ctx context.Context, c C, r *sqlsink.Checkpoint) error {
+	if err := l.readRecords(ctx, c); err != nil {
+		return err
+	}
+	lost, err := l.lostTables(ctx, c, l.all())
+	switch {
+	case err != nil:
+		return err
+	case len(lost) == 0 || r.Paused:
+		return sqlsink.CommitRepeatable(ctx, c)
+	case !l.refill:
+		return lossFailure(lost)
+	}
+	r.Counter, r.Cursor = r.Counter+1, nil
+	if err := l.dialect.ResetCheckpoint(ctx, c, l.id); err != nil {
+		return err
+	}
+	return l.acceptLoss(ctx, c, lost)
 }
 
-// ReadTables implements subscription.Mirror.
-func (*Sink[C]) ReadTables(context.Context, string) (tabledef.RowReader, error) {
-	return nil, errors.ErrUnsupported
+func lossFailure(lost []*mirrored) error {
+	name, others := lost[0].Name.String(), ""
+	if len(lost) > 1 {
+		others = fmt.Sprintf(" (and %d more)", len(lost)-1)
+	}
+	return &subscription.Failure{Fault: subscription.FaultStop, Table: name, Message: fmt.Sprintf(
+		"table %s%s was dropped or replaced in the target; resume the subscription to continue with the next event, "+
+			"then run `gesta sources resync %s` to copy the rows again", name, others, lost[0].Definition.Source)}
+}
+
+// Commit applies the definitions among the events, and then writes the rows and the next checkpoint in one transaction.
+func (s *Sink[C]) Commit(ctx context.Context, id subscription.Lane, known subscription.Row, next []byte,
+	events []subscription.Event) error {
+	l := &lane[C]{Sink: s, id: id}
+	if idle, ok := s.idle.LoadAndDelete(id); ok && !known.Lost && idle.(*lane[C]).known.Counter == known.Counter {
+		l = idle.(*lane[C])
+	}
+	l.known, l.events = known, len(events)
+	if err := l.open(ctx); err != nil {
+		return err
+	}
+	b, err := l.plan(ctx, events)
+	if err != nil {
+		return err
+	}
+	for {
+		err := s.WithConn(ctx, func(c C) error { return l.commit(ctx, c, b, next) })
+		if err == nil {
+			break
+		}
+		if !errors.Is(err, errObstacles) {
+			return err
+		}
+		if err := l.removeObstacles(ctx, b); err != nil {
+			return err
+		}
+	}
+	l.known.Counter, l.known.Lost = known.Counter+1, false
+	l.finish(ctx)
+	return nil
+}
+
+// errObstacles reports that a table must be altered before a batch can be written. It is a Failure so that dialects
+// pass it on unchanged.
+var errObstacles = &subscription.Failure{Fault: subscription.FaultTransient, Message: "a table must be altered first"}
+
+// commit writes a batch and the next checkpoint.
+func (l *lane[C]) commit(ctx context.Context, c C, b *batch, next []byte) error {
+	var invalid error
+	r, err := l.dialect.LockCheckpoint(ctx, c, l.id, func() { invalid = b.merge() })
+	if err != nil {
+		return err
+	}
+	if err := cmp.Or(r.Check(l.known, l.events), invalid); err != nil {
+		return err
+	}
+	if err := l.write(ctx, c, b); err != nil {
+		return err
+	}
+	if err := l.dialect.SaveCheckpoint(ctx, c, l.id, r, next); err != nil {
+		return err
+	}
+	return c.Commit(ctx)
 }

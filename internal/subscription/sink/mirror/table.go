@@ -81,6 +81,8 @@ type Rows struct {
 	Values []tabledef.Row
 	// New is a hint that most likely none of the rows exists yet.
 	New bool
+	// Exact makes Delete keep a row whose key is equal but spelled differently, such as A for a, or 7.00 for 7.0.
+	Exact bool
 }
 
 // Query selects columns of a table's rows. At most one of Keys and NullIn is set.

@@ -22,6 +22,18 @@ type query struct {
 	custom int
 }
 
+// encode returns the parameters as the driver takes them.
+func (q query) encode() (values [][]byte, oids []uint32, formats []int16) {
+	values, oids, formats = make([][]byte, len(q.params)), make([]uint32, len(q.params)), make([]int16, len(q.params))
+	for i, p := range q.params {
+		values[i], oids[i] = p.value, p.oid
+		if p.binary {
+			formats[i] = 1
+		}
+	}
+	return values, oids, formats
+}
+
 // param is an encoded parameter value and its type. With OID 0, the server infers the type.
 type param struct {
 	value  []byte
@@ -98,13 +110,7 @@ func (f *failedQuery) Unwrap() error { return f.error }
 func (s *session) run(ctx context.Context, all ...query) ([]*pgconn.Result, error) {
 	pipeline := s.Conn.Conn().PgConn().StartPipeline(ctx)
 	for _, q := range all {
-		values, oids, formats := make([][]byte, len(q.params)), make([]uint32, len(q.params)), make([]int16, len(q.params))
-		for i, p := range q.params {
-			values[i], oids[i] = p.value, p.oid
-			if p.binary {
-				formats[i] = 1
-			}
-		}
+		values, oids, formats := q.encode()
 		pipeline.SendQueryParams(q.sql, values, oids, formats, nil)
 	}
 	results, err := collect(pipeline, all)

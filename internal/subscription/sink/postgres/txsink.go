@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -32,7 +33,18 @@ type dialect struct {
 
 // Open returns the sink for a subscription. url is the database URL with its secrets resolved. The sink connects on
 // first use. An error means that the definition is invalid.
-func (p *Pools) Open(s *resource.Subscription, url string) (*TxSink, error) {
+func (p *Pools) Open(s *resource.Subscription, url string) (subscription.TxSink, error) {
+	d, err := p.openDialect(s, url)
+	switch {
+	case err != nil:
+		return nil, err
+	case s.To.Postgres.Mirror:
+		return mirror.New(s.Name, &s.To.Postgres.Table, &mirrorDialect{dialect: d}), nil
+	}
+	return &TxSink{sqlsink.New(d.plan, d), d}, nil
+}
+
+func (p *Pools) openDialect(s *resource.Subscription, url string) (*dialect, error) {
 	const at = "to.postgres"
 	to := s.To.Postgres
 	plan, err := sqlsink.Compile(&to.Table, at, s.WithState)
@@ -46,12 +58,11 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*TxSink, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &dialect{pool: of, plan: plan, release: func() {
+	return &dialect{pool: of, plan: plan, release: func() {
 		if p.pools.Release(url) {
 			of.Close()
 		}
-	}}
-	return &TxSink{sqlsink.New(plan, d), d}, nil
+	}}, nil
 }
 
 // Close releases the reference to the connection pool.

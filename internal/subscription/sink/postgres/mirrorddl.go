@@ -1,0 +1,122 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+)
+
+// ensureSchema queues the creation of a schema if it is missing. CREATE SCHEMA IF NOT EXISTS would need a privilege
+// even if the schema exists.
+func ensureSchema(ctx context.Context, s *session, name string) error {
+	result, err := s.flush(ctx, query{sql: "select from pg_namespace where nspname = $1", params: []param{text(name)}})
+	if err == nil && len(result.Rows) == 0 {
+		s.queue(query{sql: "create schema " + quote(name)})
+	}
+	return err
+}
+
+func quoteAll(names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = quote(name)
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// CreateTable implements mirror.Schema.
+func (d *mirrorDialect) CreateTable(ctx context.Context, s *session, t *mirror.Table) error {
+	if err := ensureSchema(ctx, s, t.Name.Schema); err != nil {
+		return err
+	}
+	parts := make([]string, len(t.Columns))
+	for i, c := range t.Columns {
+		if parts[i] = quote(c.Name) + " " + c.Type; c.NotNull {
+			parts[i] += " not null"
+		}
+	}
+	if len(t.Key) > 0 {
+		parts = append(parts, "primary key ("+quoteAll(t.Key)+")")
+	}
+	err := s.exec(ctx, fmt.Sprintf("create table %s (%s)", quoteName(t.Name), strings.Join(parts, ", ")))
+	return addHint(err, "42501", "create the schema if it is missing, then run: GRANT USAGE, CREATE ON SCHEMA %s TO %s",
+		quote(t.Name.Schema), quote(d.pool.user))
+}
+
+// Alter implements mirror.Schema.
+func (d *mirrorDialect) Alter(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) error {
+	return addHint(alterMirrored(ctx, s, t, step), "42501",
+		"to let the mirror follow schema changes, make role %s the owner of table %s and its enum types",
+		quote(d.pool.user), quoteName(t.Name))
+}
+
+func alterMirrored(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) error {
+	table, column := "alter table "+quoteName(t.Name), quote(step.Column)
+	alterColumn := table + " alter column " + column
+	switch step.Op {
+	case mirror.AddColumn:
+		return s.exec(ctx, table+" add column "+column+" "+step.Type)
+	case mirror.RenameColumn:
+		return s.exec(ctx, table+" rename column "+column+" to "+quote(step.To))
+	case mirror.RetypeColumn:
+		return convert(ctx, s, alterColumn+" type "+step.Type, " using "+column+"::text::"+step.Type)
+	case mirror.ResetColumn:
+		if !t.Column(step.Column).Identity {
+			s.queue(query{sql: alterColumn + " drop default"})
+		}
+		return s.exec(ctx, alterColumn+" type "+step.Type+" using null")
+	case mirror.SetNotNull:
+		return s.exec(ctx, alterColumn+" set not null")
+	case mirror.DropNotNull:
+		s.queue(query{sql: alterColumn + " drop identity if exists"}) // an identity column cannot be nullable
+		return s.exec(ctx, alterColumn+" drop not null")
+	case mirror.DropColumn:
+		return dependentsHint(s.exec(ctx, table+" drop column "+column))
+	case mirror.DropKey:
+		result, err := s.flush(ctx, query{params: []param{text(t.ID.Mark)},
+			sql: "select conname from pg_constraint where conrelid = $1::oid and contype = 'p'"})
+		if err != nil || len(result.Rows) == 0 {
+			return err
+		}
+		return dependentsHint(s.exec(ctx, table+" drop constraint "+quote(string(result.Rows[0][0]))))
+	case mirror.AddKey:
+		return s.exec(ctx, table+" add primary key ("+quoteAll(step.Names)+")")
+	case mirror.AddLabels:
+		for _, label := range step.Names {
+			s.queue(addLabel(columnTypeOf(t.Column(step.Column)).Base, label, ""))
+		}
+		return nil
+	case mirror.DropTable:
+		return dependentsHint(s.exec(ctx, "drop table "+quoteName(t.Name)))
+	}
+	return fmt.Errorf("unknown schema change %d", step.Op)
+}
+
+func dependentsHint(err error) error {
+	return addHint(err, "2BP01", "drop the dependent objects in the target")
+}
+
+func addLabel(enum, label, place string) query {
+	return query{sql: "alter type " + enum + " add value if not exists " + literal(label) + place}
+}
+
+// convert changes a column's type. It tries the server's own cast first, which often needs no rewrite of the table and
+// never truncates a string.
+func convert(ctx context.Context, s *session, alter, viaText string) error {
+	s.queue(query{sql: "savepoint convert"})
+	for _, using := range []string{"", viaText} {
+		err := s.exec(ctx, alter+using)
+		code := sqlState(err)
+		noCast := code == "42804" || code == "42846"
+		// 55P04 means that a value is an enum label that this transaction has added.
+		if !noCast && !invalidValue(err) && !strings.HasPrefix(code, "23") && code != "55P04" {
+			return err
+		}
+		if s.queue(query{sql: "rollback to savepoint convert"}); !noCast {
+			break
+		}
+	}
+	return mirror.ErrConversion
+}
