@@ -148,7 +148,7 @@ func (l *lane[C]) save(ctx context.Context, c C, r *record) error {
 func (l *lane[C]) define(ctx context.Context, def *tabledef.Table, e *subscription.Event) (*mirrored, error) {
 	name := l.naming.target(def)
 	key := l.naming.recordName(name)
-	by := owner{Subscription: l.name, ID: l.id.Subscription, Cluster: e.Cluster, Shard: l.id.Shard}
+	by := owner{Subscription: l.id.Name, ID: l.id.Subscription, Cluster: e.Cluster, Shard: l.id.Shard}
 	// A table that was kept after a drop may be gone by now, which only follow finds out.
 	if m := l.tables[key]; m != nil && !m.Incomplete && !(def.Dropped && e.Removes()) {
 		if positionOf(e).before(m.Since) || m.checkWriter(by, def) == nil && !m.replacedBy(def, e) {

@@ -16,8 +16,6 @@ import (
 type Sink[C sqlsink.Conn] struct {
 	sqlsink.Store[C]
 	dialect Dialect[C]
-	// name is the subscription's name.
-	name                        string
 	allowDrop, noCreate, refill bool
 	// idle maps each subscription.Lane to its *lane between calls. A call takes it out, and puts it back only if it
 	// succeeds, so that everything is read again after an error.
@@ -26,9 +24,9 @@ type Sink[C sqlsink.Conn] struct {
 
 var _ subscription.Mirror = (*Sink[sqlsink.Conn])(nil)
 
-// New returns the mirror for the subscription with the given name and settings.
-func New[C sqlsink.Conn](name string, settings *resource.Table, dialect Dialect[C]) *Sink[C] {
-	return &Sink[C]{Store: sqlsink.NewStore[C](dialect), dialect: dialect, name: name,
+// New returns the mirror for a subscription with the given settings.
+func New[C sqlsink.Conn](settings *resource.Table, dialect Dialect[C]) *Sink[C] {
+	return &Sink[C]{Store: sqlsink.NewStore[C](dialect), dialect: dialect,
 		allowDrop: settings.AllowDrop, noCreate: settings.NoCreate, refill: settings.OnLoss == "refill"}
 }
 

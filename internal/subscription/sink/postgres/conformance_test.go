@@ -25,7 +25,7 @@ func openSQL(t *testing.T, url string) *sql.DB {
 
 func suiteDatabase(t *testing.T) *sqlsinktest.Database {
 	url, pools := fresh(t).url, new(Pools)
-	open := func(table resource.Table) (sqlsinktest.Sink, error) { return pools.Open(definition(table), url) }
+	open := func(table resource.Table) (sqlsinktest.Sink, error) { return openTable(pools, table, url) }
 	return &sqlsinktest.Database{T: t, DB: openSQL(t, url), Open: open, Connections: pools.Connections}
 }
 

@@ -105,11 +105,17 @@ func definition(table resource.Table) *resource.Subscription {
 
 func try(t testing.TB, url, declared string) (*TxSink, error) {
 	t.Helper()
-	l, err := new(Pools).Open(definition(sqlsinktest.Table(t, declared)), url)
+	l, err := openTable(new(Pools), sqlsinktest.Table(t, declared), url)
 	if err == nil {
 		t.Cleanup(l.Close)
 	}
 	return l, err
+}
+
+func openTable(pools *Pools, table resource.Table, url string) (*TxSink, error) {
+	opened, err := pools.Open(definition(table), url)
+	s, _ := opened.(*TxSink)
+	return s, err
 }
 
 type event = sqlsinktest.Event

@@ -39,7 +39,7 @@ func (p *Pools) Open(s *resource.Subscription, url string) (subscription.TxSink,
 	case err != nil:
 		return nil, err
 	case s.To.Postgres.Mirror:
-		return mirror.New(s.Name, &s.To.Postgres.Table, &mirrorDialect{dialect: d}), nil
+		return mirror.New(&s.To.Postgres.Table, &mirrorDialect{dialect: d}), nil
 	}
 	return &TxSink{sqlsink.New(d.plan, d), d}, nil
 }

@@ -1,0 +1,24 @@
+package postgres
+
+import (
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror/mirrortest"
+)
+
+func mirrorDatabaseAt(t *testing.T, url string) *mirrortest.Database {
+	pools := new(Pools)
+	return mirrortest.NewDatabase(t, openSQL(t, url), func(settings resource.Table) mirror.Dialect[*session] {
+		d, err := pools.openDialect(definition(settings), url)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return &mirrorDialect{dialect: d}
+	})
+}
+
+func mirrorDatabase(t *testing.T) *mirrortest.Database { return mirrorDatabaseAt(t, fresh(t).url) }
+
+func TestMirrorConformance(t *testing.T) { mirrortest.Run(t, mirrorDatabase) }
