@@ -59,6 +59,8 @@ type Lane struct {
 	Subscription string
 	Shard        uint32
 	Number       int // 0 if the subscription has a single lane
+	// Name is the subscription's name when the lane started. It does not identify the checkpoint.
+	Name string
 }
 
 // Row is a lane's checkpoint as stored in a TxSink.

@@ -227,7 +227,7 @@ func (m *Subscriptions) missesLanes(r *resource.Resource) bool {
 // newLane returns a lane that has not been started. It registers the lane with the memory budget now, because the first
 // of several new lanes would otherwise receive the shares of all.
 func (m *Subscriptions) newLane(at laneKey, s subscription, log Log) *laneRunner {
-	r := &laneRunner{sub: s, lane: Lane{Subscription: s.id, Shard: at.shard, Number: at.lane}, log: log, remote: s.spec.To.SQLite != nil}
+	r := &laneRunner{sub: s, lane: Lane{Subscription: s.id, Shard: at.shard, Number: at.lane, Name: s.name}, log: log, remote: s.spec.To.SQLite != nil}
 	r.currentName.Store(&s.name)
 	logger := m.o.Logger.With("subscription", s.name, "shard", at.shard, "lane", at.lane)
 	if !s.paused {

@@ -15,7 +15,7 @@ import (
 // Sink is the mirror for a SQL database. It may be used by several lanes concurrently.
 type Sink[C sqlsink.Conn] struct {
 	sqlsink.Store[C]
-	dialect Dialect[C]
+	dialect                     Dialect[C]
 	allowDrop, noCreate, refill bool
 	// idle maps each subscription.Lane to its *lane between calls. A call takes it out, and puts it back only if it
 	// succeeds, so that everything is read again after an error.

@@ -24,7 +24,9 @@ var (
 )
 
 // Column returns a nullable column. Define and Next assign its ID.
-func Column(name string, t tabledef.Type) tabledef.Column { return tabledef.Column{Name: name, Type: t} }
+func Column(name string, t tabledef.Type) tabledef.Column {
+	return tabledef.Column{Name: name, Type: t}
+}
 
 // Define returns the first definition of a PostgreSQL table. The first keys columns are its key.
 func Define(name string, keys int, columns ...tabledef.Column) *tabledef.Table {
@@ -81,7 +83,9 @@ func Erased(t *tabledef.Table, stream string) Event {
 func Read(t *tabledef.Table, values ...string) Event { return Change(t, "RowRead", nil, values) }
 
 // Inserted is like Read for a RowInserted event.
-func Inserted(t *tabledef.Table, values ...string) Event { return Change(t, "RowInserted", nil, values) }
+func Inserted(t *tabledef.Table, values ...string) Event {
+	return Change(t, "RowInserted", nil, values)
+}
 
 // Updated is like Read for a RowUpdated event without the old row.
 func Updated(t *tabledef.Table, values ...string) Event { return Change(t, "RowUpdated", nil, values) }

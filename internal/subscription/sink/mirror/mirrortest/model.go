@@ -36,7 +36,9 @@ var (
 
 func pick[T any](r *rand.Rand, from []T) T { return from[r.IntN(len(from))] }
 
-func canBeKey(t tabledef.Type) bool { return t.Kind != tabledef.JSON && t.Kind != tabledef.Bytes && t.Native != "text" }
+func canBeKey(t tabledef.Type) bool {
+	return t.Kind != tabledef.JSON && t.Kind != tabledef.Bytes && t.Native != "text"
+}
 
 func (m *model) isKey(i int) bool { return slices.Contains(m.def.Key, m.def.Columns[i].Name) }
 
