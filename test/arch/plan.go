@@ -160,12 +160,14 @@ var plan = map[string]rule{
 
 	// Connectors are independent of each other. The binary selects them, and the node sees only their interfaces.
 	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/redact", "internal/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/sqltext", "internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/redact", "internal/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqltext", "internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/kafka", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// mirror is the sink that keeps copies of captured tables, and mirrortest the conformance suite for its dialects.
 	"internal/subscription/sink/mirror": {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/tabledef"}},
+	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.
+	"internal/subscription/sink/sqltext": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/tabledef"}},
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
 	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/subscription", "internal/resource"}},
 	// sqlsink is the sink for any SQL database. It links no driver.
