@@ -20,7 +20,7 @@ func suiteDatabase(t *testing.T) *sqlsinktest.Database {
 	t.Cleanup(func() { _ = db.Close() })
 	return &sqlsinktest.Database{
 		T: t, DB: db,
-		Open: func(table resource.Table) (sqlsinktest.Sink, error) { return files.Open(definition(table)) },
+		Open: func(table resource.Table) (sqlsinktest.Sink, error) { return asTxSink(files.Open(definition(table))) },
 		Connections: func() int {
 			return int(files.open.Sum(func(f *file) int64 { return int64(f.Stats().OpenConnections) }))
 		},

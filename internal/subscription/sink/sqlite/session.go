@@ -19,6 +19,11 @@ type session struct {
 	target sqlsink.TableID
 	// unblock resumes the live subscription that BlockLive has blocked, or is nil.
 	unblock func()
+	// suspended holds the statements that recreate the triggers that a mirror has dropped in this transaction. It is nil
+	// until the mirror has examined the triggers.
+	suspended []string
+	// reader is set instead of conn if the session only reads.
+	reader *sql.DB
 }
 
 // begin takes the file's write lock and creates the internal tables if they are missing.
@@ -31,13 +36,16 @@ func (s *session) begin(ctx context.Context) (err error) {
 	if s.tx, err = s.conn.BeginTx(ctx, nil); err != nil {
 		return failure(err, false)
 	}
-	s.statements = map[string]*sql.Stmt{}
+	s.statements, s.suspended = map[string]*sql.Stmt{}, nil
 	_, err = s.tx.ExecContext(ctx, internalDDL)
 	return err
 }
 
 // Commit commits the transaction.
-func (s *session) Commit(context.Context) error {
+func (s *session) Commit(ctx context.Context) error {
+	if err := s.restoreTriggers(ctx); err != nil {
+		return err
+	}
 	s.file.idle.Reset(idleAfter)
 	return commitFailure(s.tx.Commit())
 }
@@ -58,5 +66,8 @@ func (s *session) Release() {
 	s.Rollback()
 	if s.unblock != nil {
 		s.unblock()
+	}
+	if s.reader != nil {
+		_ = s.reader.Close()
 	}
 }

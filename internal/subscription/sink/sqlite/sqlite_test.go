@@ -27,9 +27,14 @@ func definition(table resource.Table) *resource.Subscription {
 	return &resource.Subscription{To: &resource.To{SQLite: &resource.SQLite{File: fileName, Table: table}}, WithState: true}
 }
 
+func asTxSink(s subscription.TxSink, err error) (*TxSink, error) {
+	sink, _ := s.(*TxSink)
+	return sink, err
+}
+
 func try(t testing.TB, files *Files, declared string) (*TxSink, error) {
 	t.Helper()
-	l, err := files.Open(definition(sqlsinktest.Table(t, declared)))
+	l, err := asTxSink(files.Open(definition(sqlsinktest.Table(t, declared))))
 	if err == nil {
 		t.Cleanup(l.Close)
 	}

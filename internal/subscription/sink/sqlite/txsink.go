@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -30,7 +31,7 @@ type dialect struct {
 }
 
 // Open returns the sink for a subscription. An error means that the definition is invalid or the directory is unusable.
-func (f *Files) Open(s *resource.Subscription) (*TxSink, error) {
+func (f *Files) Open(s *resource.Subscription) (subscription.TxSink, error) {
 	to := s.To.SQLite
 	plan, err := sqlsink.Compile(&to.Table, "to.sqlite", s.WithState)
 	if err != nil {
@@ -46,12 +47,18 @@ func (f *Files) Open(s *resource.Subscription) (*TxSink, error) {
 		return nil, err
 	}
 	d := &dialect{files: f, file: of, plan: plan}
+	if to.Mirror {
+		return &mirrorSink{mirror.New[*session](&to.Table, mirrorDialect{d}), d}, nil
+	}
 	return &TxSink{sqlsink.New(plan, d), d}, nil
 }
 
 // Peek returns the lane's row without creating or writing anything. If the file does not exist, the row is empty.
-func (s *TxSink) Peek(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
-	d := s.dialect
+func (s *TxSink) Peek(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
+	return s.dialect.peek(ctx, lane)
+}
+
+func (d *dialect) peek(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
 	if _, err := os.Stat(d.file.path); errors.Is(err, fs.ErrNotExist) {
 		return row, nil
 	}

@@ -1,0 +1,158 @@
+package sqlite
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"io/fs"
+	"os"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+)
+
+// mirrorSink keeps copies of captured tables in a file.
+type mirrorSink struct {
+	*mirror.Sink[*session]
+	dialect *dialect
+}
+
+// Peek is like TxSink.Peek.
+func (s *mirrorSink) Peek(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
+	return s.dialect.peek(ctx, lane)
+}
+
+// mirrorDialect implements mirror.Dialect.
+type mirrorDialect struct{ *dialect }
+
+const recordsDDL = "create table if not exists gesta_tables (name text not null primary key, record text not null) strict"
+
+// CheckMirror creates the internal tables in a transaction that is never committed.
+func (mirrorDialect) CheckMirror(ctx context.Context, s *session) error {
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	return s.exec(ctx, recordsDDL)
+}
+
+// ConnectReader opens the file read-only.
+func (d mirrorDialect) ConnectReader(context.Context) (*session, error) {
+	if _, err := os.Stat(d.file.path); errors.Is(err, fs.ErrNotExist) {
+		return nil, &subscription.Failure{Fault: subscription.FaultSink,
+			Message: "file " + d.file.name + " does not exist on this node; wait until the subscription has started"}
+	}
+	db, err := d.files.Reader(d.file.name)
+	return &session{file: d.file, reader: db}, err
+}
+
+// CreateRecords creates gesta_tables if it is missing.
+func (d mirrorDialect) CreateRecords(ctx context.Context, s *session) error {
+	if err := d.CheckMirror(ctx, s); err != nil {
+		return err
+	}
+	return s.Commit(ctx)
+}
+
+// ReadRecords returns the named record, or all records.
+func (mirrorDialect) ReadRecords(ctx context.Context, s *session, name string) (records [][]byte, err error) {
+	if s.reader != nil {
+		if found, err := s.texts(ctx, "select 1 from sqlite_schema where name = 'gesta_tables'"); len(found) == 0 {
+			return nil, err
+		}
+	}
+	query := "select record from gesta_tables where name = ?"
+	if name == "" {
+		query = "select record from gesta_tables where name <> ?"
+	}
+	found, err := s.texts(ctx, query, name)
+	for _, row := range found {
+		records = append(records, []byte(row[0]))
+	}
+	return records, err
+}
+
+// SaveRecord inserts, replaces or deletes a record.
+func (mirrorDialect) SaveRecord(ctx context.Context, s *session, name string, record []byte) (err error) {
+	if record == nil {
+		_, err = s.tx.ExecContext(ctx, "delete from gesta_tables where name = ?", name)
+	} else {
+		_, err = s.tx.ExecContext(ctx, "replace into gesta_tables (name, record) values (?, ?)", name, string(record))
+	}
+	return err
+}
+
+// Naming returns SQLite's rules for names.
+func (mirrorDialect) Naming(*session) mirror.Naming {
+	return mirror.Naming{FoldTables: true, FoldColumns: true}
+}
+
+// LockSchema does nothing, because the transaction holds the file's write lock.
+func (mirrorDialect) LockSchema(context.Context, *session) error { return nil }
+
+// exec executes statements without arguments.
+func (s *session) exec(ctx context.Context, statements ...string) error {
+	for _, statement := range statements {
+		if _, err := s.tx.ExecContext(ctx, statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// preparer is a transaction or a read-only database.
+type preparer interface {
+	PrepareContext(ctx context.Context, query string) (*sql.Stmt, error)
+}
+
+// prepare compiles a statement, which the caller must close.
+func (s *session) prepare(ctx context.Context, statement string) (*sql.Stmt, error) {
+	var p preparer = s.tx
+	if s.reader != nil {
+		p = s.reader
+	}
+	return p.PrepareContext(ctx, statement)
+}
+
+// eachRow runs a query and calls yield for each row, which is valid only during the call.
+func eachRow(ctx context.Context, query *sql.Stmt, args []any, yield func([]any) error) error {
+	found, err := query.QueryContext(ctx, args...)
+	if err != nil {
+		return err
+	}
+	defer found.Close()
+	columns, err := found.Columns()
+	if err != nil {
+		return err
+	}
+	row, into := make([]any, len(columns)), make([]any, len(columns))
+	for i := range row {
+		into[i] = &row[i]
+	}
+	for found.Next() {
+		if err := found.Scan(into...); err != nil {
+			return err
+		}
+		if err := yield(row); err != nil {
+			return err
+		}
+	}
+	return found.Err()
+}
+
+// texts returns the result of a query as text. NULL becomes the empty string.
+func (s *session) texts(ctx context.Context, query string, args ...any) (rows [][]string, err error) {
+	statement, err := s.prepare(ctx, query)
+	if err != nil {
+		return nil, err
+	}
+	defer statement.Close()
+	err = eachRow(ctx, statement, args, func(row []any) error {
+		texts := make([]string, len(row))
+		for i, cell := range row {
+			texts[i] = string(textOf(cell))
+		}
+		rows = append(rows, texts)
+		return nil
+	})
+	return rows, err
+}

@@ -1,0 +1,68 @@
+package sqlite
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
+)
+
+// SuspendTriggers drops the triggers that could make a mirrored table differ from its source. Commit recreates them, so
+// other connections never see them missing. Other triggers, such as those that maintain a full-text index, still fire.
+// Foreign keys are never enforced on the file's connection.
+func (mirrorDialect) SuspendTriggers(ctx context.Context, s *session, _ []*mirror.Table) error {
+	if s.suspended != nil {
+		return nil
+	}
+	s.suspended = []string{}
+	triggers, err := s.texts(ctx, "select name, sql, tbl_name from sqlite_schema where type = 'trigger' order by rowid")
+	if len(triggers) == 0 {
+		return err
+	}
+	names, err := s.texts(ctx, "select name from gesta_tables")
+	if err != nil {
+		return err
+	}
+	mirrored := func(table string) bool {
+		return slices.ContainsFunc(names, func(row []string) bool { return strings.EqualFold(row[0], table) })
+	}
+	for _, trigger := range triggers {
+		if interferes(sqltext.Syntax{}.Scan(trigger[1]), mirrored(trigger[2]), mirrored) {
+			if err := s.exec(ctx, "drop trigger "+quote(trigger[0])); err != nil {
+				return err
+			}
+			s.suspended = append(s.suspended, trigger[1])
+		}
+	}
+	return nil
+}
+
+// interferes reports whether a trigger writes to a mirrored table, or skips a write to one.
+func interferes(trigger sqltext.Tokens, onMirrored bool, mirrored func(string) bool) bool {
+	body := trigger[trigger.Find("begin"):]
+	for i, t := range body {
+		table := i + 1
+		switch {
+		case t.Is("raise") && body.At(i+2).Is("ignore") && onMirrored:
+			return true
+		case t.Is("update") && body.At(i+1).Is("or"):
+			table = i + 3
+		case t.Is("update") && !body.At(i-1).Is("do"), t.Is("into"), t.Is("from") && body.At(i-1).Is("delete"):
+		default:
+			continue
+		}
+		if mirrored(body.At(table).Text) {
+			return true
+		}
+	}
+	return false
+}
+
+// restoreTriggers recreates the suspended triggers.
+func (s *session) restoreTriggers(ctx context.Context) error {
+	statements := s.suspended
+	s.suspended = nil
+	return s.exec(ctx, statements...)
+}

@@ -1,0 +1,172 @@
+package sqlite
+
+import (
+	"bytes"
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math"
+	"regexp"
+	"strconv"
+
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
+	"github.com/gesta-db/gesta/internal/tabledef"
+)
+
+// untyped is the type of a column without affinity. It is the only type under which SQLite keeps numbers as numbers and
+// does not round a long number that is stored as text.
+const untyped = ""
+
+// integerDigits is the number of decimal digits that an int64 always holds.
+const integerDigits = 18
+
+var mirrorTypes = map[tabledef.Kind]string{
+	tabledef.Bool: "boolean", tabledef.Int: "integer", tabledef.Year: "integer", tabledef.Decimal: untyped,
+	tabledef.Float: "real", tabledef.Bytes: "blob", tabledef.Date: "date", tabledef.Time: "time",
+	tabledef.Duration: "time", tabledef.Timestamp: "datetime", tabledef.TimestampTZ: "datetime",
+	tabledef.Text: "text", tabledef.UUID: "text", tabledef.JSON: "text", tabledef.JSONText: "text",
+	tabledef.Enum: "text", tabledef.Set: "text", tabledef.Array: "text", tabledef.Other: "text",
+}
+
+// ColumnTypes maps the columns of a definition to declared types.
+func (mirrorDialect) ColumnTypes(_ context.Context, _ *session, def *tabledef.Table) ([]string, error) {
+	types := make([]string, len(def.Columns))
+	for i, c := range def.Columns {
+		t := c.Type
+		declared, known := mirrorTypes[t.Kind]
+		switch {
+		case !known:
+			return nil, fmt.Errorf("column %s has the unknown kind of type %q; upgrade this node", c.Name, t.Kind)
+		case t.Kind == tabledef.Int && t.Unsigned && t.Bits >= 64:
+			declared = untyped
+		case t.Kind == tabledef.Decimal && t.Precision > 0 && t.Scale >= 0 &&
+			(t.Precision <= exactDigits || t.Scale == 0 && t.Precision <= integerDigits):
+			declared = fmt.Sprintf("decimal(%d,%d)", t.Precision, t.Scale)
+		}
+		types[i] = declared
+	}
+	return types, nil
+}
+
+// bind converts a value to a statement argument that the field's column stores without loss.
+func bind(f mirror.Field, v tabledef.Value) (any, error) {
+	if v == nil {
+		return nil, nil
+	} else if f.Source == nil {
+		return untag(v)
+	}
+	column, value := f.Detail.(affinity), sqltext.FromValue(f.Source, v)
+	switch f.Source.Kind {
+	case tabledef.Bytes:
+		digits, err := sqltext.HexDigits(value)
+		if err != nil {
+			return nil, err
+		}
+		return hex.AppendDecode([]byte{}, digits)
+	case tabledef.Float:
+		// SQLite would store NaN as NULL.
+		if n, err := strconv.ParseFloat(string(value), 64); err == nil && column != text && !math.IsNaN(n) {
+			return n, nil
+		}
+	case tabledef.Bool, tabledef.Int, tabledef.Year, tabledef.Decimal:
+		if n := exactNumber(value, column); n != nil && column != text {
+			return n, nil
+		}
+	}
+	if column == text || column == blob || !numeric.Match(value) {
+		return string(value), nil
+	}
+	if n := exactNumber(value, column); n != nil && (f.Source.Kind == tabledef.JSON || bytes.Equal(textOf(n), value)) {
+		return n, nil
+	}
+	return nil, fmt.Errorf("a column of type %s would change the value %.40q; declare the column as text", f.Type, value)
+}
+
+// numeric matches the text that a column with numeric affinity converts to a number.
+var numeric = regexp.MustCompile(`^\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$`)
+
+// exactNumber returns a number as an int64, or as a float64 that SQLite displays with the same digits. If neither is
+// possible in a column with the given affinity, it returns nil.
+func exactNumber(digits []byte, column affinity) any {
+	s := string(sqltext.TrimFraction(digits))
+	if n, err := strconv.ParseInt(s, 10, 64); err == nil && column != float {
+		return n
+	}
+	if !sqltext.IsNumber(digits) || len(sqltext.Significant(s)) > exactDigits {
+		return nil
+	}
+	if n, exact := sqltext.ExactFloat(s, 64); exact {
+		return n
+	}
+	return nil
+}
+
+// textOf returns the text of a stored value.
+func textOf(cell any) []byte {
+	switch cell := cell.(type) {
+	case int64:
+		return strconv.AppendInt(nil, cell, 10)
+	case float64:
+		switch size := math.Abs(cell); {
+		case math.IsInf(cell, 1):
+			return []byte("Infinity")
+		case math.IsInf(cell, -1):
+			return []byte("-Infinity")
+		case size != 0 && (size < 1e-6 || size >= 1e21):
+			return strconv.AppendFloat(nil, cell, 'e', -1, 64)
+		}
+		return strconv.AppendFloat(nil, cell, 'f', -1, 64)
+	case string:
+		return []byte(cell)
+	case []byte:
+		return cell
+	}
+	return nil
+}
+
+// valueOf is the inverse of bind.
+func valueOf(engine tabledef.Engine, f mirror.Field, cell any) tabledef.Value {
+	if cell == nil {
+		return nil
+	} else if f.Source == nil {
+		return tag(cell)
+	}
+	if data, ok := cell.([]byte); ok {
+		return sqltext.BytesValue(data)
+	}
+	if n, ok := cell.(float64); ok && f.Source.Kind == tabledef.Decimal {
+		return sqltext.ToValue(engine, f.Source, strconv.AppendFloat(nil, n, 'f', -1, 64))
+	}
+	return sqltext.ToValue(engine, f.Source, textOf(cell))
+}
+
+// tag encodes a stored value as a letter for its storage class, followed by its text.
+func tag(cell any) tabledef.Value {
+	class := byte('b')
+	switch cell.(type) {
+	case int64:
+		class = 'i'
+	case float64:
+		class = 'r'
+	case string:
+		class = 't'
+	}
+	return append([]byte{class}, textOf(cell)...)
+}
+
+// untag is the inverse of tag.
+func untag(v tabledef.Value) (any, error) {
+	switch {
+	case bytes.HasPrefix(v, []byte("i")):
+		return strconv.ParseInt(string(v[1:]), 10, 64)
+	case bytes.HasPrefix(v, []byte("r")):
+		return strconv.ParseFloat(string(v[1:]), 64)
+	case bytes.HasPrefix(v, []byte("t")):
+		return string(v[1:]), nil
+	case bytes.HasPrefix(v, []byte("b")):
+		return []byte(v[1:]), nil
+	}
+	return nil, errors.New("the value was not read from SQLite")
+}
