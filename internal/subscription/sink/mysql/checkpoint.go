@@ -96,7 +96,7 @@ func (d *dialect) lock(ctx context.Context, s *session, lane subscription.Lane, 
 	if wait {
 		how, first = " for update; ", d.ensure(lane)
 	}
-	results, err := s.query(ctx, begin+first+
+	results, err := s.query(ctx, d.pool.begin+first+
 		"select counter, `cursor`, paused, mark from "+d.qualified(cursors)+whereLane(lane)+how+
 		"select table_comment from information_schema.tables"+d.whereTable())
 	r := &sqlsink.Checkpoint{}

@@ -11,7 +11,9 @@ import (
 // suite returns the database in the form that the conformance suite uses.
 func (d *database) suite(t *testing.T) *sqlsinktest.Database {
 	pools := new(Pools)
-	open := func(table resource.Table) (sqlsinktest.Sink, error) { return pools.Open(definition(table), d.url) }
+	open := func(table resource.Table) (sqlsinktest.Sink, error) {
+		return asTxSink(pools.Open(definition(table), d.url))
+	}
 	return &sqlsinktest.Database{T: t, DB: d.DB, Open: open, Connections: pools.Connections}
 }
 

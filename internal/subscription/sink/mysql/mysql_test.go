@@ -139,9 +139,14 @@ func definition(table resource.Table) *resource.Subscription {
 	return &resource.Subscription{To: &resource.To{MySQL: &resource.MySQL{Table: table}}, WithState: true}
 }
 
+func asTxSink(s subscription.TxSink, err error) (*TxSink, error) {
+	sink, _ := s.(*TxSink)
+	return sink, err
+}
+
 func try(t testing.TB, url, declared string) (*TxSink, error) {
 	t.Helper()
-	l, err := new(Pools).Open(definition(sqlsinktest.Table(t, declared)), url)
+	l, err := asTxSink(new(Pools).Open(definition(sqlsinktest.Table(t, declared)), url))
 	if err == nil {
 		t.Cleanup(l.Close)
 	}

@@ -3,6 +3,7 @@ package mysql
 import (
 	"context"
 	"database/sql"
+	"maps"
 	"regexp"
 	"strconv"
 	"strings"
@@ -32,7 +33,17 @@ const (
 	maxPacketBytes = 4 << 20
 )
 
-// variables are the session variables of every connection.
+// sessionSettings configures the connections of a pool.
+type sessionSettings struct {
+	// variables adds to, or overrides, the default session variables.
+	variables map[string]string
+	// begin starts a transaction.
+	begin string
+}
+
+var defaultSettings = sessionSettings{begin: begin}
+
+// variables are the default session variables.
 var variables = map[string]string{
 	"sql_mode":                 mode,
 	"wait_timeout":             strconv.Itoa(idleTransaction),
@@ -51,6 +62,7 @@ type pool struct {
 	user, database string
 	secrets        redact.Redactor
 	renewed        atomic.Int32
+	begin          string
 
 	infoMu sync.Mutex
 	info   *serverInfo
@@ -58,23 +70,23 @@ type pool struct {
 
 // serverInfo describes a database server.
 type serverInfo struct {
-	maria bool
+	maria   bool
+	version string
 	// packet is the server's max_allowed_packet, in bytes.
 	packet int
 }
 
 // openPool returns a pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors,
 // not only its password.
-func openPool(url string, secretURL bool) (*pool, error) {
+func openPool(url string, secretURL bool, settings sessionSettings) (*pool, error) {
 	address, err := base.Parse(url)
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %w", err)
 	}
 	config := address.Config()
 	config.MultiStatements, config.ClientFoundRows, config.ConnectionAttributes = true, true, "program_name:gesta"
-	for name, value := range variables {
-		config.Params[name] = value
-	}
+	maps.Copy(config.Params, variables)
+	maps.Copy(config.Params, settings.variables)
 	connector, err := driver.NewConnector(config)
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %w", err)
@@ -83,7 +95,8 @@ func openPool(url string, secretURL bool) (*pool, error) {
 	if secretURL {
 		words = redact.Of(url)
 	}
-	of := &pool{DB: sql.OpenDB(connector), user: address.User, database: address.Database, secrets: words}
+	of := &pool{DB: sql.OpenDB(connector), user: address.User, database: address.Database, secrets: words,
+		begin: settings.begin}
 	of.SetMaxOpenConns(maxConnections)
 	of.SetMaxIdleConns(maxConnections)
 	of.SetConnMaxIdleTime(idleConnection)
@@ -122,7 +135,7 @@ func (p *pool) detectServer(ctx context.Context, s *session) (*serverInfo, error
 		return nil, err
 	}
 	versionString := results[0][0][0].String
-	info := &serverInfo{maria: strings.Contains(strings.ToLower(versionString), "mariadb")}
+	info := &serverInfo{maria: strings.Contains(strings.ToLower(versionString), "mariadb"), version: versionString}
 	info.packet, err = strconv.Atoi(results[0][0][1].String)
 	if err != nil {
 		return nil, err

@@ -23,6 +23,10 @@ type session struct {
 	script script
 	// guarded is set if custom statements have run since the savepoint that detects an implicit commit.
 	guarded bool
+	// schemaLock is the name of the user-level lock that the session may hold, as an SQL literal.
+	schemaLock string
+	// triggers caches what the triggers of mirrored tables do, by table name.
+	triggers map[string]*triggerPlan
 }
 
 // Release returns the connection to the pool, or discards it if the pool has been renewed.
@@ -30,6 +34,7 @@ func (s *session) Release() {
 	if !s.committed {
 		s.Rollback()
 	}
+	s.unlockSchema()
 	if s.generation != s.pool.renewed.Load() {
 		s.discard()
 	}
@@ -61,6 +66,7 @@ func (s *session) Commit(ctx context.Context) error {
 	if err != nil && outcomeUnknown(err) {
 		return fmt.Errorf("%w: %s", subscription.ErrUnknown, s.pool.secrets.Redact(err.Error()))
 	}
+	s.unlockSchema()
 	s.committed = err == nil
 	return err
 }
@@ -129,5 +135,6 @@ const mode = "'STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO'
 
 // begin starts a transaction. It resets session settings that a procedure may have changed. READ COMMITTED avoids gap
 // locks, which reduces contention, and READ WRITE makes a read-only server fail immediately.
-const begin = "set autocommit = 1, sql_mode = " + mode + ", time_zone = '+00:00'; " +
-	"set transaction isolation level read committed; start transaction read write; "
+const begin = "set autocommit = 1, sql_mode = " + mode + ", time_zone = '+00:00'; " + startTransaction
+
+const startTransaction = "set transaction isolation level read committed; start transaction read write; "

@@ -7,6 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
@@ -34,7 +35,7 @@ type dialect struct {
 
 // Open returns the sink for a subscription. url is the database URL with its secrets resolved. The sink connects on
 // first use. An error means that the definition is invalid.
-func (p *Pools) Open(s *resource.Subscription, url string) (*TxSink, error) {
+func (p *Pools) Open(s *resource.Subscription, url string) (subscription.TxSink, error) {
 	const at = "to.mysql"
 	to := s.To.MySQL
 	plan, err := sqlsink.Compile(&to.Table, at, s.WithState)
@@ -44,12 +45,16 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*TxSink, error) {
 	if err := checkNames(plan, at); err != nil {
 		return nil, err
 	}
-	of, err := p.pools.Acquire(url, func() (*pool, error) { return openPool(url, to.URL.Secret != "") })
+	key, settings := url, defaultSettings
+	if to.Mirror { // a separate pool, so that its settings cannot affect other sinks
+		key, settings = "mirror "+url, mirrorSettings
+	}
+	of, err := p.pools.Acquire(key, func() (*pool, error) { return openPool(url, to.URL.Secret != "", settings) })
 	if err != nil {
 		return nil, err
 	}
 	d := &dialect{pool: of, plan: plan, release: func() {
-		if p.pools.Release(url) {
+		if p.pools.Release(key) {
 			_ = of.Close()
 		}
 	}}
@@ -62,6 +67,13 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*TxSink, error) {
 		return nil, errs.New(errs.Invalid, field+" does not specify a database; use mysql://user@host/database").
 			With("field", field)
 	}
+	if to.Mirror {
+		m, err := newMirrorDialect(d, url, to.URL.Secret != "")
+		if err != nil {
+			return nil, err
+		}
+		return mirror.New[*session](&to.Table, m), nil
+	}
 	return &TxSink{sqlsink.New(plan, d), d}, nil
 }
 
@@ -69,13 +81,15 @@ func (p *Pools) Open(s *resource.Subscription, url string) (*TxSink, error) {
 func (d *dialect) Close() { d.release() }
 
 // Connect acquires a connection from the pool.
-func (d *dialect) Connect(ctx context.Context) (*session, error) {
-	c, err := d.pool.Conn(ctx)
+func (d *dialect) Connect(ctx context.Context) (*session, error) { return d.pool.connect(ctx) }
+
+func (p *pool) connect(ctx context.Context) (*session, error) {
+	c, err := p.Conn(ctx)
 	if err != nil {
 		return nil, err
 	}
-	s := &session{Conn: c, pool: d.pool, generation: d.pool.renewed.Load()}
-	if s.info, err = d.pool.detectServer(ctx, s); err != nil {
+	s := &session{Conn: c, pool: p, generation: p.renewed.Load()}
+	if s.info, err = p.detectServer(ctx, s); err != nil {
 		_ = c.Close()
 		return nil, err
 	}

@@ -1,0 +1,281 @@
+package mysql
+
+import (
+	"context"
+	"crypto/rand"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
+)
+
+const errRowTooLarge = 1118
+
+// conversionErrors lists the errors of an ALTER TABLE that cannot convert a column's values.
+var conversionErrors = []uint16{
+	1062, 1138, 1263, 1264, 1265, 1292, 1300, 1366, 1367, 1406, 1411, 1416, 1690, 1916, 1918, 1977, 3140, 3141, 3144,
+	3156, 3854, 4025, 4078, 6136, 6138,
+}
+
+// attributeErrors lists the errors for an attribute, such as a default, that does not suit a column's new type.
+var attributeErrors = []uint16{1063, 1067, 1101, 1221, 1294}
+
+// runDDL commits the transaction, executes a statement and begins another transaction.
+func (s *session) runDDL(ctx context.Context, statement string) error {
+	err := s.run(ctx, "commit; "+statement)
+	// InnoDB refuses a table whose largest possible row would not fit in a page, although the actual rows may.
+	if errorNumber(err) == errRowTooLarge && s.run(ctx, "set innodb_strict_mode = 0") == nil {
+		err = s.run(ctx, statement)
+		err = errors.Join(err, s.run(ctx, "set innodb_strict_mode = default"))
+	}
+	if beginErr := s.run(ctx, "commit; "+s.pool.begin); err == nil {
+		return beginErr
+	}
+	return err
+}
+
+func nullability(notNull bool) string {
+	if notNull {
+		return " not null"
+	}
+	return " null"
+}
+
+// keyClause returns the definition of the index for a key. wide is set if that is a prefixIndex.
+func (c *serverCatalog) keyClause(names []string, typeOf func(name string) string) (clause string, wide bool) {
+	types, parts, total := make([]*sqlType, len(names)), make([]string, len(names)), 0
+	for i, name := range names {
+		types[i], parts[i] = parseType(typeOf(name)), quote(name)
+		size := c.maxBytes(types[i])
+		total, wide = total+size, wide || size == 0
+	}
+	if !wide && total <= maxKeyBytes {
+		return "primary key (" + strings.Join(parts, ", ") + ")", false
+	}
+	characters := maxKeyBytes / len(names) / 4
+	for i, t := range types {
+		if t.name == "tinytext" || t.name == "tinyblob" {
+			parts[i] += fmt.Sprintf("(%d)", min(characters, 63))
+		} else if t.isString() && (c.maxBytes(t) == 0 || t.size(0) > characters) {
+			parts[i] += fmt.Sprintf("(%d)", characters)
+		}
+	}
+	return "index " + prefixIndex + " (" + strings.Join(parts, ", ") + ")", true
+}
+
+// typeIn returns a function that returns the types of t's columns, as they are after step.
+func typeIn(t *mirror.Table, step mirror.Step) func(string) string {
+	return func(name string) string {
+		if name == step.Column {
+			return step.Type
+		}
+		return findColumn(t, name).Type
+	}
+}
+
+// CreateTable creates a table with a new mark.
+func (d *mirrorDialect) CreateTable(ctx context.Context, s *session, t *mirror.Table) error {
+	var items []string
+	for _, c := range t.Columns {
+		items = append(items, quote(c.Name)+" "+c.Type+nullability(c.NotNull || slices.Contains(t.Key, c.Name)))
+	}
+	if len(t.Key) > 0 {
+		key, _ := d.server.Load().keyClause(t.Key, typeIn(t, mirror.Step{}))
+		items = append(items, key)
+	}
+	return s.runDDL(ctx, fmt.Sprintf("create table %s (%s)%s row_format=dynamic comment='%s'",
+		d.qualified(t.Name.Table), strings.Join(items, ", "), options, mirrorComment+rand.Text()))
+}
+
+// Alter applies one step with one statement.
+func (d *mirrorDialect) Alter(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) error {
+	s.triggers = nil // the plans refer to columns
+	column := quote(step.Column)
+	switch step.Op {
+	case mirror.AddColumn:
+		return d.alter(ctx, s, t, "add column "+column+" "+step.Type+" null")
+	case mirror.RenameColumn:
+		return d.alter(ctx, s, t, "rename column "+column+" to "+quote(step.To))
+	case mirror.RetypeColumn:
+		return d.retype(ctx, s, t, step)
+	case mirror.ResetColumn:
+		return d.reset(ctx, s, t, step)
+	case mirror.SetNotNull, mirror.DropNotNull:
+		def, err := d.columnDefinition(ctx, s, t, step.Column)
+		if err != nil {
+			return err
+		}
+		def.notNull = step.Op == mirror.SetNotNull
+		return d.alter(ctx, s, t, def.modify())
+	case mirror.DropColumn:
+		return d.dropColumn(ctx, s, t, step.Column)
+	case mirror.DropKey:
+		return d.dropKey(ctx, s, t)
+	case mirror.AddKey:
+		key, _ := d.server.Load().keyClause(step.Names, typeIn(t, mirror.Step{}))
+		return d.alter(ctx, s, t, "add "+key)
+	case mirror.DropTable:
+		return s.runDDL(ctx, "drop table "+d.qualified(t.Name.Table))
+	}
+	return fmt.Errorf("schema change %d: %w", step.Op, errors.ErrUnsupported)
+}
+
+func (d *mirrorDialect) alter(ctx context.Context, s *session, t *mirror.Table, clauses ...string) error {
+	return s.runDDL(ctx, "alter table "+d.qualified(t.Name.Table)+" "+strings.Join(clauses, ", "))
+}
+
+func dropKeyClause(t *mirror.Table) string {
+	if detailOf(t).prefixKey {
+		return "drop index " + prefixIndex
+	}
+	return "drop primary key"
+}
+
+func (d *mirrorDialect) dropKey(ctx context.Context, s *session, t *mirror.Table) error {
+	clauses := []string{dropKeyClause(t)}
+	for _, name := range t.Key {
+		if typeOf(findColumn(t, name)).autoIncrement { // the server requires an index on it
+			clauses = append(clauses, "add index ("+quote(name)+")")
+		}
+	}
+	return d.alter(ctx, s, t, clauses...)
+}
+
+// dropColumn drops a column, and the unique indexes and foreign keys that include it. The server would keep a unique
+// index on the remaining columns, which the rows need not satisfy.
+func (d *mirrorDialect) dropColumn(ctx context.Context, s *session, t *mirror.Table, name string) error {
+	results, err := s.query(ctx, "select constraint_name, referenced_table_name from information_schema.key_column_usage"+
+		" where table_schema = "+text(d.database)+" and table_name = "+text(t.Name.Table)+" and column_name = "+text(name))
+	if err != nil {
+		return err
+	}
+	var clauses []string
+	for _, row := range results[0] {
+		if row[1].Valid {
+			clauses = append(clauses, "drop foreign key "+quote(row[0].String))
+		} else {
+			clauses = append(clauses, "drop index "+quote(row[0].String))
+		}
+	}
+	return d.alter(ctx, s, t, append(clauses, "drop column "+quote(name))...)
+}
+
+// retype converts a column, keeping its attributes if they suit the new type.
+func (d *mirrorDialect) retype(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) error {
+	def, err := d.columnDefinition(ctx, s, t, step.Column)
+	if err != nil {
+		return err
+	}
+	var rekey []string
+	if slices.Contains(t.Key, step.Column) {
+		if key, wide := d.server.Load().keyClause(t.Key, typeIn(t, step)); wide || detailOf(t).prefixKey {
+			rekey = []string{dropKeyClause(t), "add " + key}
+		}
+	}
+	def.sqlType, def.check = step.Type, ""
+	err = d.alter(ctx, s, t, append(rekey, def.modify())...)
+	if slices.Contains(attributeErrors, errorNumber(err)) && !def.generated {
+		def.attributes = ""
+		err = d.alter(ctx, s, t, append(rekey, def.modify())...)
+	}
+	if slices.Contains(conversionErrors, errorNumber(err)) {
+		return mirror.ErrConversion
+	}
+	return err
+}
+
+// reset empties a column and changes its type. It replaces the column if an update would fire triggers, or if the
+// server has no conversion between the types.
+func (d *mirrorDialect) reset(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) error {
+	plan, err := d.triggerPlan(ctx, s, t)
+	if err != nil {
+		return err
+	}
+	column := quote(step.Column)
+	if len(plan.names) == 0 {
+		set := []string{column + " = null"}
+		for _, c := range t.Columns {
+			if name := typeOf(c).name; c.Name != step.Column && !c.Generated && (name == "timestamp" || name == "datetime") {
+				set = append(set, quote(c.Name)+" = "+quote(c.Name)) // prevents ON UPDATE CURRENT_TIMESTAMP
+			}
+		}
+		update := "update " + d.qualified(t.Name.Table) + " set " + strings.Join(set, ", ") + " where " + column + " is not null"
+		if err := s.run(ctx, "commit; "+update); err != nil {
+			return err
+		}
+		if err := d.retype(ctx, s, t, step); !errors.Is(err, mirror.ErrConversion) {
+			return err
+		}
+	}
+	i, position := slices.Index(t.Columns, findColumn(t, step.Column)), " first"
+	if i > 0 {
+		position = " after " + quote(t.Columns[i-1].Name)
+	}
+	clauses := []string{"drop column " + column, "add column " + column + " " + step.Type + nullability(t.Columns[i].NotNull) + position}
+	if slices.Contains(t.Key, step.Column) {
+		key, _ := d.server.Load().keyClause(t.Key, typeIn(t, step))
+		clauses = append(clauses, dropKeyClause(t), "add "+key)
+	}
+	return d.alter(ctx, s, t, clauses...)
+}
+
+// columnDefinition is a column's definition, in parts. MODIFY COLUMN drops every attribute that it does not repeat.
+type columnDefinition struct {
+	name, sqlType, attributes, check string
+	notNull, generated               bool
+}
+
+func (c *columnDefinition) modify() string {
+	start := "modify column " + quote(c.name) + " " + c.sqlType
+	switch {
+	case !c.generated:
+		return start + nullability(c.notNull) + c.attributes + c.check
+	case c.notNull:
+		return start + c.attributes + " not null" + c.check
+	}
+	return start + c.attributes + c.check
+}
+
+// columnDefinition reads a column's definition from SHOW CREATE TABLE.
+func (d *mirrorDialect) columnDefinition(ctx context.Context, s *session, t *mirror.Table, name string) (*columnDefinition, error) {
+	results, err := s.query(ctx, "show create table "+d.qualified(t.Name.Table))
+	if err != nil {
+		return nil, err
+	}
+	create := results[0][0][1].String
+	items, rest := syntax.Scan(create).Group()
+	for len(items) > 0 {
+		n := items.Find(",")
+		if items[0].Kind == sqltext.Quoted && items[0].Text == name {
+			def := parseColumn(create[:slices.Concat(items[n:], rest).At(0).Start], items[:n])
+			def.generated = findColumn(t, name).Generated
+			return def, nil
+		}
+		items = items[min(n+1, len(items)):]
+	}
+	return nil, fmt.Errorf("table %s has no column %s", t.Name, quote(name))
+}
+
+// parseColumn splits the column definition at the end of create. Versioned comments, such as that for INVISIBLE, stay
+// in place.
+func parseColumn(create string, column sqltext.Tokens) *columnDefinition {
+	def := &columnDefinition{name: column[0].Text}
+	if i := column.Find("check"); i < len(column) {
+		def.check, create, column = " "+create[column[i].Start:], create[:column[i].Start], column[:i]
+	}
+	i := 2 + column[2:].Find("not", "null", "default", "generated", "auto_increment", "comment", "invisible", "on")
+	def.sqlType = create[column[1].Start:column[i-1].End]
+	at := column[i-1].End
+	for i += column[i:].Find("null"); i < len(column); i += 1 + column[i+1:].Find("null") {
+		start := column[i].Start
+		if column[i-1].Is("not", "default") {
+			start, def.notNull = column[i-1].Start, def.notNull || column[i-1].Is("not")
+		}
+		def.attributes, at = def.attributes+create[at:start], column[i].End
+	}
+	def.attributes += create[at:]
+	return def
+}

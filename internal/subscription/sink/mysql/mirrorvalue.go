@@ -1,0 +1,256 @@
+package mysql
+
+import (
+	"bytes"
+	"cmp"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
+	"github.com/gesta-db/gesta/internal/tabledef"
+)
+
+// appendString appends a string literal for a session in which backslashes are escape characters.
+func appendString(dst, s []byte) []byte {
+	dst, from := append(dst, '\''), 0
+	for i, c := range s {
+		if c == '\'' || c == '\\' {
+			dst, from = append(append(dst, s[from:i]...), c), i // doubles the character
+		}
+	}
+	return append(append(dst, s[from:]...), '\'')
+}
+
+// withFormats returns the fields with a Source in each. The dialect's own format is that of a MySQL source.
+func withFormats(fields []mirror.Field) []mirror.Field {
+	fields = slices.Clone(fields)
+	for i, f := range fields {
+		if t := typeOf(f.Column); f.Source == nil {
+			fields[i].Source = &tabledef.Type{Kind: cmp.Or(t.kind(), tabledef.Other)}
+		}
+	}
+	return fields
+}
+
+// literalRow is a row of SQL literals.
+type literalRow struct {
+	values [][]byte
+	// lenient is set if the server rejects a value in strict mode, although its column can hold it. Writing the row
+	// then causes the given number of warnings.
+	lenient  bool
+	warnings int
+}
+
+// encoder converts rows to literals, which share its buffer.
+type encoder struct {
+	fields []mirror.Field
+	engine tabledef.Engine
+	buffer []byte
+}
+
+// row converts one row. The Row of an error is not set.
+func (e *encoder) row(values tabledef.Row) (literalRow, *mirror.ValueError) {
+	row := literalRow{values: make([][]byte, len(e.fields))}
+	if cap(e.buffer)-len(e.buffer) < 1<<10 {
+		e.buffer = make([]byte, 0, min(2*cap(e.buffer)+2<<10, 64<<10))
+	}
+	for i, f := range e.fields {
+		literal, err := e.append(e.buffer[len(e.buffer):], f, values[i], &row)
+		if err != nil {
+			return row, &mirror.ValueError{Column: i, Reason: err.Error()}
+		}
+		e.buffer, row.values[i] = literal, literal
+	}
+	return row, nil
+}
+
+// errUnfit means that a column would reject or change a value.
+var errUnfit = errors.New("the value does not fit")
+
+func (e *encoder) append(dst []byte, f mirror.Field, v tabledef.Value, row *literalRow) (literal []byte, err error) {
+	if v == nil {
+		return append(dst, "null"...), nil
+	}
+	t, value := typeOf(f.Column), sqltext.FromValue(f.Source, v)
+	switch t.kind() {
+	case tabledef.Int, tabledef.Year, tabledef.Decimal:
+		literal, err = appendExact(dst, t.sqlType, value)
+	case tabledef.Float:
+		literal, err = appendFloat(dst, t.sqlType, f.Source, string(value))
+	case tabledef.Date, tabledef.Timestamp, tabledef.Duration:
+		literal, err = appendTemporal(dst, t.sqlType, value)
+	case tabledef.Bytes:
+		literal, err = appendBinary(dst, t.sqlType, f.Source, value)
+	case tabledef.JSON:
+		return appendJSON(dst, value)
+	case tabledef.Enum:
+		literal, err = appendLabel(dst, t.sqlType, value, row)
+	default:
+		row.lenient = row.lenient || t.checkedJSON && (len(value) == 0 || nesting(value) >= mariaDBMaxNesting)
+		literal, err = e.appendCharacters(dst, t.sqlType, f.Source, value)
+	}
+	if errors.Is(err, errUnfit) {
+		return nil, fmt.Errorf("type %.80s cannot store the value %.40q exactly; alter the target column to a larger type, "+
+			"or to a text type such as varchar(100)", f.Type, value)
+	}
+	return literal, err
+}
+
+func appendExact(dst []byte, t *sqlType, value []byte) ([]byte, error) {
+	if !sqltext.IsDecimal(value) {
+		f, err := strconv.ParseFloat(string(value), 64)
+		if err != nil || !sqltext.IsNumber(value) {
+			return nil, errUnfit
+		}
+		value = strconv.AppendFloat(nil, f, 'f', -1, 64)
+	}
+	whole, fraction, _ := sqltext.Fraction(value)
+	twoDigitYear := t.name == "year" && len(whole) < 4 && string(whole) != "0"
+	if len(fraction) > t.size(1) || len(whole) > maxDigits+1 || twoDigitYear || t.name == "bit" && value[0] == '-' {
+		return nil, errUnfit
+	}
+	return append(dst, sqltext.TrimFraction(value)...), nil
+}
+
+func floatBits(t *sqlType) int {
+	if t.name == "float" {
+		return 32
+	}
+	return 64
+}
+
+// appendFloat appends a double literal. For a float column, that is the exact value, so that it is not rounded twice.
+func appendFloat(dst []byte, t *sqlType, source *tabledef.Type, value string) ([]byte, error) {
+	if !sqltext.IsNumber([]byte(value)) {
+		return nil, errUnfit
+	}
+	var f float64
+	var exact bool
+	if source.Kind == tabledef.Float && source.Bits <= floatBits(t) {
+		parsed, err := strconv.ParseFloat(value, floatBits(t))
+		f, exact = parsed, err == nil
+	} else {
+		f, exact = sqltext.ExactFloat(value, floatBits(t))
+	}
+	if !exact {
+		return nil, errUnfit
+	}
+	return strconv.AppendFloat(dst, f, 'e', -1, 64), nil
+}
+
+func appendTemporal(dst []byte, t *sqlType, value []byte) ([]byte, error) {
+	whole, fraction, ok := sqltext.Fraction(value)
+	date := len(value) == len(sqltext.DateLayout) && sqltext.Matches(value, sqltext.DateLayout)
+	switch t.kind() {
+	case tabledef.Date:
+		ok = date
+	case tabledef.Timestamp:
+		ok = date || sqltext.IsTimestamp(value)
+	default:
+		whole = bytes.TrimPrefix(whole, []byte("-"))
+		ok = ok && (len(whole) == 8 && sqltext.Matches(whole, "00:00:00") || len(whole) == 9 && sqltext.Matches(whole, "000:00:00"))
+	}
+	if !ok || len(fraction) > t.size(0) {
+		return nil, errUnfit
+	}
+	return appendString(dst, value), nil
+}
+
+func appendBinary(dst []byte, t *sqlType, source *tabledef.Type, value []byte) ([]byte, error) {
+	if source.Kind != tabledef.Bytes {
+		value = fmt.Appendf(nil, `\x%x`, value)
+	}
+	digits, err := sqltext.HexDigits(value)
+	if err != nil {
+		return nil, err
+	} else if t.name == "binary" && len(digits) != 2*t.size(0) {
+		return nil, errUnfit
+	}
+	return append(append(append(dst, "x'"...), digits...), '\''), nil
+}
+
+func appendLabel(dst []byte, t *sqlType, value []byte, row *literalRow) ([]byte, error) {
+	switch label := string(value); {
+	case slices.Contains(t.labels, label):
+	case label == "": // the value that a lenient server stores in place of an invalid one
+		row.lenient, row.warnings = true, row.warnings+1
+	case utf8.RuneCountInString(label) == len(label) || !strings.Contains(strings.Join(t.labels, ""), "?"):
+		// The server could choose a similar label. The catalog shows characters outside utf8mb3 as question marks.
+		return nil, errUnfit
+	}
+	return appendString(dst, value), nil
+}
+
+// appendCharacters appends the literal for a text column. A time or a float has the text that ALTER TABLE gives it, so
+// that rows still match after the user has converted their column.
+func (e *encoder) appendCharacters(dst []byte, t *sqlType, source *tabledef.Type, value []byte) ([]byte, error) {
+	switch source.Kind {
+	case tabledef.Timestamp, tabledef.TimestampTZ:
+		if sqltext.IsTimestamp(value) {
+			value = sqltext.PadFraction(value, source.Scale)
+		}
+	case tabledef.Float:
+		if f, err := strconv.ParseFloat(string(value), 64); err == nil && sqltext.IsNumber(value) {
+			return fmt.Appendf(dst, "concat(%s)", strconv.FormatFloat(f, 'e', -1, 64)), nil
+		}
+	}
+	if bytes.HasSuffix(value, []byte(" ")) { // the server removes trailing spaces without an error
+		switch {
+		case t.name == "char" && source.Padded && source.Length > 0 && e.engine == tabledef.Postgres:
+			value = bytes.TrimRight(value, " ")
+		case t.name == "char", t.name == "varchar" && utf8.RuneCount(value) > t.size(0):
+			return nil, errUnfit
+		}
+	}
+	return appendString(dst, value), nil
+}
+
+// selectExpression returns the expression that reads a column without loss.
+func selectExpression(c *mirror.Column) string {
+	switch t := typeOf(c); {
+	case t.kind() == tabledef.Float:
+		return quote(c.Name) + " * 1e0"
+	case t.name == "bit" || t.name == "year" || t.zerofill:
+		return quote(c.Name) + " + 0"
+	}
+	return quote(c.Name)
+}
+
+// decode converts the result of selectExpression to a value. It may share memory with cell.
+func decode(engine tabledef.Engine, f mirror.Field, cell []byte) tabledef.Value {
+	switch t := typeOf(f.Column); {
+	case cell == nil:
+		return nil
+	case t.kind() == tabledef.Bytes && f.Source.Kind == tabledef.Bytes:
+		return sqltext.BytesValue(cell)
+	case t.kind() == tabledef.Float:
+		n, _ := strconv.ParseFloat(string(cell), 64)
+		format := byte('f')
+		if size := max(n, -n); size != 0 && (size < 1e-6 || size >= 1e21) {
+			format = 'e'
+		}
+		cell = strconv.AppendFloat(nil, n, format, -1, floatBits(t.sqlType))
+	case t.kind() == tabledef.Timestamp && f.Source.Kind == tabledef.Date:
+		cell = bytes.TrimSuffix(sqltext.TrimFraction(cell), []byte(" 00:00:00"))
+	}
+	return sqltext.ToValue(engine, f.Source, cell)
+}
+
+// appendEqual appends the condition that a column has exactly the given value.
+func appendEqual(dst []byte, c *mirror.Column, literal []byte) []byte {
+	switch t, name := typeOf(c), quote(c.Name); {
+	case string(literal) == "null":
+		return append(dst, name+" is null"...)
+	case t.name == "json" || t.isOpaque():
+		return fmt.Appendf(dst, "cast(%s as binary) = cast(%s as binary)", name, literal)
+	case t.needsExactComparison(): // the first comparison can use an index
+		return fmt.Appendf(dst, "%s = %s and cast(convert(%[1]s using utf8mb4) as binary) = cast(%[2]s as binary)", name, literal)
+	default:
+		return append(append(dst, name+" = "...), literal...)
+	}
+}

@@ -1,0 +1,293 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/tabledef"
+)
+
+// chunkRows is the number of rows that are converted to literals at a time.
+const chunkRows = 2000
+
+// rowWriter writes columns of a table. Its first keys fields are the key.
+type rowWriter struct {
+	*mirrorDialect
+	session  *session
+	table    *mirror.Table
+	fields   []mirror.Field
+	keys     int
+	triggers *triggerPlan
+}
+
+// operation writes rows.
+type operation func(w *rowWriter, ctx context.Context, rows []literalRow) error
+
+// Insert inserts rows.
+func (d *mirrorDialect) Insert(ctx context.Context, s *session, r *mirror.Rows) error {
+	keyed := *r
+	keyed.Keys = leadingKey(r)
+	return d.writeRows(ctx, s, &keyed, (*rowWriter).insert, false)
+}
+
+// leadingKey returns the number of columns at the start of r that identify a row, or 0.
+func leadingKey(r *mirror.Rows) int {
+	for _, index := range append([][]string{r.Table.Key}, r.Table.Unique...) {
+		outside := func(f mirror.Field) bool { return !f.NotNull || !slices.Contains(index, f.Name) }
+		if n := len(index); n > 0 && n <= len(r.Columns) && !slices.ContainsFunc(r.Columns[:n], outside) {
+			return n
+		}
+	}
+	return 0
+}
+
+// foldsLikeSource reports whether the keys that the table treats as equal are also equal in the source.
+func foldsLikeSource(r *mirror.Rows, keys int) bool {
+	return !slices.ContainsFunc(r.Columns[:keys], func(f mirror.Field) bool {
+		t := typeOf(f.Column)
+		return t.folds() && (r.Engine == tabledef.Postgres || f.Source == nil || parseType(f.Source.Native).collation != t.collation)
+	})
+}
+
+// Update updates the rows that exist.
+func (d *mirrorDialect) Update(ctx context.Context, s *session, r *mirror.Rows) error {
+	return d.writeRows(ctx, s, r, (*rowWriter).update, false)
+}
+
+// Upsert inserts or updates rows. It uses one statement for both if the server's notion of a duplicate key is the
+// source's.
+func (d *mirrorDialect) Upsert(ctx context.Context, s *session, r *mirror.Rows) error {
+	direct := detailOf(r.Table).exactKey && foldsLikeSource(r, r.Keys)
+	return d.writeRows(ctx, s, r, func(w *rowWriter, ctx context.Context, rows []literalRow) error {
+		if !direct || len(w.triggers.names) > 0 || slices.ContainsFunc(rows, isLenient) {
+			return w.lookupAndWrite(ctx, rows)
+		}
+		return w.insertAll(ctx, rows, " on duplicate key update "+w.joinFields("%[1]s = values(%[1]s)"))
+	}, false)
+}
+
+// Delete deletes rows by key. It never deletes a row whose key is distinct in the source.
+func (d *mirrorDialect) Delete(ctx context.Context, s *session, r *mirror.Rows) error {
+	byKey := *r
+	byKey.Keys = len(r.Columns)
+	if !r.Exact && foldsLikeSource(r, byKey.Keys) {
+		byKey.Columns = slices.Clone(r.Columns)
+		for i, f := range r.Columns {
+			column, detail := *f.Column, *typeOf(f.Column)
+			detail.collated = true
+			column.Detail, byKey.Columns[i].Column = &detail, &column
+		}
+	}
+	return d.writeRows(ctx, s, &byKey, (*rowWriter).delete, true)
+}
+
+// DeleteOne deletes one matching row for each given row.
+func (d *mirrorDialect) DeleteOne(ctx context.Context, s *session, r *mirror.Rows) error {
+	return d.writeRows(ctx, s, r, func(w *rowWriter, ctx context.Context, rows []literalRow) error {
+		return w.runEach(ctx, rows, func(row literalRow) string {
+			return "delete from " + w.name() + " where " + string(appendMatch(nil, w.fields, row)) + " limit 1"
+		})
+	}, true)
+}
+
+// Clear deletes all rows.
+func (d *mirrorDialect) Clear(ctx context.Context, s *session, t *mirror.Table) error {
+	return d.withWriter(ctx, s, t, func(w *rowWriter) error {
+		if len(w.triggers.effects) > 0 {
+			return w.clearInChunks(ctx)
+		}
+		return w.session.run(ctx, "delete from "+w.name())
+	})
+}
+
+// withWriter calls f with a writer for a table. A table whose engine has no transactions is written on another
+// connection, because MySQL forbids mixing it with others in a transaction that has a GTID. If the batch is rolled
+// back, repeating its writes to such a table has the same result.
+func (d *mirrorDialect) withWriter(ctx context.Context, s *session, t *mirror.Table, f func(*rowWriter) error) error {
+	plan, err := d.triggerPlan(ctx, s, t)
+	if err != nil {
+		return err
+	}
+	if !detailOf(t).transactional {
+		if len(t.Key) == 0 && len(t.Unique) == 0 {
+			return fmt.Errorf("table %s has neither transactions nor a key, so a retry could duplicate rows; "+
+				"run ALTER TABLE %s ENGINE = InnoDB", t.Name, d.qualified(t.Name.Table))
+		}
+		if s, err = d.autocommit.connect(ctx); err != nil {
+			return err
+		}
+		defer s.Release()
+	}
+	err = f(&rowWriter{mirrorDialect: d, session: s, table: t, triggers: plan})
+	if errorNumber(err) != 0 && len(plan.names) > 0 {
+		return withHint(d.Failure(err), "; if a trigger ("+strings.Join(plan.names, ", ")+") causes this, "+triggerRemedy)
+	}
+	return err
+}
+
+// writeRows applies an operation to rows. If skipUnfit is set, it omits those that the table cannot hold.
+func (d *mirrorDialect) writeRows(ctx context.Context, s *session, r *mirror.Rows, op operation, skipUnfit bool) error {
+	return d.withWriter(ctx, s, r.Table, func(w *rowWriter) error {
+		w.fields, w.keys = withFormats(r.Columns), r.Keys
+		e, limit := &encoder{fields: w.fields, engine: r.Engine}, chunkRows
+		if len(w.triggers.effects) > 0 {
+			limit = maxConditions
+		}
+		for start := 0; start < len(r.Values); start += limit {
+			var rows []literalRow
+			for i, values := range r.Values[start:min(start+limit, len(r.Values))] {
+				if row, err := e.row(values); err == nil {
+					rows = append(rows, row)
+				} else if !skipUnfit {
+					err.Row = start + i
+					return err
+				}
+			}
+			if err := w.revertEffects(ctx, rows, op); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+func (w *rowWriter) name() string { return w.qualified(w.table.Name.Table) }
+
+// reader returns a reader for the writer's table.
+func (w *rowWriter) reader(fields []mirror.Field) *rowReader {
+	return &rowReader{session: w.session, table: w.name(), fields: fields}
+}
+
+// joinFields formats the quoted name of each field, and joins the results with commas.
+func (w *rowWriter) joinFields(format string) string {
+	parts := make([]string, len(w.fields))
+	for i, f := range w.fields {
+		parts[i] = fmt.Sprintf(format, quote(f.Name))
+	}
+	return strings.Join(parts, ", ")
+}
+
+func isLenient(row literalRow) bool { return row.lenient }
+
+// run executes a statement that writes the given rows. If they need lenient mode, the number of warnings shows that the
+// server has changed no value.
+func (w *rowWriter) run(ctx context.Context, statement string, rows []literalRow) error {
+	if !slices.ContainsFunc(rows, isLenient) {
+		return w.session.run(ctx, statement)
+	}
+	expected := 0
+	for _, row := range rows {
+		expected += row.warnings
+	}
+	results, err := w.session.query(ctx, "set sql_mode = '"+lenientMode+"' /*M! , check_constraint_checks = 0 */; "+
+		statement+"; select @@warning_count")
+	restoreErr := w.session.run(ctx, "set sql_mode = "+mirrorMode+" /*M! , check_constraint_checks = default */")
+	if restoreErr != nil {
+		w.session.discard()
+	}
+	if err = cmp.Or(err, restoreErr); err == nil && atoi(results[0][0][0].String) > expected {
+		return fmt.Errorf("table %s would truncate a value; compare its column types with those of the source", w.table.Name)
+	}
+	return err
+}
+
+// runEach executes one statement for each row, in few packets.
+func (w *rowWriter) runEach(ctx context.Context, rows []literalRow, statement func(literalRow) string) error {
+	queue := script{limit: w.session.script.limit}
+	for _, row := range rows {
+		queue.add(statement(row))
+		if err := queue.send(ctx, w.session); err != nil {
+			return err
+		}
+	}
+	queue.flush()
+	return queue.send(ctx, w.session)
+}
+
+// insertAll inserts rows with statements that fit in a packet and end with tail.
+func (w *rowWriter) insertAll(ctx context.Context, rows []literalRow, tail string) error {
+	head := "insert into " + w.name() + " (" + w.joinFields("%s") + ") values "
+	var statement []byte
+	for len(rows) > 0 {
+		statement = append(statement[:0], head...)
+		n := 0
+		for ; n < len(rows); n++ {
+			before := len(statement)
+			statement = append(statement, '(')
+			for i, v := range rows[n].values {
+				if i > 0 {
+					statement = append(statement, ',')
+				}
+				statement = append(statement, v...)
+			}
+			if statement = append(statement, "),"...); n > 0 && len(statement)+len(tail) > w.session.script.limit {
+				statement = statement[:before]
+				break
+			}
+		}
+		if err := w.run(ctx, string(statement[:len(statement)-1])+tail, rows[:n]); err != nil {
+			return err
+		}
+		rows = rows[n:]
+	}
+	return nil
+}
+
+// updateAll sets the fields of each row that exists.
+func (w *rowWriter) updateAll(ctx context.Context, rows []literalRow) error {
+	statement := func(row literalRow) string {
+		s, first := []byte("update "+w.name()+" set "), w.keys
+		if row.lenient || w.keys == len(w.fields) { // the expected warnings include those for the key
+			first = 0
+		}
+		for i := first; i < len(w.fields); i++ {
+			s = append(append(append(s, quote(w.fields[i].Name)+" = "...), row.values[i]...), ',')
+		}
+		return string(appendMatch(append(s[:len(s)-1], " where "...), w.fields[:w.keys], row))
+	}
+	for i, row := range rows {
+		if row.lenient {
+			if err := w.run(ctx, statement(row), rows[i:i+1]); err != nil {
+				return err
+			}
+		}
+	}
+	return w.runEach(ctx, slices.DeleteFunc(slices.Clone(rows), isLenient), statement)
+}
+
+func (w *rowWriter) delete(ctx context.Context, rows []literalRow) error {
+	for _, group := range w.session.groups(rows, w.keys) {
+		if err := w.session.run(ctx, "delete from "+w.name()+" where "+anyKey(w.fields[:w.keys], group)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lookupAndWrite updates the rows whose exact keys exist, and inserts the others.
+func (w *rowWriter) lookupAndWrite(ctx context.Context, rows []literalRow) error {
+	exists := make([]bool, len(rows))
+	err := w.reader(nil).lookup(ctx, w.fields[:w.keys], rows, func(i int, _ tabledef.Row) error {
+		exists[i] = true
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	var present, absent []literalRow
+	for i, row := range rows {
+		if exists[i] {
+			present = append(present, row)
+		} else {
+			absent = append(absent, row)
+		}
+	}
+	if err := w.update(ctx, present); err != nil {
+		return err
+	}
+	return w.insert(ctx, absent)
+}
