@@ -107,6 +107,11 @@ func (d *mirrorDialect) identify(ctx context.Context, s *session, names []mirror
 	return ids, nil
 }
 
+// whereName returns the WHERE clause that selects a table in information_schema.
+func (d *mirrorDialect) whereName(name mirror.Name) string {
+	return " where table_schema = " + text(d.database) + " and table_name = " + text(name.Table)
+}
+
 // Describe reads a table from the catalog.
 func (d *mirrorDialect) Describe(ctx context.Context, s *session, name mirror.Name) (*mirror.Table, error) {
 	// Reading from the table waits for any DDL.
@@ -115,7 +120,7 @@ func (d *mirrorDialect) Describe(ctx context.Context, s *session, name mirror.Na
 	} else if err != nil {
 		return nil, err
 	}
-	where := " where table_schema = " + text(d.database) + " and table_name = " + text(name.Table)
+	where := d.whereName(name)
 	query := `select table_type, table_comment, (select transactions from information_schema.engines e where e.engine = t.engine)
 		from information_schema.tables t` + where + `;
 		select column_name, column_type, collation_name, is_nullable, generation_expression, lower(extra)

@@ -16,12 +16,20 @@ type target struct {
 	d *mirrorDialect
 }
 
-func newTarget(db *database, url string) *target {
-	x := &target{database: db}
+func (d *database) mirrorDialect(url string) *mirrorDialect {
 	p, err := openPool(url, false, mirrorSettings)
-	x.must(err)
-	x.d, err = newMirrorDialect(&dialect{pool: p, database: db.name, plan: &sqlsink.Plan{}, release: func() { _ = p.Close() }}, url, false)
-	x.must(err)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	m, err := newMirrorDialect(&dialect{pool: p, database: d.name, plan: &sqlsink.Plan{}, release: func() { _ = p.Close() }}, url, false)
+	if err != nil {
+		d.t.Fatal(err)
+	}
+	return m
+}
+
+func newTarget(db *database, url string) *target {
+	x := &target{db, db.mirrorDialect(url)}
 	db.t.Cleanup(x.d.Close)
 	x.must(x.commit(func(s *session) error { return x.d.CreateRecords(db.t.Context(), s) }))
 	return x

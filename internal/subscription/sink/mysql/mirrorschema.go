@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -22,6 +23,9 @@ var conversionErrors = []uint16{
 
 // attributeErrors lists the errors for an attribute, such as a default, that does not suit a column's new type.
 var attributeErrors = []uint16{1063, 1067, 1101, 1221, 1294}
+
+// indexSizeErrors lists the errors for an index that cannot hold a column's new type.
+var indexSizeErrors = []uint16{1071, 1170}
 
 // runDDL commits the transaction, executes a statement and begins another transaction.
 func (s *session) runDDL(ctx context.Context, statement string) error {
@@ -46,24 +50,30 @@ func nullability(notNull bool) string {
 
 // keyClause returns the definition of the index for a key. wide is set if that is a prefixIndex.
 func (c *serverCatalog) keyClause(names []string, typeOf func(name string) string) (clause string, wide bool) {
-	types, parts, total := make([]*sqlType, len(names)), make([]string, len(names)), 0
+	parts, total := make([]string, len(names)), 0
 	for i, name := range names {
-		types[i], parts[i] = parseType(typeOf(name)), quote(name)
-		size := c.maxBytes(types[i])
-		total, wide = total+size, wide || size == 0
+		size := c.maxBytes(parseType(typeOf(name)))
+		parts[i], total, wide = quote(name), total+size, wide || size == 0
 	}
 	if !wide && total <= maxKeyBytes {
 		return "primary key (" + strings.Join(parts, ", ") + ")", false
 	}
-	characters := maxKeyBytes / len(names) / 4
-	for i, t := range types {
+	return "index " + prefixIndex + " " + c.prefixes(names, typeOf), true
+}
+
+// prefixes returns the column list of an index that covers as much of the columns as fits.
+func (c *serverCatalog) prefixes(names []string, typeOf func(name string) string) string {
+	parts, characters := make([]string, len(names)), maxKeyBytes/len(names)/4
+	for i, name := range names {
+		t := parseType(typeOf(name))
+		parts[i] = quote(name)
 		if t.name == "tinytext" || t.name == "tinyblob" {
 			parts[i] += fmt.Sprintf("(%d)", min(characters, 63))
 		} else if t.isString() && (c.maxBytes(t) == 0 || t.size(0) > characters) {
 			parts[i] += fmt.Sprintf("(%d)", characters)
 		}
 	}
-	return "index " + prefixIndex + " (" + strings.Join(parts, ", ") + ")", true
+	return "(" + strings.Join(parts, ", ") + ")"
 }
 
 // typeIn returns a function that returns the types of t's columns, as they are after step.
@@ -148,7 +158,7 @@ func (d *mirrorDialect) dropKey(ctx context.Context, s *session, t *mirror.Table
 // index on the remaining columns, which the rows need not satisfy.
 func (d *mirrorDialect) dropColumn(ctx context.Context, s *session, t *mirror.Table, name string) error {
 	results, err := s.query(ctx, "select constraint_name, referenced_table_name from information_schema.key_column_usage"+
-		" where table_schema = "+text(d.database)+" and table_name = "+text(t.Name.Table)+" and column_name = "+text(name))
+		d.whereName(t.Name)+" and column_name = "+text(name))
 	if err != nil {
 		return err
 	}
@@ -177,6 +187,14 @@ func (d *mirrorDialect) retype(ctx context.Context, s *session, t *mirror.Table,
 	}
 	def.sqlType, def.check = step.Type, ""
 	err = d.alter(ctx, s, t, append(rekey, def.modify())...)
+	if slices.Contains(indexSizeErrors, errorNumber(err)) {
+		shortened, queryErr := d.shortenIndexes(ctx, s, t, step)
+		if queryErr != nil {
+			return queryErr
+		}
+		rekey = append(rekey, shortened...)
+		err = d.alter(ctx, s, t, append(rekey, def.modify())...)
+	}
 	if slices.Contains(attributeErrors, errorNumber(err)) && !def.generated {
 		def.attributes = ""
 		err = d.alter(ctx, s, t, append(rekey, def.modify())...)
@@ -185,6 +203,26 @@ func (d *mirrorDialect) retype(ctx context.Context, s *session, t *mirror.Table,
 		return mirror.ErrConversion
 	}
 	return err
+}
+
+// shortenIndexes returns the clauses that replace the secondary indexes on a retyped column with prefix indexes. Those
+// are not unique, because different values can have the same prefix.
+func (d *mirrorDialect) shortenIndexes(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) (clauses []string, err error) {
+	results, err := s.query(ctx, "select index_name, column_name from information_schema.statistics"+d.whereName(t.Name)+
+		" and index_type = 'BTREE' and index_name not in ('PRIMARY', '"+prefixIndex+"') order by seq_in_index")
+	if err != nil {
+		return nil, err
+	}
+	indexes := map[string][]string{}
+	for _, row := range results[0] {
+		indexes[row[0].String] = append(indexes[row[0].String], row[1].String)
+	}
+	for _, name := range slices.Sorted(maps.Keys(indexes)) {
+		if columns := indexes[name]; slices.Contains(columns, step.Column) && !slices.Contains(columns, "") {
+			clauses = append(clauses, "drop index "+quote(name), "add index "+quote(name)+" "+d.server.Load().prefixes(columns, typeIn(t, step)))
+		}
+	}
+	return clauses, nil
 }
 
 // reset empties a column and changes its type. It replaces the column if an update would fire triggers, or if the
