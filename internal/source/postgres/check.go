@@ -19,7 +19,10 @@ func (c *Connector) Check(ctx context.Context) (notes []string, err error) {
 		f.replication.disconnect()
 	}()
 	if err = f.connectAndInspect(ctx); err == nil {
-		err = f.requireTables(len(c.tables))
+		err = f.require(len(c.tables))
+	}
+	if err == nil && c.selector != nil {
+		err = f.checkTopics()
 	}
 	if err == nil {
 		err = f.checkPublishable(ctx)
@@ -40,6 +43,15 @@ func (c *Connector) Check(ctx context.Context) (notes []string, err error) {
 	return notes, err
 }
 
+// checkTopics returns an error if the events of two tables could not be distinguished.
+func (f *feed) checkTopics() error {
+	var all []*Relation
+	for _, t := range f.tables {
+		all = append(all, &Relation{Schema: t.schema, Table: t.name})
+	}
+	return f.connector.rows.CheckTopics(f.connector.source, all)
+}
+
 // checkPublishable returns an error if the source's role cannot publish the tables, or if the configured publication
 // does not cover them.
 func (f *feed) checkPublishable(ctx context.Context) error {
@@ -48,16 +60,17 @@ func (f *feed) checkPublishable(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	if len(f.tables) == 0 && len(f.skipped) > 0 && (!p.userManaged || all[0][1] == "t") {
+		return stop("none of the matching tables can be captured: %s", f.skipped[0])
+	}
 	if p.userManaged {
 		if all[0][1] != "t" {
 			return stop("publication %s not found; ask the table owner to run: %s; or omit the publication field", p.name, p.statement(p.name, f.tables))
 		}
 		return p.covers(ctx, f.sql, f.tables)
 	}
-	for _, t := range f.tables {
-		if !t.owned || all[0][0] != "t" {
-			return p.permissionError(f.tables)
-		}
+	if all[0][0] != "t" || slices.ContainsFunc(f.tables, func(t *table) bool { return !t.owned && !t.matched }) {
+		return p.permissionError(f.tables)
 	}
 	return nil
 }
@@ -80,11 +93,7 @@ var fixedMinorVersions = map[int]int{14: 18, 15: 13, 16: 9, 17: 5}
 
 // checkWarnings returns warnings about conditions that do not prevent the source from working.
 func (f *feed) checkWarnings(ctx context.Context) (notes []string, err error) {
-	for _, t := range f.tables {
-		if lacks := t.limitation(); lacks != "" && !f.connector.outbox && (t.identified || !f.connector.publications.userManaged) {
-			notes = append(notes, lacks)
-		}
-	}
+	notes = slices.Concat(f.selectionWarnings(), f.identityWarnings())
 	if major, minor := f.server.version/10000, f.server.version%10000; minor < fixedMinorVersions[major] {
 		notes = append(notes, "this PostgreSQL version can lose changes to tables that are added to a publication during writes; "+
 			"upgrade to the latest minor version")
@@ -110,12 +119,12 @@ func (f *feed) checkExcluded(ctx context.Context) (notes []string, err error) {
 	if f.connector.rows == nil || len(f.connector.rows.Excluded) == 0 {
 		return nil, nil
 	}
-	states, err := f.connector.readTableStates(ctx, f.sql)
+	states, err := f.openStates(ctx)
 	if err != nil {
 		return nil, err
 	}
 	var all []*Relation
-	for _, t := range f.connector.tables {
+	for _, t := range f.names() {
 		rel := &Relation{Schema: t[0], Table: t[1]}
 		if m := states[t[0]+"."+t[1]]; m != nil {
 			for _, c := range m.Columns {

@@ -57,6 +57,12 @@ type position struct {
 	// snapshot completes, rows without an event after that offset no longer exist upstream and are deleted. It is set
 	// only for tables that already had rows in the log.
 	Began map[string]uint64 `json:"began,omitempty"`
+	// Snapshots describes, by table name, the latest snapshots of the tables without a key or a replica identity.
+	Snapshots map[string]*lastSnapshot `json:"snapshots,omitempty"`
+	// Patterns is a digest of the source's table patterns, if it has any and skips the existing rows.
+	Patterns string `json:"patterns,omitempty"`
+	// Guarded is set during the snapshots that follow a new slot, which may belong to the wrong database.
+	Guarded bool `json:"guarded,omitempty"`
 	// Resume is the recovery mode requested after a gap.
 	Resume string `json:"resume,omitempty"`
 	// ConfirmExclusions is set by source.ConfirmExclusions, and removed by the next feed.

@@ -219,7 +219,7 @@ func TestTheCursorForgetsPartitions(t *testing.T) {
 	must(t, err)
 	p, err := readPosition(at)
 	must(t, err)
-	if _, again := p.compare(map[string]*tableState{"public.days": {OID: "3"}}, true, (*tableState).snapshotReason); len(again) > 0 {
+	if _, again := p.compare(map[string]*tableState{"public.days": {OID: "3"}}, func(string) bool { return true }, (*tableState).snapshotReason); len(again) > 0 {
 		t.Error(again)
 	}
 }

@@ -105,11 +105,9 @@ func TestChunkOfLargeRowsIsCutShort(t *testing.T) {
 	f := j.feed.(*feed)
 	c := newSnapshotter(f, plain{})
 	c.sql = sql
-	q, err := c.queryOf(t.Context(), f.tables[0])
-	must(t, err)
 	count, cuts := 0, 0
 	for after := []string(nil); ; cuts++ {
-		found, size, err := c.chunk(t.Context(), q, after, 100)
+		found, size, err := c.chunk(t.Context(), f.tables[0], keyRange{after: after, limit: 100})
 		must(t, err)
 		if size > 3*chunkBytes {
 			t.Fatalf("a chunk has %d bytes", size)

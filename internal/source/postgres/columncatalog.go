@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"slices"
+
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // attributesSQL lists all columns of the table with OID $1, including dropped ones, in attribute order.
@@ -43,12 +45,12 @@ func (f *feed) attributes(ctx context.Context, sql session, oid string) (all []a
 // beginLocked starts a read-only transaction in which a table cannot be altered or renamed. The lock is the one that
 // any SELECT takes. It is acquired before the snapshot, so catalog queries agree with how column names resolve.
 func beginLocked(t *table) string {
-	return "begin isolation level repeatable read read only; lock table only " + t.quoted() + " in access share mode"
+	return beginReadOnly + "; lock table only " + t.quoted() + " in access share mode"
 }
 
 // attributeNumbers returns the attribute number that each column name of a relation has now. It fails if a column is
 // missing or the table's name refers to another table.
-func attributeNumbers(ctx context.Context, sql session, rel *Relation) ([]int, error) {
+func attributeNumbers(ctx context.Context, sql session, t *table, rel *Relation) ([]int, error) {
 	found, err := sql.query(ctx, attributesSQL, oidOf(rel))
 	if err != nil {
 		return nil, err
@@ -59,15 +61,19 @@ func attributeNumbers(ctx context.Context, sql session, rel *Relation) ([]int, e
 			return row[0] == c.Name && row[3] == rel.Schema && row[4] == rel.Table
 		})
 		if numbers[i] == 0 {
-			return nil, errAltered(rel)
+			return nil, errAltered(t)
 		}
 	}
 	return numbers, nil
 }
 
 // errAltered returns the transient error for a table whose definition changed while it was being read.
-func errAltered(rel *Relation) error {
-	return fmt.Errorf("table %s.%s was altered during its snapshot; reconnecting", rel.Schema, rel.Table)
+func errAltered(t *table) error {
+	err := fmt.Errorf("table %s was altered, renamed or dropped during its snapshot; restarting the source", t)
+	if t.matched {
+		return fmt.Errorf("%w: %w", err, source.ErrReopen)
+	}
+	return err
 }
 
 // publishedRelation returns the published columns of a table as it is now, with their attribute numbers and the
@@ -81,8 +87,8 @@ func (f *feed) publishedRelation(ctx context.Context, sql session, t *table) (re
 		return nil, nil, "", err
 	}
 	if len(rel.Columns) == 0 {
-		return nil, nil, "", errAltered(rel)
+		return nil, nil, "", errAltered(t)
 	}
-	numbers, err = attributeNumbers(ctx, sql, rel)
+	numbers, err = attributeNumbers(ctx, sql, t, rel)
 	return rel, numbers, where, err
 }

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"slices"
 	"strconv"
 	"strings"
 )
@@ -56,6 +55,12 @@ func number(s string) uint32 {
 	return uint32(n)
 }
 
+// modifier parses a type modifier from the catalog.
+func modifier(s string) int32 {
+	n, _ := strconv.ParseInt(s, 10, 32) // the catalog always returns valid numbers
+	return int32(n)
+}
+
 // columnsSQL lists a table's columns and whether each is part of the row key, which is the primary key or the index of
 // REPLICA IDENTITY USING INDEX, without its INCLUDE columns.
 const columnsSQL = `select a.attname, a.atttypid, coalesce(a.attnum = any(i.indkey[:i.indnkeyatts - 1]), false), a.attgenerated, c.relreplident
@@ -63,8 +68,7 @@ const columnsSQL = `select a.attname, a.atttypid, coalesce(a.attnum = any(i.indk
 	left join pg_index i on i.indrelid = c.oid and case c.relreplident when 'i' then i.indisreplident else i.indisprimary end
 	where c.oid = $1 order by a.attnum`
 
-// complete adds the information that a Relation message lacks. It resolves the column types, and it looks up the key
-// columns if the replica identity is FULL or NOTHING or the primary key is deferrable.
+// complete resolves the column types of a Relation message.
 func (tc typeCache) complete(ctx context.Context, sql session, rel *Relation) error {
 	for i := range rel.Columns {
 		found, err := tc.resolve(ctx, sql, rel.Columns[i].Type)
@@ -72,20 +76,6 @@ func (tc typeCache) complete(ctx context.Context, sql session, rel *Relation) er
 			return err
 		}
 		rel.Columns[i].Type, rel.Columns[i].Element = found.base, found.element
-	}
-	if rel.Identity != 'f' && slices.ContainsFunc(rel.Columns, func(c Column) bool { return c.Key }) {
-		return nil
-	}
-	all, err := sql.query(ctx, columnsSQL, strconv.FormatUint(uint64(rel.ID), 10))
-	if err != nil {
-		return err
-	}
-	keys := map[string]bool{}
-	for _, row := range all {
-		keys[row[0]] = row[2] == "t"
-	}
-	for i := range rel.Columns {
-		rel.Columns[i].Key = keys[rel.Columns[i].Name]
 	}
 	return nil
 }

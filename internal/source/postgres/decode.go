@@ -19,7 +19,8 @@ type message struct {
 	change Change
 	tables []*Relation
 	// Set for Relation.
-	relation *Relation
+	relation  *Relation
+	modifiers []int32 // the type modifier of each column
 	// Set for a logical decoding message.
 	prefix, text []byte
 }
@@ -97,11 +98,11 @@ func (d *decoder) relation(r *reader, m *message) {
 		r.err = errShort
 		return
 	}
-	rel.Columns = make([]Column, count)
+	rel.Columns, m.modifiers = make([]Column, count), make([]int32, count)
 	for i := range rel.Columns {
 		key := r.byte()&1 != 0
 		rel.Columns[i] = Column{Name: string(r.text()), Type: r.uint32(), Key: key}
-		r.uint32() // type modifier
+		m.modifiers[i] = int32(r.uint32())
 	}
 	if r.err == nil {
 		if d.relations == nil {

@@ -11,9 +11,12 @@ import (
 // backlogWatermark is the number of the watermark that marks the end of the backlog. Chunks are numbered from 1.
 const backlogWatermark = 0
 
-// hasBacklog reports whether the stream starts with changes from before the feed was opened, and their rows may have to
+// hasBacklog reports whether the stream may still deliver changes from before the current round, whose rows may have to
 // be deleted at the end of a snapshot.
-func (s *snapshotter) hasBacklog() bool { return s.at.At < s.server.end && s.streams.Written != nil }
+func (s *snapshotter) hasBacklog() bool {
+	r := s.currentRound()
+	return len(r.tables) > 0 && (r.repeated || s.at.At < s.server.end) && s.streams.Written != nil
+}
 
 // awaitBacklog waits until the stream has written its backlog and recorded the start offsets. A migration may have
 // removed the rows of those changes, so their events must not count as evidence that the rows exist. It must be called
@@ -22,15 +25,8 @@ func (s *snapshotter) awaitBacklog(ctx context.Context) error {
 	if !s.hasBacklog() {
 		return nil
 	}
-	if err := s.emit(ctx, backlogWatermark); err != nil {
-		return err
-	}
-	select {
-	case <-s.written:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	_, err := s.awaitWatermark(ctx, backlogWatermark)
+	return err
 }
 
 // recordStartOffsets records the log's end offset for each table whose snapshot is about to start and that already has
@@ -38,22 +34,24 @@ func (s *snapshotter) awaitBacklog(ctx context.Context) error {
 // stream.
 func (s *snapshotter) recordStartOffsets(ctx context.Context) error {
 	began := patch{}
-	for _, t := range s.unread() {
-		if !t.keyed || s.at.Tables[t.String()].After != nil {
+	r := s.currentRound()
+	for _, t := range r.tables {
+		l := s.catalog.entry(t.tableName()).layout
+		if s.resumeKey(t) != nil {
 			continue
 		}
-		rel, err := s.types.relation(ctx, s.feed.sql, t, nil)
-		if err != nil {
-			return err
+		if l == nil || !slices.Equal(l.key, t.key) {
+			return errAltered(t)
 		}
-		if known, err := s.streams.HasRows(ctx, rel); err != nil {
-			return err
-		} else if !known {
-			continue
+		if !r.repeated {
+			if err := s.deleteFormerKeys(ctx, t, l.rel); err != nil {
+				return err
+			}
 		}
-		began[t.String()] = nil
-		if err = s.deleteFormerKeys(ctx, rel); err != nil {
+		if known, err := s.streams.HasRows(ctx, l.rel); err != nil {
 			return err
+		} else if known {
+			began[t.String()] = nil
 		}
 	}
 	if len(began) == 0 {
@@ -76,9 +74,18 @@ func (s *snapshotter) recordStartOffsets(ctx context.Context) error {
 	return err
 }
 
-// deleteFormerKeys deletes a table's streams that are named after an earlier key. The snapshot cannot replace them.
-func (s *snapshotter) deleteFormerKeys(ctx context.Context, rel *Relation) error {
-	for _, key := range slices.Backward(s.at.Tables[rel.Schema+"."+rel.Table].Fingerprint.FormerKeys) {
+// deleteFormerKeys deletes the rows that a table had under an earlier key or without one. The snapshot cannot replace
+// them.
+func (s *snapshotter) deleteFormerKeys(ctx context.Context, t *table, rel *Relation) error {
+	if s.streams.Events == nil || s.streams.Written == nil {
+		return nil
+	}
+	if t.keyed() {
+		if err := s.truncateKeyless(ctx, t, rel); err != nil {
+			return err
+		}
+	}
+	for _, key := range slices.Backward(s.at.Tables[t.String()].Fingerprint.FormerKeys) {
 		former := &Relation{Schema: rel.Schema, Table: rel.Table}
 		for _, entry := range key {
 			typ, err := s.types.resolve(ctx, s.feed.sql, number(column(entry)[2]))
@@ -102,16 +109,19 @@ const maxUnconfirmedDeletes = 1000
 
 // deleteMissing runs at the end of a table's snapshot. It deletes the rows that are in the log but no longer in the
 // table, because they were deleted while the source was not capturing.
-func (s *snapshotter) deleteMissing(ctx context.Context, rel *Relation) error {
-	began := s.at.Began[rel.Schema+"."+rel.Table]
+func (s *snapshotter) deleteMissing(ctx context.Context, t *table, rel *Relation) error {
+	began := s.at.Began[t.String()]
 	if began == 0 || s.streams.Keyed(rel) == nil {
 		return nil
 	}
 	if err := s.streams.Flush(ctx); err != nil {
 		return err
 	}
-	if err := s.checkMassDeletion(ctx, rel, began); err != nil {
-		return err
+	// A table that is polled, or that comes and goes under a pattern, is expected to lose rows unseen.
+	if !s.currentRound().repeated && (s.at.Guarded || !t.matched && !s.polls(t)) {
+		if err := s.checkMassDeletion(ctx, rel, began); err != nil {
+			return err
+		}
 	}
 	return s.streams.DeleteStale(ctx, rel, began, s.translator, &changePos{lsn: s.at.At})
 }

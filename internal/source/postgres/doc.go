@@ -65,7 +65,7 @@
 // package cdc turns row changes into events.
 //
 // The stream reports no schema changes. tablestate.go and fingerprint.go compare the catalog with the checkpoint, and
-// request a new snapshot unless a difference is known to leave existing rows alone. definitions.go keeps those states
+// request a new snapshot unless a difference is known to leave existing rows alone. statetracker.go keeps those states
 // current, and checks streamed rows against them to find changes that the catalog no longer shows.
 //
 // Existing rows are read concurrently with the stream, in chunks that resume after a crash. chunks.go runs the queries,

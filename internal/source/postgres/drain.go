@@ -11,24 +11,53 @@ import (
 // drainInterval is how often Drain asks the server for its send position.
 const drainInterval = 50 * time.Millisecond
 
-// Drain implements source.Drainer. It reads the current end of the WAL and waits until the stream has passed it
-// and no snapshot is in progress. If a table then needs a new snapshot, it ends the feed and returns source.ErrReopen.
+// Drain implements source.Drainer. It waits until the stream has passed the current end of the WAL and no snapshot is
+// in progress. If a table then needs a new snapshot, it ends the feed and returns source.ErrReopen. Otherwise, it also
+// waits for the changes that are not streamed: new definitions, and the snapshots of polled tables.
 func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
-	end, err := f.connector.walEnd(ctx)
+	sql, err := connect(ctx, f.connector.config, nil)
 	if err != nil {
 		return 0, f.connector.classify(err)
 	}
+	defer sql.disconnect()
 	f.draining.Add(1)
 	defer f.draining.Add(-1)
+	if _, err = f.awaitWALEnd(ctx, sql); err != nil {
+		return 0, err
+	}
+	if err = f.checkTables(ctx, sql); errors.As(err, new(restartError)) {
+		f.cancel(err)
+		return 0, source.ErrReopen
+	}
+	if err == nil {
+		err = f.drainPolled(ctx, sql)
+	}
+	if err == nil {
+		err = f.requestDefinitions(ctx, sql)
+	}
+	if err != nil {
+		return 0, f.connector.classify(err)
+	}
+	return f.awaitWALEnd(ctx, sql)
+}
+
+// awaitWALEnd waits until the stream has passed the current end of the WAL and no snapshot is in progress. It returns
+// the number of the latest batch.
+func (f *feed) awaitWALEnd(ctx context.Context, sql session) (number uint64, err error) {
+	var end LSN
+	all, err := sql.query(ctx, "select pg_current_wal_flush_lsn()")
+	if err == nil {
+		err = end.UnmarshalText([]byte(all[0][0]))
+	}
+	if err != nil {
+		return 0, f.connector.classify(err)
+	}
 	tick := time.NewTicker(drainInterval)
 	defer tick.Stop()
 	for {
 		passed := f.state.Status().Phase == "streaming" && LSN(f.passed.Load()) >= end
-		if number, err = f.queue.Newest(); err != nil { // read after passed, so it covers every earlier batch
-			return 0, err
-		}
-		if passed {
-			return number, f.checkTables(ctx)
+		if number, err = f.queue.Newest(); passed || err != nil { // read after passed, so it covers every earlier batch
+			return number, err
 		}
 		if st := f.stream.Load(); st != nil {
 			_ = st.status(true) // an error also ends the stream, and with it the queue
@@ -41,30 +70,17 @@ func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
 	}
 }
 
-// checkTables runs the watcher's comparison of the tables at once.
-func (f *feed) checkTables(ctx context.Context) error {
-	sql, err := connect(ctx, f.connector.config, nil)
+// checkTables runs the watcher's comparisons at once.
+func (f *feed) checkTables(ctx context.Context, sql session) error {
+	now, err := f.selectTables(ctx, sql)
 	if err != nil {
-		return f.connector.classify(err)
+		return err
 	}
-	defer sql.disconnect()
-	if err = (&watcher{feed: f, sql: sql}).compareStates(ctx); !errors.As(err, new(restartError)) {
-		return f.connector.classify(err)
+	if changes, routine := now.changesSince(&f.tableSet); len(changes) > 0 {
+		return restart(changes, routine)
 	}
-	f.cancel(err)
-	return source.ErrReopen
-}
-
-// walEnd returns the server's current WAL flush position.
-func (c *Connector) walEnd(ctx context.Context) (end LSN, err error) {
-	sql, err := connect(ctx, c.config, nil)
-	if err != nil {
-		return 0, err
+	if err = (&watcher{feed: f, sql: sql}).compareStates(ctx); err != nil {
+		return err
 	}
-	defer sql.disconnect()
-	all, err := sql.query(ctx, "select pg_current_wal_flush_lsn()")
-	if err != nil {
-		return 0, err
-	}
-	return end, end.UnmarshalText([]byte(all[0][0]))
+	return f.catalog.refresh(ctx, sql, f.names()...)
 }

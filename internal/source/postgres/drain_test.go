@@ -9,12 +9,15 @@ import (
 )
 
 // drain calls Drain and applies the batches up to the one that it returns.
-func (r *replica) drain() error {
-	ctx, cancel := context.WithTimeout(r.t.Context(), testTimeout)
+func (r *replica) drain() error { return r.drainInto(r.take) }
+
+// drainInto calls Drain and passes the batches up to the one that it returns to take.
+func (j *journal) drainInto(take func(source.Batch)) error {
+	ctx, cancel := context.WithTimeout(j.t.Context(), testTimeout)
 	defer cancel()
-	var last, number uint64
+	var number uint64
 	var err error
-	feed, drained := r.feed, make(chan struct{})
+	feed, drained := j.feed, make(chan struct{})
 	reading, stopReading := context.WithCancel(ctx)
 	go func() {
 		defer close(drained)
@@ -22,13 +25,12 @@ func (r *replica) drain() error {
 		number, err = feed.(source.Drainer).Drain(ctx)
 	}()
 	for b, err := feed.Next(reading); err == nil; b, err = feed.Next(reading) {
-		r.take(b)
-		last = b.Number
+		take(b)
 	}
-	for <-drained; err == nil && last < number; last++ {
+	for <-drained; err == nil && j.last < number; {
 		b, err := feed.Next(ctx)
-		must(r.t, err)
-		r.take(b)
+		must(j.t, err)
+		take(b)
 	}
 	return err
 }

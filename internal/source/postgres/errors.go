@@ -41,7 +41,7 @@ func stopping(err error) bool { return strings.HasPrefix(sqlState(err), "57P0") 
 func classify(err error, secrets redact.Redactor) error {
 	var lost *source.Gap
 	var stopped *source.Stop
-	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) {
+	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) || errors.Is(err, source.ErrReopen) {
 		return err
 	}
 	streaming := errors.As(err, new(streamError))

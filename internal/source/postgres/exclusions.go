@@ -27,15 +27,14 @@ type exclusions struct {
 // as it was stored.
 func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 	e.feed, e.lineages = f, map[string]*lineage{}
-	for name, m := range before.Tables {
-		i := slices.IndexFunc(f.connector.tables, func(t tableName) bool { return t.String() == name })
-		if i >= 0 && before.Lineages == nil && m.OID != "" {
-			e.seed(f.connector.tables[i], m)
+	for _, name := range f.names() {
+		if m := before.Tables[name.String()]; m != nil && before.Lineages == nil && m.OID != "" {
+			e.seed(name, m)
 		}
 	}
 	for oid, l := range before.Lineages {
 		renamed := slices.ContainsFunc(f.tables, func(t *table) bool { return t.oid == oid })
-		if renamed || slices.Contains(f.connector.tables, l.Table) {
+		if renamed || slices.Contains(f.connector.tables, l.Table) || f.connector.matches(l.Table) {
 			e.lineages[oid] = l
 		}
 	}

@@ -21,13 +21,20 @@ type feed struct {
 	replication session
 	server      server
 	at          position
-	tables      []*table
-	absent      []string // selected tables that do not exist
+	id          string // distinguishes this feed's watermarks from those of other feeds
+	tableSet           // the selected tables when the feed opened
 
-	definitions definitions
+	states      stateTracker
 	excluded    exclusions
 	columnCache map[string]*publishedColumns // by table OID; used only by the stream
 	lost        atomic.Pointer[string]       // a selected table whose changes did not match its name or definition
+
+	catalog     catalog
+	definitions *cdc.Definitions // nil for an outbox
+	// The catalog's version at the latest watermark for definitions that was emitted, and that has arrived.
+	requested, defined atomic.Uint64
+	indivisible        atomic.Bool        // a snapshot is running that a new feed would have to start over
+	pollNow            chan chan struct{} // asks the snapshotter to check the polled tables, and then to close the channel
 
 	types    typeCache
 	pending  patch    // checkpoint changes made while opening that are not written yet
@@ -44,6 +51,7 @@ type feed struct {
 
 	cancel context.CancelCauseFunc
 	ended  sync.WaitGroup
+	closed chan struct{} // closed after the queue has ended
 }
 
 // begin starts the feed's reader and watcher. They run until Close is called or one of them fails.
@@ -55,6 +63,7 @@ func (f *feed) begin(ctx context.Context) {
 		cancel(f.watch(ctx))
 	})
 	f.ended.Go(func() {
+		defer close(f.closed)
 		defer errs.Contain(ctx)
 		err := f.run(ctx)
 		if cause := context.Cause(ctx); cause != nil {
@@ -108,16 +117,13 @@ func (f *feed) createSlot(ctx context.Context) (snapshot string, err error) {
 
 // follow reads the replication stream and runs the chunked snapshot alongside it.
 func (f *feed) follow(ctx context.Context) error {
-	phase := "streaming"
-	if len(f.unread()) > 0 {
-		phase = "reading"
-	}
-	f.state.Phase(phase)
 	snapshots := newSnapshotter(f, f.connector.translate())
-	if !snapshots.hasBacklog() {
-		if err := snapshots.recordStartOffsets(ctx); err != nil {
-			return err
-		}
+	assembler, err := snapshots.newTransactions(ctx)
+	if err != nil {
+		return err
+	}
+	if err = snapshots.open(ctx); err != nil {
+		return err
 	}
 	st, err := startStream(f.replication, f.at.Slot, f.at.At, f.connector.publications.names())
 	f.replication = session{}
@@ -142,28 +148,7 @@ func (f *feed) follow(ctx context.Context) error {
 	})
 	defer reporting.Wait()
 	defer cancel(nil)
-	selected := &selection{feed: f, decided: map[uint32]decision{}}
-	checks := &verifier{feed: f, tables: map[uint32]*verified{}}
-	err = st.run(&streamListener{st, f, func() error { return f.definitions.save(ctx) }, &transactions{
-		translator: snapshots, bounds: f.connector.bounds, at: f.at.At, written: f.at.At, part: f.at.Part,
-		emit: func(b source.Batch, upTo LSN) error {
-			_, err := f.queue.Put(ctx, b, uint64(upTo))
-			return err
-		},
-		describe: func(rel *Relation) error {
-			if !f.connector.selects(rel) {
-				return nil
-			}
-			return f.types.complete(ctx, f.sql, rel)
-		},
-		filter:   func(rel *Relation, at changePos) (*Relation, string, error) { return selected.filter(ctx, rel, at) },
-		verify:   func(c *Change, at changePos) (string, error) { return checks.verify(ctx, c, at) },
-		complete: func(c *Change, at changePos) error { return f.complete(ctx, c, at) },
-		truncated: func(rel *Relation, pending []source.Event, add func(*Change) error) error {
-			return snapshots.streams.DeleteTruncated(ctx, rel, pending, add)
-		},
-		onMessage: func(prefix, text []byte) error { return snapshots.onWatermark(ctx, prefix, text) },
-	}})
+	err = st.run(&streamListener{st, f, func() error { return f.states.save(ctx) }, assembler})
 	if cause := context.Cause(ctx); cause != nil {
 		return cause
 	}
@@ -174,7 +159,7 @@ func (f *feed) follow(ctx context.Context) error {
 type streamListener struct {
 	stream *stream
 	feed   *feed
-	save   func() error // see definitions.save
+	save   func() error // see stateTracker.save
 	into   *transactions
 }
 

@@ -23,6 +23,8 @@ type fingerprint struct {
 	// Attributes is the number of columns, including dropped ones. Versions is a digest of their catalog row versions.
 	Attributes int    `json:"attributes"`
 	Versions   string `json:"versions"`
+	// KeyOrder lists the key columns in index order.
+	KeyOrder rowKey `json:"key_order"`
 	// Generated lists the attribute numbers of the generated columns.
 	Generated []string `json:"generated"`
 	// Attached is a digest of the catalog rows that link attached partitions, at any level, to their parents.

@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"time"
 
@@ -18,6 +17,7 @@ func (f *feed) readOutbox(ctx context.Context, snapshot string) error {
 	}
 	t := f.tables[0]
 	f.state.Change(func(is *source.FeedStatus) { is.Phase, is.Total = "reading", t.rows })
+	f.state.Table(t.String(), func(p *source.TableProgress) { p.Started, p.Total = true, t.rows })
 	if err := f.beginSnapshot(ctx, snapshot); err != nil {
 		return err
 	}
@@ -27,22 +27,16 @@ func (f *feed) readOutbox(ctx context.Context, snapshot string) error {
 	if _, err := f.sql.run(ctx, "commit"); err != nil {
 		return err
 	}
-	return f.markRead(ctx, t)
-}
-
-// markRead records in the checkpoint that a table's snapshot is complete.
-func (f *feed) markRead(ctx context.Context, t *table) error {
-	done := patch{"tables": patch{t.String(): patch{"unread": false, "after": nil}}}
-	_, err := f.queue.Put(ctx, source.Batch{Due: true, Patch: done.Bytes()}, 0)
+	_, err := f.queue.Put(ctx, source.Batch{Due: true, Patch: snapshotDone(t).Bytes()}, 0)
+	f.state.Table(t.String(), func(p *source.TableProgress) { p.Done = err == nil })
 	return err
 }
 
 // beginSnapshot starts the snapshot transaction. A snapshot other than the slot's must see everything written before
 // the tables were published, so it first waits for the transactions that are open.
 func (f *feed) beginSnapshot(ctx context.Context, snapshot string) error {
-	begin := "begin isolation level repeatable read read only"
 	if snapshot != "" {
-		_, err := f.sql.run(ctx, begin+"; set transaction snapshot "+literal(snapshot))
+		_, err := f.sql.run(ctx, beginReadOnly+"; set transaction snapshot "+literal(snapshot))
 		return err
 	}
 	now, err := f.sql.query(ctx, "select pg_snapshot_xmax(pg_current_snapshot())")
@@ -55,7 +49,7 @@ func (f *feed) beginSnapshot(ctx context.Context, snapshot string) error {
 		ended, err := f.sql.query(ctx, "select pg_snapshot_xmin(pg_current_snapshot())::text::numeric >= $1::text::numeric", now[0][0])
 		if err != nil || ended[0][0] == "t" {
 			if err == nil {
-				_, err = f.sql.run(ctx, begin)
+				_, err = f.sql.run(ctx, beginReadOnly)
 			}
 			return err
 		}
@@ -81,16 +75,28 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 	if f.connector.orderBy != "" {
 		query += " order by " + quoted(f.connector.orderBy)
 	}
-	result := f.sql.ExecParams(ctx, query, nil, nil, nil, nil)
-	b := source.Batch{}
-	size, at, change := 0, &changePos{lsn: f.at.At}, Change{Op: opRead, Relation: rel, New: make([]Cell, len(rel.Columns))}
-	flush := func() error {
-		f.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(b.Events)) })
-		_, err := f.queue.Put(ctx, b, 0)
-		b, size = source.Batch{Events: make([]source.Event, 0, len(b.Events))}, 0
-		return err
+	b, _, err := f.queueRows(ctx, t, query, rel, to, source.Batch{})
+	if err == nil && len(b.Events) > 0 {
+		_, err = f.queue.Put(ctx, b, 0)
 	}
-	for result.NextRow() {
+	return err
+}
+
+// queueRows runs a query for a table's rows, and queues their events after those in b. It returns the last batch, which
+// is not queued yet, and the number of rows.
+func (f *feed) queueRows(ctx context.Context, t *table, query string, rel *Relation, to translator, b source.Batch) (source.Batch, int, error) {
+	result := f.sql.ExecParams(ctx, query, nil, nil, nil, nil)
+	at, change := &changePos{lsn: f.at.At}, Change{Op: opRead, Relation: rel, New: make([]Cell, len(rel.Columns))}
+	size, count, counted := cdc.SizesOf(b.Events), 0, 0
+	for ; result.NextRow(); count++ {
+		if f.snapshotBatchFull(b, size) {
+			if _, err := f.queue.Put(ctx, b, 0); err != nil {
+				_, _ = result.Close()
+				return b, count, err
+			}
+			f.countRows(t, count-counted)
+			b, size, counted = source.Batch{Events: make([]source.Event, 0, len(b.Events))}, 0, count
+		}
 		for i, value := range result.Values() {
 			change.New[i] = Cell{Kind: cellText, Text: value}
 			if value == nil {
@@ -99,23 +105,11 @@ func (f *feed) readTable(ctx context.Context, t *table, to translator) error {
 		}
 		before := len(b.Events)
 		b.Events = to.Append(b.Events, &change, at)
-		for i := range b.Events[before:] {
-			size += cdc.SizeOf(&b.Events[before+i])
-		}
-		if f.snapshotBatchFull(b, size) {
-			if err := flush(); err != nil {
-				_, _ = result.Close()
-				return err
-			}
-		}
+		size += cdc.SizesOf(b.Events[before:])
 	}
-	if _, err := result.Close(); err != nil {
-		return err
-	}
-	if len(b.Events) > 0 {
-		return flush()
-	}
-	return nil
+	f.countRows(t, count-counted)
+	_, err := result.Close()
+	return b, count, err
 }
 
 // columnsAndFilter returns a table's published columns and row filter. Both are empty unless the user manages the
@@ -130,14 +124,7 @@ func (p publications) columnsAndFilter(ctx context.Context, sql session, t *tabl
 
 // lookUp is like columnsAndFilter, but reports a table that is not published instead of failing.
 func (p publications) lookUp(ctx context.Context, sql session, t *table, version int) (columns []string, where string, published bool, err error) {
-	if !p.userManaged || version < 150000 {
-		return nil, "", true, nil
-	}
-	all, err := sql.query(ctx, "select to_json(attnames), coalesce(rowfilter, '') from pg_publication_tables where pubname = $1 and schemaname = $2 and tablename = $3",
-		p.name, t.schema, t.name)
-	if err != nil || len(all) == 0 {
-		return nil, "", false, err
-	}
-	err = json.Unmarshal([]byte(all[0][0]), &columns)
-	return columns, all[0][1], true, err
+	filters, err := p.filters(ctx, sql, []tableName{t.tableName()}, version)
+	filter, published := filters[t.tableName()]
+	return filter.columns, filter.where, published || filters == nil, err
 }

@@ -137,6 +137,7 @@ type journal struct {
 	cursor  map[string]any
 	feed    source.Feed
 	commits []source.Batch
+	last    uint64 // the number of the feed's latest committed batch
 }
 
 func newJournal(t *testing.T, s settings) *journal {
@@ -179,7 +180,7 @@ func (j *journal) open() error {
 	defer cancel()
 	feed, err := j.origin.Open(ctx, j.at())
 	if err == nil {
-		j.feed = feed
+		j.feed, j.last = feed, 0
 	}
 	return err
 }
@@ -208,7 +209,7 @@ func (j *journal) write(b source.Batch) {
 		}
 		merge(j.cursor, moved)
 	}
-	j.commits = append(j.commits, b)
+	j.commits, j.last = append(j.commits, b), b.Number
 	j.feed.Confirm(b.Number)
 }
 

@@ -50,9 +50,8 @@ func (p publications) options(name string) string {
 	return "publish = '" + publish + "', publish_via_partition_root = true"
 }
 
-// ensure makes the source's own publications have their options and exactly the given tables. A table that has gained a
-// replica identity is moved to the main publication only if resync is true, because its earlier updates are missing.
-func (p publications) ensure(ctx context.Context, sql session, tables []*table, resync bool) error {
+// ensure makes the source's own publications have their options and exactly the given tables.
+func (p publications) ensure(ctx context.Context, sql session, tables []*table) error {
 	for _, name := range p.names() {
 		all, err := sql.query(ctx, optionsSQL, name)
 		if err != nil {
@@ -78,7 +77,7 @@ func (p publications) ensure(ctx context.Context, sql session, tables []*table, 
 	if p.userManaged {
 		return p.covers(ctx, sql, tables)
 	}
-	return p.syncTables(ctx, sql, tables, resync)
+	return p.syncTables(ctx, sql, tables)
 }
 
 // statement returns the SQL that creates one of the publications.
@@ -106,7 +105,7 @@ func (p publications) permissionError(tables []*table) error {
 	}
 	sql := p.statement(p.name, tables)
 	if len(without) > 0 {
-		return stop("the source's role is not permitted to publish the tables. First add a primary key to %s. Then ask the "+
+		return stop("the source's role is not permitted to publish the tables. First add a primary key to %s, or set replica identity full. Then ask the "+
 			"table owner to run: %s; and configure the source with publication: %s", strings.Join(without, ", "), sql, p.name)
 	}
 	return stop("the source's role cannot publish the tables because it does not own them. Ask the table owner to "+
@@ -129,10 +128,15 @@ func (p publications) covers(ctx context.Context, sql session, tables []*table) 
 				return stop("publication %s publishes the rows of %s under its partitions' names; run: alter publication %s set "+
 					"(publish_via_partition_root = true)", p.name, t, quoted(p.name))
 			}
-			return stop("publication %s does not include table %s; run: alter publication %s add table %s", p.name, t, quoted(p.name), t.quoted())
+			return p.errNotIncluded(t)
 		}
 	}
 	return nil
+}
+
+// errNotIncluded returns the error for a table that a user-managed publication lacks.
+func (p publications) errNotIncluded(t *table) error {
+	return stop("publication %s does not include table %s; run: alter publication %s add table %s", p.name, t, quoted(p.name), t.quoted())
 }
 
 // brokenTablesSQL finds tables whose row filter uses a column outside the replica identity, or whose column list omits
@@ -192,7 +196,7 @@ func (p publications) members(ctx context.Context, sql session) (map[tableName][
 
 // syncTables updates the source's own publications. Tables with a replica identity go into the main one, and all others
 // into the inserts-only one.
-func (p publications) syncTables(ctx context.Context, sql session, tables []*table, resync bool) error {
+func (p publications) syncTables(ctx context.Context, sql session, tables []*table) error {
 	published, err := p.members(ctx, sql)
 	if err != nil {
 		return err
@@ -206,7 +210,7 @@ func (p publications) syncTables(ctx context.Context, sql session, tables []*tab
 		name := tableName{t.schema, t.name}
 		has := strings.Join(published[name], ",")
 		delete(published, name)
-		if has == in || has == p.inserts() && !resync {
+		if has == in {
 			continue
 		}
 		if has != "" && has != in {

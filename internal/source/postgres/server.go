@@ -16,6 +16,8 @@ type server struct {
 	database  string
 	role      string
 	began     string // the server's start time
+	// trackCounts is set if the server counts the updates and deletes of each table.
+	trackCounts bool
 	// The result of IDENTIFY_SYSTEM.
 	system   string
 	timeline uint32
@@ -34,7 +36,7 @@ const startTimeSQL = "select extract(epoch from pg_postmaster_start_time())"
 const serverSQL = `select current_setting('server_version_num'), current_setting('wal_level'), pg_is_in_recovery(),
 	exists(select from pg_roles where rolname = current_user and (rolreplication or rolsuper))
 		or exists(select from pg_roles where rolname = 'rds_replication' and pg_has_role(current_user, oid, 'member')),
-	current_database(), current_user, extract(epoch from pg_postmaster_start_time())`
+	current_database(), current_user, extract(epoch from pg_postmaster_start_time()), current_setting('track_counts')`
 
 // inspectServer reads the server's properties and verifies that it supports logical replication.
 func inspectServer(ctx context.Context, sql session) (s server, err error) {
@@ -45,6 +47,7 @@ func inspectServer(ctx context.Context, sql session) (s server, err error) {
 	row := all[0]
 	s.version, _ = strconv.Atoi(row[0])
 	s.standby, s.replicate, s.database, s.role, s.began = row[2] == "t", row[3] == "t", row[4], row[5], row[6]
+	s.trackCounts = row[7] == "on"
 	switch {
 	case s.version < 140000:
 		return s, stop("PostgreSQL %s is not supported as a source; version 14 or later is required", sql.ParameterStatus("server_version"))

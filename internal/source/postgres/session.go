@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"encoding/json"
 	"maps"
 	"strings"
 	"time"
@@ -82,12 +83,17 @@ func (s session) run(ctx context.Context, sql string) (rows, error) {
 
 // query executes one statement with parameters, whose types the server infers.
 func (s session) query(ctx context.Context, sql string, params ...string) (rows, error) {
-	values := make([][]byte, len(params))
-	for i, p := range params {
-		values[i] = []byte(p)
-	}
-	result := s.ExecParams(ctx, sql, values, nil, nil, nil).Read()
+	result := s.ExecParams(ctx, sql, paramsOf(params), nil, nil, nil).Read()
 	return textsOf(result), result.Err
+}
+
+// paramsOf converts texts to query parameters.
+func paramsOf(texts []string) [][]byte {
+	params := make([][]byte, len(texts))
+	for i, text := range texts {
+		params[i] = []byte(text)
+	}
+	return params
 }
 
 // textsOf converts a query result to strings.
@@ -100,6 +106,15 @@ func textsOf(result *pgconn.Result) rows {
 		}
 	}
 	return all
+}
+
+// jsonText returns a query parameter that holds a list of names or numbers as JSON.
+func jsonText[T any](list []T) string {
+	if len(list) == 0 {
+		return "[]"
+	}
+	b, _ := json.Marshal(list) // cannot fail
+	return string(b)
 }
 
 // quoted returns a quoted, possibly qualified SQL identifier.

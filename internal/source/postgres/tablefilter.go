@@ -13,8 +13,9 @@ const interrupted = "interrupted"
 // selection decides which changes in the stream belong to the source. An existing publication can contain any number
 // of other tables. A table is selected by the name it had when the change was made.
 type selection struct {
-	feed    *feed
-	decided map[uint32]decision // by table OID
+	feed     *feed
+	decided  map[uint32]decision // by table OID
+	replaced map[tableName]bool  // see dropReplacedTables
 }
 
 // decision caches the result for one Relation message.
@@ -24,9 +25,14 @@ type decision struct {
 	lost      string    // the selected table whose rows arrive under this other name, if any
 }
 
-// selects reports whether the source's configuration lists a table.
-func (s *settings) selects(rel *Relation) bool {
-	return slices.Contains(s.tables, tableName{rel.Schema, rel.Table})
+// selects reports whether a relation belongs to a table that the source lists, or that a pattern selected when the
+// feed opened or before. A table that has been created since is captured by the next feed, with a snapshot.
+func (s *selection) selects(rel *Relation) bool {
+	f, name := s.feed, nameOf(rel)
+	if was := f.at.Tables[name.String()]; f.byName[name] == nil && f.connector.matches(name) {
+		return was != nil && was.OID == oidOf(rel) && !s.replaced[name]
+	}
+	return f.byName[name] != nil || slices.Contains(f.absent, name) && !s.replaced[name]
 }
 
 // filter returns the relation to use for a change, or nil if the change must be skipped. If skipping it loses a row
@@ -35,7 +41,7 @@ func (s *selection) filter(ctx context.Context, rel *Relation, at changePos) (se
 	d := s.decided[rel.ID]
 	if d.described != rel {
 		d = decision{described: rel}
-		if !s.feed.connector.selects(rel) {
+		if !s.selects(rel) {
 			d.lost = s.owner(rel.ID)
 		} else if d.selected, err = s.feed.excluded.resolve(ctx, rel, at); err != nil {
 			return nil, "", err
@@ -48,25 +54,24 @@ func (s *selection) filter(ctx context.Context, rel *Relation, at changePos) (se
 	if s.feed.snapshotIncludes(d.lost, at) {
 		return nil, "", nil
 	}
-	if !slices.Contains(s.feed.absent, d.lost) { // the watcher reconnects when an absent table returns
-		s.feed.lost.Store(&d.lost)
-	}
+	s.feed.lost.Store(&d.lost)
 	return nil, d.lost, nil
 }
 
 // snapshotIncludes reports whether this feed takes a complete snapshot of a table that starts after the given position.
 func (f *feed) snapshotIncludes(name string, at changePos) bool {
 	m := f.at.Tables[name]
-	return m.Unread && m.After == nil && at.lsn < f.server.end && !f.connector.outbox
+	return m != nil && m.Unread && m.After == nil && at.lsn < f.server.end && !f.connector.outbox
 }
 
 // owner returns the selected table that has this OID or a partition with it, or "". Its changes arrive under another
-// name while it is renamed, or while publish_via_partition_root is off.
+// name while it is renamed, or while publish_via_partition_root is off. A table that was missing when the feed opened
+// needs no check, because it gets a snapshot if it returns.
 func (s *selection) owner(id uint32) string {
 	oid := strconv.FormatUint(uint64(id), 10)
-	for name, m := range s.feed.at.Tables {
-		if m.OID == oid || m.hasLeaf(id) {
-			return name
+	for _, t := range s.feed.tables {
+		if m := s.feed.at.Tables[t.String()]; m != nil && (m.OID == oid || m.hasLeaf(id)) {
+			return t.String()
 		}
 	}
 	return ""

@@ -3,107 +3,87 @@ package postgres
 import (
 	"context"
 	"encoding/json"
-	"strings"
 )
 
-// table is the catalog information about a captured table.
+// table is the catalog information about a selected table.
 type table struct {
 	schema, name string
 	oid          string
 	kind         string // "r" for ordinary, "p" for partitioned
+	matched      bool   // a pattern selects it, and the source does not list it
 	owned        bool
-	identified   bool   // has a replica identity, so updates and deletes can be published
-	keyed        bool   // it has a key that identifies its rows
+	key          rowKey
+	declaredKey  bool // the key is the primary key or the replica identity, rather than another unique index
+	deferrable   bool // the key is a deferrable primary key
+	// identified means that its updates and deletes can be published, and that they identify their rows.
+	identified   bool
 	generatedKey string // a generated column of the key, if there is one
-	rows         uint64
+	rows         uint64 // an estimate
+	unsupported  error  // why it cannot be captured, if so
 }
 
 func (t *table) String() string { return t.schema + "." + t.name }
 
 func (t *table) quoted() string { return quoted(t.schema, t.name) }
 
+func (t *table) tableName() tableName { return tableName{t.schema, t.name} }
+
+func (t *table) keyed() bool { return len(t.key) > 0 }
+
 // identified is a SQL condition that is true if table c has a replica identity. Without one, a published UPDATE or
 // DELETE fails.
 const identified = `(c.relreplident = 'f' or exists(select from pg_index i where i.indrelid = c.oid and i.indisvalid and i.indimmediate
 	and case c.relreplident when 'd' then i.indisprimary when 'i' then i.indisreplident else false end))`
 
-// allIdentified is the same condition for table t, or for all its leaves if it is partitioned.
-const allIdentified = `not exists(select from pg_class c where (c.oid = t.oid and t.relkind = 'r' or c.oid in
-	(select relid from pg_partition_tree(t.oid) where isleaf)) and not ` + identified + `)`
+// leaves is a SQL expression for the OIDs of the tables that store the rows of table t. As an array, it lets the
+// planner use an index instead of scanning the catalog for each table.
+const leaves = `case when t.relkind = 'p' then array(select relid::oid from pg_partition_tree(t.oid) where isleaf) else array[t.oid] end`
 
-// keyed is a SQL condition that is true if table t has a row key.
-const keyed = `exists(select from pg_index i where i.indrelid = t.oid
-	and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end)`
+// allIdentified is a SQL condition that is true if all leaves of table t have a replica identity.
+const allIdentified = `not exists(select from pg_class c where c.oid = any(` + leaves + `) and not ` + identified + `)`
 
-// limitation describes which rows or changes of a table cannot be captured and why. It returns "" if there are none.
-func (t *table) limitation() string {
-	const hidden = " has no usable replica identity (it is set to nothing, or the primary key is deferrable): "
-	switch {
-	case t.identified && t.keyed:
-		return ""
-	case t.identified:
-		return t.String() + " has no primary key: changes are captured, but existing rows are not. Add a primary key"
-	case t.keyed:
-		return t.String() + hidden + "updates and deletes are not captured. Set a replica identity, then resync the source"
-	}
-	return t.String() + " has no primary key: only inserts are captured, not existing rows, updates or deletes. " +
-		"Add a primary key, then resync the source"
-}
-
-// tablesSQL describes the tables whose names are passed as JSON, for example [["public", "orders"]]. The row estimate
-// of a partitioned table is the sum over its leaves.
+// tablesSQL describes the tables whose names are passed as JSON, for example [["public", "orders"]]. $2 is the
+// publication. The row estimate of a partitioned table is the sum over its leaves.
 const tablesSQL = `select n.nspname, t.relname, t.oid, t.relkind, t.relpersistence, pg_has_role(t.relowner, 'usage'),
 	has_table_privilege(t.oid, 'select'), row_security_active(t.oid),
 	` + allIdentified + `,
-	` + keyed + `,
-	(select coalesce(sum(greatest(c.reltuples, 0)), 0)::bigint from pg_class c where c.oid = t.oid and t.relkind = 'r' or c.oid in
-		(select relid from pg_partition_tree(t.oid) where isleaf)),
-	exists(select from pg_trigger g where g.tgrelid = t.oid and g.tgname = 'ts_insert_blocker'),
+	t.relreplident = 'f' and not exists(select from pg_class c where c.oid = any(` + leaves + `) and c.relreplident <> 'f'),
+	(select coalesce(sum(greatest(c.reltuples, 0)), 0)::bigint from pg_class c where c.oid = any(` + leaves + `)),
+	(select true from pg_trigger g where g.tgrelid = t.oid and g.tgname = 'ts_insert_blocker'),
 	(select min(a.attname::text) from pg_index i join pg_attribute a on a.attrelid = t.oid and a.attnum = any(i.indkey[:i.indnkeyatts - 1])
-		where i.indrelid = t.oid and a.attgenerated <> '' and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end)
+		where i.indrelid = t.oid and a.attgenerated <> '' and ` + isDeclaredKey + `),
+	(select i.indimmediate from pg_index i where i.indrelid = t.oid and ` + isDeclaredKey + `),
+	` + keysColumn + `,
+	(select true from pg_attribute a where a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped and a.attgenerated = '' limit 1)
 	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
 
-// findTables looks up the selected tables and returns the names of the missing ones. It fails if a table can never be
-// captured.
-func findTables(ctx context.Context, sql session, names []tableName) (tables []*table, absent []string, err error) {
-	wanted, err := json.Marshal(names)
+// findTables looks up those of the given tables that exist.
+func (f *feed) findTables(ctx context.Context, sql session, names []tableName) (map[tableName]*table, error) {
+	all, err := sql.query(ctx, tablesSQL, jsonText(names), f.connector.publications.name)
 	if err != nil {
-		return nil, nil, err
-	}
-	all, err := sql.query(ctx, tablesSQL, string(wanted))
-	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	found := map[tableName]*table{}
 	for _, row := range all {
-		t := &table{schema: row[0], name: row[1], oid: row[2], kind: row[3], owned: row[5] == "t", identified: row[8] == "t", keyed: row[9] == "t"}
-		t.generatedKey = row[12]
+		if row[6] == "" { // dropped during the query
+			continue
+		}
+		t := &table{schema: row[0], name: row[1], oid: row[2], kind: row[3], owned: row[5] == "t", generatedKey: row[12]}
+		t.declaredKey, t.deferrable = row[13] != "", row[13] == "f"
+		// Without a declared key, only complete old rows identify a row. Only inserts are published for an outbox.
+		t.identified = row[8] == "t" && (t.declaredKey || row[9] == "t") && !f.connector.outbox
+		if t.key, err = f.chooseKey(t.tableName(), t.oid, row[14]); err != nil {
+			return nil, err
+		}
 		_ = json.Unmarshal([]byte(row[10]), &t.rows) // an estimate
-		if err := t.checkSupported(row, sql); err != nil {
-			return nil, nil, err
-		}
-		found[tableName{t.schema, t.name}] = t
+		t.unsupported = f.checkSupported(t, row)
+		found[t.tableName()] = t
 	}
-	for _, name := range names {
-		if t := found[name]; t != nil {
-			tables = append(tables, t)
-		} else {
-			absent = append(absent, strings.Join(name[:], "."))
-		}
-	}
-	return tables, absent, nil
+	return found, nil
 }
 
-// requireTables returns an error if fewer than the given number of tables exist.
-func (f *feed) requireTables(tables int) error {
-	if len(f.tables) >= tables {
-		return nil
-	}
-	return stop("table %s not found; create it, or remove it from the source", f.absent[0])
-}
-
-// checkSupported returns an error with the remedy if the table cannot be captured. row is its row of tablesSQL.
-func (t *table) checkSupported(row []string, sql session) error {
+// checkSupported returns an error with the remedy if a table cannot be captured. row is its row of tablesSQL.
+func (f *feed) checkSupported(t *table, row []string) error {
 	switch {
 	case t.kind != "r" && t.kind != "p":
 		return stop("cannot capture %s: views and foreign tables are not supported; list the underlying tables instead", t)
@@ -115,6 +95,11 @@ func (t *table) checkSupported(row []string, sql session) error {
 		return stop("permission denied for table %s; grant select on %s to the source's role", t, t.quoted())
 	case row[7] == "t":
 		return stop("row-level security would hide rows of %s; give the source's role the bypassrls attribute", t)
+	case row[15] != "t":
+		return stop("cannot capture %s: it has no columns", t)
+	// From version 18 on, an existing publication can include generated columns.
+	case t.generatedKey != "" && !f.connector.outbox && (f.server.version < 180000 || !f.connector.publications.userManaged):
+		return errKeyNotPublished(t, t.generatedKey)
 	}
 	return nil
 }
@@ -130,3 +115,5 @@ func errKeyNotPublished(t *table, column string) error {
 type tableName [2]string
 
 func (n tableName) String() string { return n[0] + "." + n[1] }
+
+func nameOf(rel *Relation) tableName { return tableName{rel.Schema, rel.Table} }

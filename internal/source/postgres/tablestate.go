@@ -50,39 +50,37 @@ const columnFilled = `a.atthasdef and a.attgenerated = '' or a.attidentity <> ''
 // its rows are in the stream, whereas an attached table brings its own rows. The query tells them apart by xmin: the
 // pg_inherits and pg_type rows are written together when a partition is created, but attaching writes only the
 // pg_inherits row.
-const tableStatesSQL = `select n.nspname || '.' || t.relname, t.oid,
+const tableStatesSQL = `select w.place - 1, t.oid,
 	(select coalesce(max(concat(p.oid, ' ', r.oid, case when p.pubname = $3 then ' inserts' end)), '') from ` + publicationEntry + `),
-	(select json_agg(concat_ws(' ', case when ` + columnFilled + ` then 'd' else '-' end, a.attnum, a.atttypid, a.atttypmod,
-		a.attname) order by a.attnum) from pg_attribute a where a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped),
+	(select coalesce(json_agg(concat_ws(' ', case when ` + columnFilled + ` then 'd' else '-' end, a.attnum, a.atttypid, a.atttypmod,
+		a.attname) order by a.attnum), '[]') from pg_attribute a where a.attrelid = t.oid and a.attnum > 0 and not a.attisdropped),
 	(select coalesce(json_agg(concat_ws(' ', c.oid, c.relfilenode, case when i.xmin = y.xmin then 'made' else 'attached' end) order by c.oid), '[]')
 		from pg_partition_tree(t.oid) l join pg_class c on c.oid = l.relid join pg_inherits i on i.inhrelid = c.oid join pg_type y on y.typrelid = c.oid
 		where l.isleaf and t.relkind = 'p'),
-	(select coalesce(string_agg(k::text, ' ' order by k), '') from pg_index i, unnest(i.indkey[:i.indnkeyatts - 1]) k where i.indrelid = t.oid
-		and case t.relreplident when 'i' then i.indisreplident else i.indisprimary end),
+	` + keysColumn + `,
 	` + fingerprintColumns + `
-	from json_array_elements($1::json) w join pg_namespace n on n.nspname = w->>0 join pg_class t on t.relnamespace = n.oid and t.relname = w->>1`
+	from json_array_elements($1::json) with ordinality w(name, place) join pg_namespace n on n.nspname = w.name->>0
+	join pg_class t on t.relnamespace = n.oid and t.relname = w.name->>1`
 
-// readTableStates returns the current state of each of the given tables that exists, by name. The default is all selected
-// tables.
-func (c *Connector) readTableStates(ctx context.Context, sql session, tables ...tableName) (map[string]*tableState, error) {
-	if len(tables) == 0 {
-		tables = c.tables
-	}
-	wanted, err := json.Marshal(tables)
-	if err != nil {
-		return nil, err
-	}
+// readTableStates returns the current state of each of the given tables that exists, by name.
+func (f *feed) readTableStates(ctx context.Context, sql session, tables ...tableName) (map[string]*tableState, error) {
+	c := f.connector
 	inserts := c.publications.inserts()
 	if c.publications.userManaged {
 		inserts = ""
 	}
-	all, err := sql.query(ctx, tableStatesSQL, string(wanted), c.publications.name, inserts)
+	all, err := sql.query(ctx, tableStatesSQL, jsonText(tables), c.publications.name, inserts)
 	if err != nil {
 		return nil, err
 	}
 	states := map[string]*tableState{}
 	for _, row := range all {
-		m := &tableState{OID: row[1], Published: row[2], Key: row[5]}
+		name := tables[number(row[0])]
+		key, err := f.chooseKey(name, row[1], row[5])
+		if err != nil {
+			return nil, err
+		}
+		m := &tableState{OID: row[1], Published: row[2], Key: key.String()}
 		if err := json.Unmarshal([]byte(row[3]), &m.Columns); err != nil {
 			return nil, err
 		}
@@ -92,12 +90,10 @@ func (c *Connector) readTableStates(ctx context.Context, sql session, tables ...
 		if m.Fingerprint, err = readFingerprint(row[6:]); err != nil {
 			return nil, err
 		}
-		states[row[0]] = m
-	}
-	for _, t := range tables {
-		if m := states[t[0]+"."+t[1]]; m != nil && c.declared != nil {
-			m.setTarget(c.declared, &Relation{Schema: t[0], Table: t[1]})
+		if m.Fingerprint.KeyOrder = key; c.declared != nil {
+			m.setTarget(c.declared, &Relation{Schema: name[0], Table: name[1]})
 		}
+		states[name.String()] = m
 	}
 	return states, nil
 }
@@ -140,10 +136,12 @@ func (ts *tableState) snapshotReason(now *tableState) string {
 	switch {
 	case ts.Published == now.Published && ts.Fingerprint != nil && ts.Fingerprint.Publication != now.Fingerprint.Publication:
 		return "is in a publication that was altered"
-	case ts.Key != "" && now.Key != "" && ts.Key != now.Key:
-		return "has a different primary key"
-	case ts.Key == "" && now.Key != "" && !strings.HasSuffix(now.Published, insertsOnly):
+	case ts.Key == "" && now.Key != "":
 		return "has a new primary key"
+	case ts.Key != "" && now.Key == "":
+		return "no longer has a key"
+	case ts.Key != now.Key || ts.Fingerprint != nil && ts.Fingerprint.KeyOrder != nil && !slices.Equal(ts.Fingerprint.KeyOrder, now.Fingerprint.KeyOrder):
+		return "has a different primary key"
 	case ts.keyHadIncluded(now):
 		return "has streams whose keys contain INCLUDE columns"
 	case ts.To != "" && ts.To != now.To:
@@ -284,15 +282,15 @@ func (ts *tableState) same(now *tableState) bool {
 }
 
 // compare compares the current table states with those in the checkpoint. It returns the checkpoint changes and, as
-// determined by changed, the reasons why known tables need a new snapshot. If read is true, tables that are new to the
-// source get a snapshot.
-func (p *position) compare(now map[string]*tableState, read bool, changed func(was, now *tableState) string) (changes patch, again []string) {
+// determined by changed, the reasons why known tables need a new snapshot. read reports whether a table that is new to
+// the source gets a snapshot.
+func (p *position) compare(now map[string]*tableState, read func(name string) bool, changed func(was, now *tableState) string) (changes patch, again []string) {
 	changes = patch{}
 	for name, m := range now {
 		was := p.Tables[name]
 		switch {
 		case was == nil:
-			m.Unread = read
+			m.Unread = read(name)
 		default:
 			why := changed(was, m)
 			m.inherit(was)

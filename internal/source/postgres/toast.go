@@ -26,11 +26,10 @@ func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 	if err := f.awaitVisible(ctx, at.xid); err != nil {
 		return err
 	}
-	i := slices.IndexFunc(f.tables, func(t *table) bool { return t.oid == oidOf(c.Relation) })
-	if i < 0 {
-		return nil // the table was replaced, so a new snapshot follows
+	t := f.byName[nameOf(c.Relation)]
+	if t == nil || t.oid != oidOf(c.Relation) {
+		return nil // the table was replaced or renamed, so a new snapshot follows
 	}
-	t := f.tables[i]
 	if !f.connector.publications.userManaged && !f.excluded.applies(c.Relation) {
 		_, err := f.fetch(ctx, t, c, missing, nil)
 		return err
@@ -129,12 +128,8 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 		params = append(params, l.fingerprint)
 		where = append(where, fmt.Sprintf("%s = $%d", fingerprintSQL(t), len(params)))
 	}
-	values := make([][]byte, len(params))
-	for i, p := range params {
-		values[i] = []byte(p)
-	}
 	result := f.sql.ExecParams(ctx, "select "+strings.Join(names, ", ")+" from "+from+" where "+
-		strings.Join(where, " and "), values, nil, nil, nil).Read()
+		strings.Join(where, " and "), paramsOf(params), nil, nil, nil).Read()
 	if sqlState(result.Err) == "42703" || sqlState(result.Err) == "42P01" {
 		return false, nil // the stream is behind a change of the table, after which it is read again
 	}
@@ -145,18 +140,14 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 	return true, nil
 }
 
-// awaitVisible waits until a transaction's writes are visible to other sessions. The replication stream can deliver a
-// transaction before that.
-func (f *feed) awaitVisible(ctx context.Context, xid uint32) error {
+// awaitVisible waits until the writes of the given transactions are visible to other sessions. The replication stream
+// can deliver a transaction before that.
+func (f *feed) awaitVisible(ctx context.Context, xids ...uint32) error {
 	tick := time.NewTicker(visibilityInterval)
 	defer tick.Stop()
 	for {
-		all, err := f.sql.run(ctx, "select pg_current_snapshot()")
-		if err != nil {
-			return err
-		}
-		now, err := readSnapshot(all[0][0])
-		if err != nil || now.sees(xid) {
+		now, err := currentSnapshot(ctx, f.sql)
+		if err != nil || !slices.ContainsFunc(xids, func(xid uint32) bool { return !now.sees(xid) }) {
 			return err
 		}
 		select {

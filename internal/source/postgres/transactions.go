@@ -21,13 +21,11 @@ type transactions struct {
 	bounds cdc.Bounds
 	emit   emitFunc
 	// describe adds catalog information to a Relation message.
-	describe func(*Relation) error
+	describe func(rel *Relation, modifiers []int32) error
 	// filter selects tables and columns; see selection.filter.
 	filter func(*Relation, changePos) (selected *Relation, lost string, err error)
-	// verify returns the name of a change's table if the table needs a new snapshot; see verifier.
-	verify func(*Change, changePos) (lost string, err error)
-	// complete fetches the TOAST values that neither the stream nor the log has.
-	complete func(*Change, changePos) error
+	// prepare completes a change before it is translated; see pipeline.prepare.
+	prepare func(*Change, changePos) (skip bool, lost string, err error)
 	// truncated generates the deletions for the rows that a TRUNCATE removes. pending holds the transaction's events
 	// that are not in the log yet.
 	truncated func(rel *Relation, pending []source.Event, add func(*Change) error) error
@@ -38,14 +36,14 @@ type transactions struct {
 	written LSN   // position of the last batch
 	part    *part // progress within the next transaction, if it is split
 
-	open    bool // a transaction is in progress
-	covered bool // the current transaction is already in the log
-	commit  LSN
-	pos     changePos
-	changes uint64
-	events  []source.Event
-	bytes   int
-	message message
+	open     bool // a transaction is in progress
+	covered  bool // the current transaction is already in the log
+	commit   LSN
+	pos      changePos
+	changes  uint64
+	events   []source.Event
+	splitter cdc.Splitter
+	message  message
 	// described is the table of the latest Relation message, if no change has followed it.
 	described uint32
 	lost      patch // checkpoint updates for the selected tables that need a new snapshot because of this transaction
@@ -65,7 +63,7 @@ func (t *transactions) handle(b []byte) error {
 	case msgRelation:
 		t.described = m.relation.ID
 		if t.describe != nil {
-			return t.describe(m.relation)
+			return t.describe(m.relation, m.modifiers)
 		}
 	case msgInsert, msgUpdate, msgDelete:
 		return t.change(&m.change)
@@ -86,7 +84,7 @@ func (t *transactions) handle(b []byte) error {
 // begin starts a transaction and determines whether the checkpoint already covers it.
 func (t *transactions) begin(m *message) error {
 	t.open, t.commit, t.changes = true, m.commit, 0
-	t.pos = changePos{lsn: m.commit, time: m.time, xid: m.xid}
+	t.pos = changePos{lsn: m.commit, time: m.time, xid: m.xid, resumed: t.inParts()}
 	// t.at is the end of a record, and m.commit is the start of the commit record. The commit record therefore starts
 	// before t.at exactly if it also ends at or before it. Its end is not known until the Commit message.
 	t.covered = m.commit < t.at
@@ -117,14 +115,9 @@ func (t *transactions) change(c *Change) error {
 		}
 		c.Relation = selected
 	}
-	if t.verify != nil {
-		lost, err := t.verify(c, t.pos)
-		if t.markLost(lost); err != nil {
-			return err
-		}
-	}
-	if t.complete != nil {
-		if err := t.complete(c, t.pos); err != nil {
+	if t.prepare != nil {
+		skip, lost, err := t.prepare(c, t.pos)
+		if t.markLost(lost); skip || err != nil {
 			return err
 		}
 	}
@@ -147,24 +140,17 @@ func (t *transactions) markLost(name string) {
 	t.lost[name] = patch{"published": interrupted}
 }
 
-// add appends the events for a change and splits the transaction if it exceeds the commit limits.
+// add appends the events for a change and starts a new part of the transaction if necessary.
 func (t *transactions) add(c *Change) error {
 	before := len(t.events)
 	t.events = t.Append(t.events, c, &t.pos)
-	size := 0
-	for i := before; i < len(t.events); i++ {
-		size += cdc.SizeOf(&t.events[i])
+	if t.splitter.Split(t.events, before, t.bounds) {
+		return t.split(before)
 	}
-	if before > 0 && (len(t.events) > t.bounds.Events || t.bytes+size > t.bounds.Bytes) {
-		if err := t.split(before); err != nil {
-			return err
-		}
-	}
-	t.bytes += size
 	return nil
 }
 
-// split emits the first count events of an oversized transaction, which cover the changes before the current one.
+// split emits the first count events of a split transaction, which cover the changes before the current one.
 func (t *transactions) split(count int) error {
 	next := &part{Commit: t.commit, Changes: t.changes - 1, Number: 1}
 	if t.inParts() {
@@ -172,7 +158,7 @@ func (t *transactions) split(count int) error {
 	}
 	t.part = next
 	events, rest := t.events[:count:count], t.events[count:]
-	t.events, t.bytes = append(make([]source.Event, 0, count), rest...), 0
+	t.events = append(make([]source.Event, 0, count), rest...)
 	cdc.MarkPart(events, t.commit.String(), next.Number, false)
 	return t.emit(source.Batch{Events: events, Patch: t.withLost(patch{"at": t.at, "part": next})}, t.at)
 }
@@ -185,7 +171,7 @@ func (t *transactions) finish(m *message) error {
 	}
 	t.at = m.end
 	events := t.events
-	t.events, t.bytes = nil, 0
+	t.events = nil
 	switch {
 	case t.inParts():
 		cdc.MarkPart(events, t.commit.String(), t.part.Number+1, true)
@@ -243,6 +229,8 @@ type changePos struct {
 	time time.Time
 	xid  uint32 // transaction ID
 	leaf uint32 // OID of the row's partition if the stream has just announced it, otherwise 0
+	// resumed is set if an earlier feed has written the first parts of the transaction.
+	resumed bool
 }
 
 func (p *changePos) String() string  { return p.lsn.String() }

@@ -1,6 +1,7 @@
 package postgres
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strconv"
@@ -38,4 +39,35 @@ func readSnapshot(text string) (s snapshot, err error) {
 func (s *snapshot) sees(xid uint32) bool {
 	full := s.xmax + uint64(int64(int32(xid-uint32(s.xmax))))
 	return full < s.xmin || full < s.xmax && !slices.Contains(s.running, full)
+}
+
+// precedes reports whether s sees fewer transactions than other, and was therefore taken earlier.
+func (s *snapshot) precedes(other *snapshot) bool {
+	return s.xmax < other.xmax || s.xmax == other.xmax && len(s.running) > len(other.running)
+}
+
+// String returns the snapshot in the format of pg_current_snapshot().
+func (s snapshot) String() string {
+	running := make([]string, len(s.running))
+	for i, xid := range s.running {
+		running[i] = strconv.FormatUint(xid, 10)
+	}
+	return fmt.Sprintf("%d:%d:%s", s.xmin, s.xmax, strings.Join(running, ","))
+}
+
+// currentSnapshot returns the snapshot of a new statement.
+func currentSnapshot(ctx context.Context, sql session) (snapshot, error) {
+	return beginAndSnapshot(ctx, sql, "")
+}
+
+// beginReadOnly starts a transaction whose queries share one snapshot.
+const beginReadOnly = "begin isolation level repeatable read read only"
+
+// beginAndSnapshot runs the statements that start a transaction, and returns the transaction's snapshot.
+func beginAndSnapshot(ctx context.Context, sql session, begin string) (snapshot, error) {
+	all, err := sql.run(ctx, begin+"; select pg_current_snapshot()")
+	if err != nil {
+		return snapshot{}, err
+	}
+	return readSnapshot(all[0][0])
 }

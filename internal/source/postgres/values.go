@@ -3,6 +3,8 @@ package postgres
 import (
 	"bytes"
 	"encoding/json"
+	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/source/cdc"
@@ -126,4 +128,24 @@ func appendTime(to, text []byte) []byte {
 		to = append(to, zone...)
 	}
 	return append(to, '"')
+}
+
+// CanBeAmbiguous implements cdc.AmbiguousCodec.
+func (c *codec) CanBeAmbiguous() bool { return c.form == asJSON || c.element == asJSON }
+
+// Ambiguous implements cdc.AmbiguousCodec. The document null looks like SQL NULL, and a dimension of an array looks
+// like a document that is a list.
+func (c *codec) Ambiguous(text []byte) bool {
+	if c.form == asJSON {
+		return string(bytes.TrimSpace(text)) == "null"
+	}
+	if bytes.HasPrefix(text, []byte("{{")) || bytes.HasPrefix(text, []byte("[")) {
+		return true
+	}
+	if !bytes.Contains(text, []byte("null")) {
+		return false
+	}
+	var documents []*string
+	_ = json.Unmarshal((&codec{form: asList, delimiter: ','}).Append(nil, text), &documents) // a list of strings
+	return slices.ContainsFunc(documents, func(d *string) bool { return d != nil && strings.TrimSpace(*d) == "null" })
 }

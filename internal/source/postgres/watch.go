@@ -1,13 +1,11 @@
 package postgres
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/source"
@@ -29,6 +27,8 @@ type watcher struct {
 	*feed
 	sql      session // a separate session, because the feed's is in use
 	compared time.Time
+	// selection holds the warnings from the latest comparison of the selected tables.
+	selection []string
 }
 
 // watch polls the database until ctx is done or the feed must end.
@@ -38,7 +38,7 @@ func (f *feed) watch(ctx context.Context) error {
 		return err
 	}
 	defer sql.disconnect()
-	w := &watcher{feed: f, sql: sql, compared: time.Now()}
+	w := &watcher{feed: f, sql: sql, compared: time.Now(), selection: f.selectionWarnings()}
 	tick := time.NewTicker(f.connector.watchInterval)
 	defer tick.Stop()
 	for {
@@ -58,7 +58,7 @@ func (w *watcher) poll(ctx context.Context) error {
 	if w.queue.Stuck(w.connector.stuckAfter) {
 		return fmt.Errorf("changes have not been consumed for %s; releasing the replication slot", w.connector.stuckAfter)
 	}
-	warnings := slices.Concat(w.warnings, w.excluded.warnings())
+	warnings := slices.Concat(w.warnings, w.selection, w.excluded.warnings())
 	lost, err := w.protectUpdates(ctx)
 	if err != nil {
 		return err
@@ -70,25 +70,35 @@ func (w *watcher) poll(ctx context.Context) error {
 	}
 	warnings = append(warnings, held...)
 	w.state.Change(func(is *source.FeedStatus) { is.Warnings = warnings })
-	if time.Since(w.compared) < w.connector.tablesInterval {
+	due := time.Since(w.compared) >= w.connector.tablesInterval
+	if due || w.connector.hasPatterns() {
+		if postponed, err := w.compareSelection(ctx); postponed || err != nil {
+			return err
+		}
+	}
+	if due {
+		w.compared = time.Now()
+		if err = w.compare(ctx); err != nil {
+			return err
+		}
+	}
+	if w.requested.Load() == 0 { // the snapshotter requests the first definitions
 		return nil
 	}
-	w.compared = time.Now()
-	return w.compare(ctx)
+	return w.requestDefinitions(ctx, w.sql)
 }
 
-// identitiesSQL lists the tables in the inserts-only publication $2, and those in the main publication $1 that have
-// lost their replica identity or key.
-const identitiesSQL = `select n.nspname, t.relname, p.pubname = $2, ` + keyed + `, l.identified
-	from pg_publication p join pg_publication_rel r on r.prpubid = p.oid join pg_class t on t.oid = r.prrelid
-	join pg_namespace n on n.oid = t.relnamespace cross join lateral (select ` + allIdentified + ` as identified) l
-	where p.pubname = $2 or p.pubname = $1 and (p.pubupdate or p.pubdelete) and not (l.identified and ` + keyed + `)`
+// unidentifiedSQL lists the tables in publication $1 whose updates and deletes fail, because they have no replica
+// identity.
+const unidentifiedSQL = `select n.nspname, t.relname from pg_publication p join pg_publication_rel r on r.prpubid = p.oid
+	join pg_class t on t.oid = r.prrelid join pg_namespace n on n.oid = t.relnamespace
+	where p.pubname = $1 and (p.pubupdate or p.pubdelete) and not (` + allIdentified + `)`
 
 // protectUpdates keeps the application's updates from failing. It moves a table that has lost its replica identity to
 // the inserts-only publication.
 func (w *watcher) protectUpdates(ctx context.Context) (warnings []string, err error) {
 	p := w.connector.publications
-	all, err := w.sql.query(ctx, identitiesSQL, p.name, p.inserts())
+	all, err := w.sql.query(ctx, unidentifiedSQL, p.name)
 	if err != nil {
 		return nil, err
 	}
@@ -96,29 +106,14 @@ func (w *watcher) protectUpdates(ctx context.Context) (warnings []string, err er
 		return nil, err
 	}
 	for _, row := range all {
-		t := &table{schema: row[0], name: row[1], keyed: row[3] == "t", identified: row[4] == "t"}
-		if row[2] != "t" && t.identified {
-			if !w.connector.outbox {
-				warnings = append(warnings, t.limitation())
-			}
-			continue
-		}
-		name := t.quoted()
+		name := quoted(row...)
 		move := "alter publication " + quoted(p.name) + " drop table only " + name
-		if row[2] != "t" && !p.userManaged {
+		if !p.userManaged {
 			_, err = w.sql.run(ctx, move+"; alter publication "+quoted(p.inserts())+" add table only "+name)
 		}
-		if row[2] != "t" && (p.userManaged || err != nil) {
+		if p.userManaged || err != nil {
 			warnings = append(warnings, "updates and deletes on "+name+" fail upstream because the table is published and has no key. "+
 				"Add a primary key, or run immediately: "+move)
-			continue
-		}
-		switch {
-		case w.connector.outbox:
-		case t.identified:
-			warnings = append(warnings, t.String()+" was published without updates and deletes because it had no key; resync the source")
-		default:
-			warnings = append(warnings, t.limitation())
 		}
 	}
 	return warnings, nil
@@ -225,72 +220,4 @@ func size(n uint64) string {
 		value, unit = value/1024, unit+1
 	}
 	return fmt.Sprintf("%.1f %ciB", value, units[unit])
-}
-
-// compare ends the feed if a table needs a new snapshot, which the next feed then takes, or is no longer published.
-func (w *watcher) compare(ctx context.Context) error {
-	if err := w.compareStates(ctx); err != nil {
-		return err
-	}
-	if unpublished, err := w.outboxUnpublished(ctx, w.sql); err != nil {
-		return err
-	} else if unpublished {
-		return w.interruptOutbox(ctx)
-	}
-	return w.checkPublished(ctx)
-}
-
-// restartError lists the reasons why tables need a new snapshot.
-type restartError []string
-
-func (e restartError) Error() string { return strings.Join(e, "; ") + "; restarting the source" }
-
-// compareStates returns a restartError if a table needs a new snapshot.
-func (w *watcher) compareStates(ctx context.Context) error {
-	states, again, err := w.definitions.refresh(ctx, w.sql)
-	if err != nil {
-		return err
-	}
-	for _, t := range w.tables {
-		if states[t.String()] == nil {
-			again = append(again, t.String()+" was dropped")
-		}
-	}
-	for _, name := range w.absent {
-		if states[name] != nil {
-			again = append(again, name+" now exists")
-		}
-	}
-	if name := w.lost.Load(); name != nil {
-		again = append(again, *name+" had changes published under another name or definition")
-	}
-	if len(again) > 0 {
-		return restartError(again)
-	}
-	return nil
-}
-
-// checkPublished stops the source if an existing publication no longer contains a selected table. Table states do not
-// show that when the table was published through its schema or its partition root.
-func (w *watcher) checkPublished(ctx context.Context) error {
-	if !w.connector.publications.userManaged {
-		return nil
-	}
-	published, err := w.connector.publications.members(ctx, w.sql)
-	if err != nil {
-		return err
-	}
-	lost := patch{}
-	for _, t := range w.tables {
-		if published[tableName{t.schema, t.name}] == nil {
-			lost[t.String()] = patch{"published": interrupted}
-		}
-	}
-	if len(lost) == 0 {
-		return nil
-	}
-	if err = w.queue.Settle(ctx, source.Batch{Due: true, Patch: patch{"tables": lost}.Bytes()}); err != nil {
-		return err
-	}
-	return cmp.Or(w.connector.publications.covers(ctx, w.sql, w.tables), errors.New("the publication changed; reconnecting"))
 }

@@ -38,36 +38,16 @@ func TestDroppedKeyDoesNotBlockUpdates(t *testing.T) {
 		_, err := sql.run(t.Context(), "update items set name = 'two'")
 		return err == nil
 	})
-	run(t, sql, "insert into items values (2, 'two')")
-	j.until("I items >2,two")
-	j.expect("I items >1,one", "-", "I items >2,two", "-")
-	eventually(t, "the warning appears", func() bool {
-		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "public.items has no primary key")
-	})
-	run(t, sql, "alter table items add primary key (id)") // a new snapshot covers the missed changes
-	j.close()
-	must(t, j.open())
-	run(t, sql, "update items set name = 'three' where id = 2; insert into items values (3)")
-	j.until("I items >3,n")
-	j.expect("I items >3,n", "-")
-	j.close()
-	j.cursor["resume"] = "resync"
-	must(t, j.open())
-	j.until("R items >3,n")
-	run(t, sql, "update items set name = 'four' where id = 2")
-	j.until("U items >2,four")
-}
-
-// Inserts into a table without a key are captured, and its updates and deletes keep working.
-func TestATableWithoutAKey(t *testing.T) {
-	url, sql := database(t)
-	run(t, sql, "create table notes(text text); insert into notes values ('old')")
-	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "notes"}}})
-	must(t, j.open())
-	j.awaitSlot()
-	run(t, sql, "insert into notes values ('a'); update notes set text = 'b'; delete from notes; insert into notes values ('c')")
-	j.until("I notes >c")
-	j.expect("I notes >a", "I notes >c", "-")
+	_ = j.fails()
+	watchful(j)
+	j.until("R items >1,two")
+	eventually(t, "the warning appears", func() bool { return j.warns("public.items has no primary key") })
+	run(t, sql, "alter table items add primary key (id)")
+	_ = j.fails()
+	watchful(j)
+	j.until("R items >1,two")
+	run(t, sql, "update items set name = 'three'")
+	j.until("U items >1,three")
 }
 
 func TestSynchronousStandbyIsRejected(t *testing.T) {
@@ -130,17 +110,13 @@ func TestSnapshotWithIdentityIndex(t *testing.T) {
 	j.expect("R seats >1,ann", "R seats >2,bob", "-", "U seats >1,cyd", "-")
 }
 
-// With REPLICA IDENTITY FULL, changes are captured without a key, but existing rows need a key to be matched with them.
 func TestFirstKeyCausesSnapshot(t *testing.T) {
 	url, sql := database(t)
 	run(t, sql, "create table notes(id int, text text); alter table notes replica identity full; insert into notes values (1, 'old')")
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "notes"}}})
 	must(t, j.open())
-	j.awaitSlot()
+	j.until("R notes >1,old")
 	watchful(j)
-	eventually(t, "the warning appears", func() bool {
-		return strings.Contains(strings.Join(j.feed.Status().Warnings, "\n"), "public.notes has no primary key: changes are captured, but existing rows are not")
-	})
 	run(t, sql, "alter table notes add primary key (id)")
 	if err := j.fails(); !strings.Contains(err.Error(), "public.notes has a new primary key") {
 		t.Fatal(err)
@@ -157,13 +133,9 @@ func TestKeyWithoutReplicaIdentity(t *testing.T) {
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "later"}, {"public", "hidden"}}})
 	must(t, j.open())
 	j.awaitSlot()
-	pgErr := func(words string) func() bool {
-		return func() bool { return strings.Count(strings.Join(j.feed.Status().Warnings, "\n"), words) == 2 }
-	}
-	eventually(t, "the warning appears", pgErr("updates and deletes are not captured"))
-	run(t, sql, "alter table hidden replica identity default; alter table later replica identity full")
-	watchful(j)
-	eventually(t, "the warning includes the remedy", pgErr("because it had no key; resync the source"))
+	eventually(t, "the warnings appear", func() bool {
+		return j.warns("public.later has no usable replica identity") && j.warns("public.hidden has no usable replica identity")
+	})
 }
 
 // The replication stream reports none of these changes.
@@ -280,7 +252,7 @@ func TestPartitions(t *testing.T) {
 	run(t, sql, "insert into days values (1)")
 	j.until("I days >1")
 	states := func() map[string]*tableState {
-		m, err := j.origin.readTableStates(t.Context(), sql)
+		m, err := j.feed.(*feed).readTableStates(t.Context(), sql, j.origin.tables...)
 		must(t, err)
 		return m
 	}

@@ -44,7 +44,8 @@ type chunk struct {
 	watermark int
 	seen      snapshot
 	rel       *Relation
-	attnums   []int // the attribute numbers of the columns
+	table     *table
+	version   uint64 // the version of the layout that rel comes from
 	rows      [][]Cell
 	keys      []int // indexes of the key columns, in sort order
 	// unsendableReason is set if the server could not send the chunk's only row. It holds the reason, and the row has
@@ -122,6 +123,16 @@ func (m *merger) merge(mark int) *chunk {
 		return ok && !n.keepOmitted(c.rel, row)
 	})
 	return c
+}
+
+// transactions returns the recorded transactions that have changed a table.
+func (m *merger) transactions(table uint32) (xids []uint32) {
+	for _, n := range m.notes {
+		if n.table == table {
+			xids = append(xids, n.xid)
+		}
+	}
+	return slices.Compact(xids)
 }
 
 // keepOmitted reduces a snapshot row to its key and the columns that the stream omitted. It reports whether the row is

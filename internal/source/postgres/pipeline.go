@@ -1,0 +1,95 @@
+package postgres
+
+import (
+	"context"
+
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// pipeline supplies the hooks of a transaction assembler, which prepare each streamed change for translation. Only the
+// stream uses it.
+type pipeline struct {
+	*snapshotter
+	selection  selection
+	verifier   verifier
+	annotator  annotator
+	duplicates duplicateDetector
+	// irregular holds the tables whose changes need more checks, by OID.
+	irregular map[uint32]*table
+}
+
+// newTransactions returns the transaction assembler for the feed's stream.
+func (s *snapshotter) newTransactions(ctx context.Context) (*transactions, error) {
+	f := s.feed
+	replaced, err := f.dropReplacedTables(ctx)
+	if err != nil {
+		return nil, err
+	}
+	p := &pipeline{
+		snapshotter: s, selection: selection{feed: f, decided: map[uint32]decision{}, replaced: replaced},
+		verifier: verifier{feed: f, tables: map[uint32]*verified{}}, annotator: annotator{feed: f, tables: map[uint32]*annotated{}},
+		irregular: map[uint32]*table{},
+	}
+	for _, t := range f.tables {
+		if t.deferrable || !t.identified && !t.declaredKey && t.kind == "p" {
+			p.irregular[number(t.oid)] = t
+		}
+	}
+	return &transactions{
+		translator: s, bounds: f.connector.bounds, at: f.at.At, written: f.at.At, part: f.at.Part,
+		emit: func(b source.Batch, upTo LSN) error {
+			_, err := f.queue.Put(ctx, b, uint64(upTo))
+			return err
+		},
+		describe: func(rel *Relation, modifiers []int32) error {
+			if !p.selection.selects(rel) {
+				return nil
+			}
+			p.annotator.announce(rel, modifiers)
+			return f.types.complete(ctx, f.sql, rel)
+		},
+		filter:  func(rel *Relation, at changePos) (*Relation, string, error) { return p.filter(ctx, rel, at) },
+		prepare: func(c *Change, at changePos) (bool, string, error) { return p.prepare(ctx, c, at) },
+		truncated: func(rel *Relation, pending []source.Event, add func(*Change) error) error {
+			return s.streams.DeleteTruncated(ctx, rel, pending, add)
+		},
+		onMessage: func(prefix, text []byte) error { return s.onWatermark(ctx, prefix, text) },
+	}, nil
+}
+
+// filter is like selection.filter, but also skips the changes that a snapshot contains.
+func (p *pipeline) filter(ctx context.Context, rel *Relation, at changePos) (selected *Relation, lost string, err error) {
+	if p.alreadyRead(rel.ID, at) {
+		return nil, "", nil
+	}
+	return p.selection.filter(ctx, rel, at)
+}
+
+// prepare verifies, annotates and completes a change. It reports whether the change must be skipped, and returns the
+// name of its table if that needs a new snapshot.
+func (p *pipeline) prepare(ctx context.Context, c *Change, at changePos) (skip bool, lost string, err error) {
+	if p.connector.outbox {
+		return false, "", nil
+	}
+	if lost, err = p.verifier.verify(ctx, c, at); err != nil {
+		return false, lost, err
+	}
+	unreliable, err := p.annotator.annotate(ctx, c, at)
+	if err != nil {
+		return false, lost, err
+	}
+	switch t := p.irregular[c.Relation.ID]; {
+	case t == nil:
+	case t.deferrable:
+		unreliable = p.duplicates.suspects(c, at) || unreliable
+	case c.Op == opUpdate || c.Op == opDelete:
+		return true, lost, nil // the partitions' own keys do not identify a row of the table, so it is polled
+	}
+	if unreliable {
+		if name := nameOf(c.Relation).String(); !p.snapshotIncludes(name, at) {
+			lost = name
+			p.lost.Store(&name)
+		}
+	}
+	return false, lost, p.complete(ctx, c, at)
+}

@@ -1,0 +1,227 @@
+package postgres
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// PostgreSQL publishes only the inserts of a table without a replica identity. Such a table is polled: it gets a new
+// snapshot when the server's statistics show updates or deletes.
+
+const (
+	// resnapshotInterval is the minimum time between the snapshots of polled tables. They also take no more than one
+	// part in resnapshotShare of the time.
+	resnapshotInterval = 10 * time.Second
+	resnapshotShare    = 10
+	// statisticsDelay is how long an idle session can keep its statistics to itself, with some margin.
+	statisticsDelay = 11 * time.Second
+)
+
+// lastSnapshot describes the latest snapshot of a table that has no key or no replica identity. It is part of the
+// checkpoint.
+type lastSnapshot struct {
+	// Seen and Until are the fields of a keylessRead.
+	Seen  string `json:"seen,omitempty"`
+	Until LSN    `json:"until,omitempty"`
+	// Modified is the table's value of modifiedSQL before the snapshot.
+	Modified string `json:"modified,omitempty"`
+}
+
+// openSnapshots schedules a snapshot for the tables that need a lastSnapshot and have none, and removes the entries
+// that are no longer valid. continues reports whether the stream continues from the stored checkpoint.
+func (f *feed) openSnapshots(continues bool) {
+	stored, changes := f.at.Snapshots, patch{}
+	f.at.Snapshots = map[string]*lastSnapshot{}
+	for _, t := range f.tables {
+		switch last := stored[t.String()]; {
+		case f.connector.outbox || t.keyed() && t.identified:
+		case last != nil && continues:
+			f.at.Snapshots[t.String()] = last
+		case last != nil || !f.connector.fromEnd:
+			f.scheduleSnapshot(t.String())
+		}
+	}
+	for name := range stored {
+		if f.at.Snapshots[name] == nil {
+			changes[name] = nil
+		}
+	}
+	if len(changes) > 0 {
+		f.pending["snapshots"] = changes
+	}
+}
+
+// polls reports whether a table is polled. One whose existing rows the source skips is not.
+func (f *feed) polls(t *table) bool {
+	m := f.at.Tables[t.String()]
+	return !t.identified && !f.connector.outbox && (!f.connector.fromEnd || f.at.Snapshots[t.String()] != nil || m != nil && m.Unread)
+}
+
+// polledTables returns the tables that are polled.
+func (f *feed) polledTables() (all []*table) {
+	for _, t := range f.tables {
+		if f.polls(t) {
+			all = append(all, t)
+		}
+	}
+	return all
+}
+
+// identityWarnings returns a warning for each table whose updates and deletes are not streamed.
+func (f *feed) identityWarnings() (warnings []string) {
+	for _, t := range f.tables {
+		if t.identified || f.connector.outbox {
+			continue
+		}
+		cause, effect := " has no primary key", "updates and deletes are not captured"
+		if t.declaredKey {
+			cause = " has no usable replica identity (it is set to nothing, or the primary key is deferrable)"
+		}
+		if f.polls(t) && f.server.trackCounts {
+			effect = "the whole table is read again after updates and deletes"
+		}
+		remedy := "alter table " + t.quoted() + " replica identity full"
+		if t.kind == "p" {
+			remedy += ", and the same for each partition"
+		}
+		warnings = append(warnings, t.String()+cause+", so only its inserts are streamed and "+effect+". To stream all changes, run: "+remedy)
+	}
+	return warnings
+}
+
+// modifiedSQL returns a value for each table whose OID is in the JSON list $1. The value changes after an update, a
+// delete or a truncation, and when the statistics are reset, as in a crash. A session reports its changes only after
+// its transaction has ended.
+const modifiedSQL = `select t.oid, concat(pg_stat_get_bgwriter_stat_reset_time(), pg_stat_get_db_stat_reset_time(d.oid),
+		(select string_agg(concat_ws(' ', c.relfilenode, pg_stat_get_tuples_updated(c.oid), pg_stat_get_tuples_deleted(c.oid)), ' ' order by c.oid)
+		from pg_class c where c.oid = any(` + leaves + `)))
+	from json_array_elements_text($1::json) w join pg_class t on t.oid = w::oid, pg_database d where d.datname = current_database()`
+
+// readModified returns the values of modifiedSQL, by table OID.
+func readModified(ctx context.Context, sql session, tables []*table) (map[string]string, error) {
+	oids := make([]string, len(tables))
+	for i, t := range tables {
+		oids[i] = t.oid
+	}
+	all, err := sql.query(ctx, modifiedSQL, jsonText(oids))
+	modified := map[string]string{}
+	for _, row := range all {
+		modified[row[0]] = digest(row[1])
+	}
+	return modified, err
+}
+
+// recordModified stores the statistics of the polled tables whose snapshot is about to start, and marks them as unread.
+func (s *snapshotter) recordModified(ctx context.Context, tables []*table) error {
+	var starting []*table
+	for _, t := range tables {
+		if s.polls(t) && s.resumeKey(t) == nil {
+			starting = append(starting, t)
+		}
+	}
+	if len(starting) == 0 {
+		return nil
+	}
+	modified, err := readModified(ctx, s.sql, starting)
+	if err != nil {
+		return err
+	}
+	states, snapshots := patch{}, patch{}
+	for _, t := range starting {
+		s.modified[t.oid] = modified[t.oid]
+		states[t.String()], snapshots[t.String()] = patch{"unread": true}, patch{"modified": modified[t.oid]}
+	}
+	_, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: patch{"tables": states, "snapshots": snapshots}.Bytes()}, 0)
+	return err
+}
+
+// poll takes new snapshots of the given tables whenever they have been modified, until ctx is done.
+func (s *snapshotter) poll(ctx context.Context, tables []*table) error {
+	tick := time.NewTicker(s.connector.watchInterval)
+	defer tick.Stop()
+	next := time.Now().Add(s.connector.resnapshotInterval)
+	for {
+		var drained chan struct{}
+		select {
+		case <-ctx.Done():
+			return ctx.Err()
+		case drained = <-s.pollNow:
+		case now := <-tick.C:
+			if now.Before(next) {
+				continue
+			}
+		}
+		modified, err := readModified(ctx, s.sql, tables)
+		if err != nil {
+			return err
+		}
+		var changed []*table
+		for _, t := range tables {
+			if now, exists := modified[t.oid]; exists && now != s.modified[t.oid] {
+				changed = append(changed, t)
+			}
+		}
+		if start := time.Now(); len(changed) > 0 {
+			if err = s.repeat(ctx, changed); err != nil {
+				return err
+			}
+			next = time.Now().Add(max(s.connector.resnapshotInterval, (resnapshotShare-1)*time.Since(start)))
+		}
+		if drained != nil {
+			close(drained)
+		}
+	}
+}
+
+// drainPolled waits until the polled tables that have been modified before the call have a new snapshot.
+func (f *feed) drainPolled(ctx context.Context, sql session) error {
+	if len(f.polledTables()) == 0 {
+		return nil
+	}
+	if err := awaitStatistics(ctx, sql); err != nil {
+		return err
+	}
+	done := make(chan struct{})
+	for request := f.pollNow; ; request = nil {
+		select {
+		case request <- done:
+		case <-done:
+			return nil
+		case <-f.closed:
+			_, err := f.queue.Newest()
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+}
+
+// unreportedSQL returns a row if a session may not have reported the changes that it made until $1 seconds ago. A
+// session reports when it becomes idle, unless it has done so within the last second, and then after ten idle seconds.
+// The state of other roles' sessions can be hidden.
+const unreportedSQL = `select from pg_stat_activity where datname = current_database() and pid <> pg_backend_pid()
+	and coalesce(backend_type, 'client backend') = 'client backend' and application_name <> 'gesta'
+	and (state is distinct from 'idle' or state_change between now() - $2::float8 * interval '1s' and now() - ($1::float8 - 1) * interval '1s')
+	limit 1`
+
+// awaitStatistics waits until the statistics include the transactions that have ended, for at most statisticsDelay.
+func awaitStatistics(ctx context.Context, sql session) error {
+	seconds := func(d time.Duration) string { return strconv.FormatFloat(d.Seconds(), 'f', 3, 64) }
+	tick := time.NewTicker(5 * drainInterval)
+	defer tick.Stop()
+	for start := time.Now(); time.Since(start) < statisticsDelay; {
+		all, err := sql.query(ctx, unreportedSQL, seconds(time.Since(start)), seconds(statisticsDelay))
+		if err != nil || len(all) == 0 {
+			return err
+		}
+		select {
+		case <-tick.C:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
