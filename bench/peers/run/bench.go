@@ -32,7 +32,7 @@ func parts() []part {
 	return []part{
 		{single, (*bench).single}, {report.Cluster, (*bench).cluster}, {report.Entities, (*bench).entityCommands},
 		{report.Delivery, (*bench).delivery}, {report.Capture, (*bench).capture}, {report.CaptureMySQL, (*bench).captureMySQL},
-		{report.CaptureKafka, (*bench).captureKafka},
+		{report.Mirror, (*bench).mirror}, {report.CaptureKafka, (*bench).captureKafka},
 		{report.ChiefOfState, (*bench).chiefOfState},
 		{report.Filters, (*bench).filters}, {report.Schemas, (*bench).schemas}, {report.Keep, (*bench).keep}, {report.Growth, (*bench).growth}, {report.Restart, (*bench).restarts},
 	}

@@ -10,6 +10,7 @@ const (
 	Capture      = "capture"
 	CaptureMySQL = "capture-mysql"
 	CaptureKafka = "capture-kafka"
+	Mirror       = "mirror"
 	Cluster      = "cluster"
 	Entities     = "entities"
 	Keep         = "keep"
@@ -88,6 +89,16 @@ var layouts = []sectionLayout{
 			{key: "mysql stream", workload: "MySQL change streaming", unit: "rows/s", baseline: "mysql stream debezium", baselineName: "Debezium", target: target{lower: 2}},
 			{key: "mariadb read", workload: "MariaDB initial snapshot", unit: "rows/s", baseline: "mariadb read debezium", baselineName: "Debezium", target: target{lower: 2}},
 			{key: "mariadb stream", workload: "MariaDB change streaming", unit: "rows/s", baseline: "mariadb stream debezium", baselineName: "Debezium", target: target{lower: 2}},
+		}},
+	{Mirror, "Database replication",
+		"A source and a mirror copy a PostgreSQL database into an empty one on the same server. The time runs from " +
+			"`gesta apply` until the last row is in the target, and includes storing every row in Gesta's log. The " +
+			"baseline copies the same database with `pg_dump | psql`. The memory figures are the node's peak increase " +
+			"over idle. The large transaction has ten times as many rows as one table.", []row{
+			{key: "load", workload: "initial load", unit: "rows/s", baseline: "load pg_dump", baselineName: "pg_dump and psql", target: target{lower: 0.4}},
+			{key: "many time", workload: "initial load of 500 tables of 100 rows", unit: "s"},
+			{key: "many memory", workload: "memory for 500 tables", unit: "MiB", target: target{upper: 256}},
+			{key: "large memory", workload: "memory for a large transaction", unit: "MiB", target: target{upper: 256}},
 		}},
 	{CaptureKafka, "Kafka source",
 		"A topic with 4 partitions contains 256-byte JSON records for 100,000 keys. Gesta orders, indexes and " +
