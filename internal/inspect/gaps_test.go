@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"bytes"
 	"context"
 	"strings"
 	"testing"
@@ -82,9 +83,13 @@ func TestRemovals(t *testing.T) {
 		t.Fatal(err)
 	}
 	third, in := l.Segments()[2], t.TempDir()
+	// Drop the segment's second event. Its index varies, because the segment may also hold the removal records.
+	events := 0
 	keep := func(e seglog.Entry) ([]byte, error) {
-		if e.Index == third.First+3 {
-			return nil, nil
+		if bytes.Contains(e.Data, []byte("Happened")) {
+			if events++; events == 2 {
+				return nil, nil
+			}
 		}
 		return e.Data, nil
 	}
