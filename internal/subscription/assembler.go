@@ -22,8 +22,9 @@ type assembler struct {
 	maxEvents, maxBytes int
 
 	split   []*splitTransaction // the transactions whose end has not been passed yet
-	pending []Event             // the incomplete unit
-	bytes   int                 // total size of pending
+	pending [][]Event           // the commits of the incomplete unit
+	// events and bytes are the number and total size of the pending events.
+	events, bytes int
 }
 
 // splitTransaction is a source transaction that was too large for one commit.
@@ -118,7 +119,7 @@ func (a *assembler) add(events []Event, upTo uint64) (complete []Event) {
 		if commit[0].joined = a.joins(commit, size); !commit[0].joined {
 			complete = a.flush(complete)
 		}
-		a.pending, a.bytes = append(a.pending, commit...), a.bytes+size
+		a.pending, a.events, a.bytes = append(a.pending, commit), a.events+len(commit), a.bytes+size
 	}
 	a.split = slices.DeleteFunc(a.split, func(t *splitTransaction) bool { return t.last != 0 && t.last <= upTo })
 	if a.openAt(upTo) == nil {
@@ -131,17 +132,22 @@ func (a *assembler) add(events []Event, upTo uint64) (complete []Event) {
 // an earlier event of the same table, because a mirror applies definitions first.
 func (a *assembler) joins(commit []Event, size int) bool {
 	first := &commit[0]
-	if len(a.pending) == 0 || a.openAt(first.View.Offset-1) == nil || len(a.pending)+len(commit) > a.maxEvents || a.bytes+size > a.maxBytes {
+	if len(a.pending) == 0 || a.openAt(first.View.Offset-1) == nil || a.events+len(commit) > a.maxEvents || a.bytes+size > a.maxBytes {
 		return false
 	}
-	if first.isDefinition() {
-		for i := range a.pending {
-			if t := a.pending[i].Table; t != nil && isSameTable(t, first.Table) {
-				return false
+	return !first.isDefinition() || !a.hasTable(first.Table)
+}
+
+// hasTable reports whether the pending unit has an event of a table.
+func (a *assembler) hasTable(table *tabledef.Table) bool {
+	for _, commit := range a.pending {
+		for i := range commit {
+			if t := commit[i].Table; t != nil && isSameTable(t, table) {
+				return true
 			}
 		}
 	}
-	return true
+	return false
 }
 
 // isSameTable reports whether two definitions describe the same streams or the same table of a source.
@@ -161,17 +167,18 @@ func (a *assembler) openAt(offset uint64) *splitTransaction {
 
 // flush ends the pending unit and appends it to complete.
 func (a *assembler) flush(complete []Event) []Event {
-	unit := a.pending
-	if a.pending, a.bytes = nil, 0; len(complete) == 0 {
-		return unit
+	complete = slices.Grow(complete, a.events)
+	for _, commit := range a.pending {
+		complete = append(complete, commit...)
 	}
-	return append(complete, unit...)
+	a.pending, a.events, a.bytes = nil, 0, 0
+	return complete
 }
 
 // completeUpTo returns the offset up to which add has returned all events, given that the log has been read up to upTo.
 func (a *assembler) completeUpTo(upTo uint64) uint64 {
 	if len(a.pending) > 0 {
-		return a.pending[0].View.Offset - 1
+		return a.pending[0][0].View.Offset - 1
 	}
 	return upTo
 }

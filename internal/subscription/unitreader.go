@@ -170,7 +170,7 @@ func (u *unitReader) awaited(upTo uint64) *awaitedTransaction {
 		return nil
 	}
 	return &awaitedTransaction{
-		source: t.source, id: t.id, recorded: u.pending[0].View.Recorded, since: u.lastPart,
+		source: t.source, id: t.id, recorded: u.pending[0][0].View.Recorded, since: u.lastPart,
 		release: func() { u.released.Store(true) },
 	}
 }
