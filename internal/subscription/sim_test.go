@@ -484,6 +484,9 @@ func (w *simulation) settle() {
 
 func simulate(t *testing.T, exact bool, prepare ...func(*simulation)) {
 	first, last := uint64(1), uint64(seeds())
+	if len(prepare) > 0 && *seedsFlag == 0 {
+		last = max(last/4, 1) // these logs are longer, and their checks are slower
+	}
 	if *seed != 0 {
 		first, last = *seed, *seed
 	}

@@ -1,0 +1,127 @@
+package subscription
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+func refusedChange(topic, key string) change {
+	return change{topic: topic, key: key, typ: resource.TypeRefused, data: `{"reason":"too large"}`}
+}
+
+// wantRefusals checks the streams and revisions that the status lists as parked.
+func wantRefusals(t *testing.T, m *Subscriptions, want string) {
+	t.Helper()
+	synctest.Wait()
+	s := one(t, m)
+	var got []string
+	for _, h := range s.Held {
+		if got = append(got, fmt.Sprint(h.Key, "#", h.Revision)); !h.Parked() || !strings.Contains(h.Reason, "too large") {
+			t.Errorf("hold: %+v", h)
+		}
+	}
+	if strings.Join(got, " ") != want || (want == "") != (s.Reason == "") {
+		t.Fatalf("refusals are %q with the reason %q, want %q", got, s.Reason, want)
+	}
+	if err := m.Wait(t.Context(), "copy", nil); (want == "") != (err == nil) || err != nil && errs.CodeOf(err) != errs.Rejected {
+		t.Fatalf("wait: %v", err)
+	}
+}
+
+func TestRefusedChangesAreDeadLetters(t *testing.T) {
+	for _, spec := range []string{upsertSpec, mirrorSpec} {
+		synctest.Test(t, func(t *testing.T) {
+			log, table := newMemLog(), &batchTable{memTable: newMemTable()}
+			m, stop := copyOf(t, log, table, hook("copy", 1, false, spec))
+			for _, key := range []string{"1", "2", "3", "3", "4"} {
+				log.transaction(refusedChange("shop.orders", key))
+			}
+			log.transaction(change{topic: "shop.orders", key: "1", typ: rowUpdated, data: `{"key":{"id":1},"unchanged":["notes"]}`})
+			table.want(t, "1")
+			wantRefusals(t, m, "1#1 2#1 3#2 4#1")
+
+			stop()
+			m, _ = copyOf(t, log, table, hook("copy", 1, false, spec))
+			if _, err := m.Restart(t.Context(), "copy", nil, RestartOptions{From: event.Point{Kind: event.End}}); err != nil {
+				t.Fatal(err)
+			}
+			wantRefusals(t, m, "1#1 2#1 3#2 4#1")
+			if n := m.Summaries(t.Context(), 1)[1].Parked; n != 4 {
+				t.Errorf("the metric counts %d parked events", n)
+			}
+			if all, err := m.Backlogs(t.Context(), 1, log, 10); err != nil || len(all) > 0 {
+				t.Errorf("refusals delay retention: %+v, %v", all, err)
+			}
+			for _, at := range []HoldKey{{}, {Topic: "shop.orders", Key: "1"}} {
+				if err := m.Replay(t.Context(), "copy", at); errs.CodeOf(err) != errs.Rejected {
+					t.Errorf("replay of %v: %v", at, err)
+				}
+			}
+
+			log.transaction(row("shop.orders", "1"), change{topic: "shop.orders", key: "2", typ: rowDeleted, data: `{"key":{"id":2}}`})
+			wantRefusals(t, m, "3#2 4#1")
+			log.transaction(change{topic: "shop.orders", key: "4", typ: event.Tombstone, metadata: map[string]string{event.RemovesHistoryName: "true"}})
+			table.want(t, "1 2 | 4")
+			if err := m.Skip(t.Context(), "copy", HoldKey{Topic: "shop.orders", Key: "3"}, 2); err != nil {
+				t.Fatal(err)
+			}
+			wantRefusals(t, m, "")
+		})
+	}
+}
+
+// TestRefusalInATableWithoutAKey checks that only a new snapshot resolves it, because the stream has many rows.
+func TestRefusalInATableWithoutAKey(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := newMemLog()
+		m, _ := newCopy(t, log, mirrorSpec)
+		log.transaction(refusedChange("shop.all", "log"), change{topic: "shop.all", key: "log", typ: rowInserted, data: `{"key":{}}`})
+		wantRefusals(t, m, "log#1")
+		log.transaction(change{topic: "shop.all", key: "log", typ: resource.TypeTruncated})
+		wantRefusals(t, m, "")
+	})
+}
+
+func TestRefusalsAreBounded(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, all := newMemLog(), rows(0, 3*maxRefusals)
+		m, table := newCopy(t, log, upsertSpec)
+		for _, r := range all {
+			log.transaction(refusedChange(r.topic, r.key))
+		}
+		if table.take(); len(one(t, m).Held) != maxRefusals+1 {
+			t.Fatalf("%d holds", len(one(t, m).Held))
+		}
+		log.transaction(all...)
+		table.take()
+		held := one(t, m).Held
+		if len(held) != 1 || held[0].Unlisted != 2*maxRefusals {
+			t.Fatalf("holds: %+v", held)
+		}
+		if err := m.Skip(t.Context(), "copy", held[0].Stream(), held[0].Revision); err != nil {
+			t.Fatal(err)
+		}
+		wantRefusals(t, m, "")
+	})
+}
+
+func TestRefusedEventsInOtherTables(t *testing.T) {
+	for _, spec := range []string{
+		strings.Replace(upsertSpec, `,"upsert":{"id":"key"}`, "", 1),
+		strings.Replace(upsertSpec, "{", `{"types":["gesta.refused"],`, 1),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			log := newMemLog()
+			m, table := newCopy(t, log, spec)
+			log.transaction(refusedChange("shop.orders", "1"))
+			table.want(t, "1")
+			wantRefusals(t, m, "")
+		})
+	}
+}
