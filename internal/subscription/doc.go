@@ -18,10 +18,13 @@
 //     For other sinks, it is in the log.
 //   - The window holds the events that have been read but that the checkpoint has not passed. An epoch is the time
 //     between two resets of the window, which happen when the checkpoint is loaded or moved by an operator.
+//   - A unit is a run of events that belong in one batch. For a SQL sink, it is a commit or the joined parts of a split
+//     source transaction. For other sinks, it is one event.
 //   - A [Hold] is a checkpoint entry for a stream, or a single event, whose delivery has failed. It lets the other
 //     streams continue. It is unrelated to a retention hold, which delays the deletion of undelivered events.
 //   - A replay retries a hold by reading its events from the log again.
 //   - A hold is parked (dead-lettered) if no retry is scheduled. It then waits for an operator to replay or skip it.
+//   - A refusal is a parked hold for a change that its source could not capture, which a copy therefore lacks.
 //   - A suspect is an event whose failure may be its own fault or the sink's. A witness is the next delivery of
 //     another stream, whose result decides that.
 //   - In a consumer group, clients fetch the events. Each node has one hub per group, which offers the events of its
@@ -34,8 +37,10 @@
 //   - Every matching event is delivered: exactly once to a sink that stores the checkpoint (TxSink), and at least
 //     once to any other (Sink).
 //   - The events of a stream arrive in order. Different streams are delivered in parallel.
-//   - A rejected event blocks only its own stream. An ambiguous failure is attributed to the event only if another
-//     stream's event has succeeded in the meantime.
+//   - A batch for a SQL sink consists of whole units, unless a failure is being isolated. A [Mirror] always receives
+//     whole units, in log order.
+//   - A rejected event blocks only its own stream, except in strict order and in a mirror. An ambiguous failure is
+//     attributed to the event only if another stream's event has succeeded in the meantime.
 //   - Events that are deleted while they are buffered are not delivered. The tombstone that announces the deletion is
 //     delivered regardless of the subscription's filters, even if the stream is parked.
 //   - The checkpoint never passes an incomplete event, unless it records a hold for it.
