@@ -169,9 +169,9 @@ var plan = map[string]rule{
 	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.
 	"internal/subscription/sink/sqltext": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/tabledef"}},
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
-	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/subscription", "internal/resource"}},
+	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/tabledef", "internal/subscription", "internal/resource"}},
 	// sqlsink is the sink for any SQL database. It links no driver.
-	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/tabledef", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
 	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/kafka", "internal/source", "internal/resource"}},
 	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/mysql", "internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},

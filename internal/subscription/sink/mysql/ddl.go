@@ -52,6 +52,8 @@ func (z numberSize) String() string {
 type requirement struct {
 	kind filter.Kind
 	size numberSize
+	// origin is the captured column that the column copies. Its Table is nil if there is none.
+	origin sqlsink.Origin
 }
 
 // requirements examines the batch's values for columns that are missing or may need widening. The names are sorted.
@@ -60,6 +62,7 @@ func (d *dialect) requirements(t *table, b *sqlsink.Batch) (names []string, all 
 	all = make(map[string]*requirement, len(kinds))
 	for _, name := range kinds.Names() {
 		all[name] = &requirement{kind: kinds[name]}
+		all[name].origin, _ = b.Origin(name)
 	}
 	sized := func(name string, of func(*sqlsink.Touch) filter.Result) {
 		if w := all[name]; w != nil && w.kind == filter.Number {
@@ -93,10 +96,13 @@ func (d *dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 	if kind == filter.None {
 		kind = w.kind
 	}
-	key := slices.ContainsFunc(d.plan.Keys, func(k sqlsink.Column) bool { return k.Name == c.Name })
+	key := d.isKey(c.Name)
 	switch {
 	case c.Type != "":
 		return c.Type + " comment 'Gesta'"
+	case w.origin.Table != nil:
+		of := d.copyType(c.Name, w.origin, maria)
+		return of + " comment " + text(w.origin.Mark(of))
 	case c.Document:
 		return "longtext comment 'Gesta: JSON'" // accepts values that json rejects, and preserves all digits
 	case c.Whole:
@@ -104,8 +110,7 @@ func (d *dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 	case kind == filter.Number:
 		return w.size.String() + " comment 'Gesta: any number'"
 	case key && (kind == filter.Text || kind == filter.JSON):
-		const of = "varchar(%d) character set utf8mb4 collate %s comment 'Gesta'"
-		return fmt.Sprintf(of, maxKeyBytes/4/len(d.plan.Keys), binaryCollation[maria])
+		return d.textKey(maria) + " comment 'Gesta'"
 	case key && kind == filter.Bytes:
 		return fmt.Sprintf("varbinary(%d) comment 'Gesta'", maxKeyBytes/len(d.plan.Keys))
 	}
@@ -114,6 +119,15 @@ func (d *dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 		filter.Time: "datetime(6) comment 'Gesta'", filter.Bytes: "longblob comment 'Gesta'",
 		filter.JSON: "json comment 'Gesta: JSON'",
 	}[kind]
+}
+
+func (d *dialect) isKey(column string) bool {
+	return slices.ContainsFunc(d.plan.Keys, func(k sqlsink.Column) bool { return k.Name == column })
+}
+
+// textKey returns the type of a key column for strings.
+func (d *dialect) textKey(maria bool) string {
+	return fmt.Sprintf("varchar(%d) character set utf8mb4 collate %s", maxKeyBytes/4/len(d.plan.Keys), binaryCollation[maria])
 }
 
 // maxKeyBytes is the maximum size of an index key.
@@ -152,7 +166,11 @@ func (d *dialect) create(names []string, wants map[string]*requirement, maria bo
 		d.target(), strings.Join(columns, ", "), strings.Join(keys, ", "), options, comment)
 }
 
-func notNull(of string) string { return strings.Replace(of, " comment ", " not null comment ", 1) }
+// notNull adds the constraint to a result of typeOf.
+func notNull(of string) string {
+	at := strings.LastIndex(of, " comment ")
+	return of[:at] + " not null" + of[at:]
+}
 
 // neededDDL returns the DDL statements that a batch needs and that are permitted. If b is nil, it returns those that do
 // not depend on events.
@@ -222,13 +240,14 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 		return nil, false, err
 	}
 	t := d.known.Load()
-	if ended = t == nil || !t.exists || t.writesJSONNull(b) || len(d.neededDDL(t, b, s.info.maria)) > 0; ended {
+	if ended = t == nil || !t.exists || t.writesJSONNull(b) || len(d.neededDDL(t, b, s.info.maria)) > 0 ||
+		len(d.retypes(t, b, s.info.maria)) > 0; ended {
 		s.Rollback()
 		if t, err = d.prepare(ctx, s, b); err != nil {
 			return nil, true, err
 		}
 	}
-	return d.writer(s, t, b.Columns), ended, nil
+	return d.writer(s, t, b.Columns), ended, b.ResolveCopies(t.stores)
 }
 
 // prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
@@ -238,7 +257,13 @@ func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*t
 	if err != nil {
 		return nil, err
 	}
-	if change := d.neededDDL(t, b, s.info.maria); len(change) > 0 {
+	if change, retypes := d.neededDDL(t, b, s.info.maria), d.retypes(t, b, s.info.maria); len(change)+len(retypes) > 0 {
+		if err := b.CheckOneType(); err != nil {
+			return nil, err
+		}
+		if err := d.retype(ctx, s, retypes); err != nil {
+			return nil, err
+		}
 		for _, definition := range change {
 			if err := s.run(ctx, definition); err != nil {
 				return nil, err

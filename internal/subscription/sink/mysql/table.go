@@ -53,6 +53,7 @@ type column struct {
 	// textual is set for a JSON column that is stored as text, as in MariaDB. Values captured from such columns arrive
 	// as strings.
 	textual bool
+	comment string
 }
 
 // find returns the named column, or nil. Like the server, it ignores case.
@@ -146,7 +147,7 @@ func isName(s string) bool {
 // The comments that identify managed tables and columns.
 var (
 	tableComment  = regexp.MustCompile(`^Made by Gesta as ([A-Z0-9]+), with (\d+) columns`)
-	columnComment = regexp.MustCompile(`^Gesta(?:: (JSON|any number))?$`)
+	columnComment = regexp.MustCompile(`^Gesta(?:: (JSON|any number|copy .*))?$`)
 )
 
 func commentOf(mark string, columns int) string {
@@ -213,6 +214,7 @@ func parseTable(results []result) *table {
 		c := column{name: row[0].String, declared: row[2].String, class: classes[row[1].String], scale: -1}
 		c.required, c.generated, c.notNull = yes(results[1], i, 5), yes(results[1], i, 6), yes(results[1], i, 8)
 		c.precision, _ = strconv.Atoi(row[3].String)
+		c.comment = row[7].String
 		collation := row[4].String
 		c.folds = collation != "" && collation != "utf8mb4_0900_bin" && collation != "utf8mb4_nopad_bin"
 		if at := columnComment.FindStringSubmatch(row[7].String); at != nil {

@@ -27,6 +27,8 @@ type dialect struct {
 	plan     *sqlsink.Plan
 	// known caches the catalog's description of the target table.
 	known atomic.Pointer[table]
+	// mapped caches the column types for the latest captured table.
+	mapped atomic.Pointer[mappedTypes]
 	// calls caches the custom statements after the server has validated them.
 	calls atomic.Pointer[[]call]
 	// live is the name of the live table while the target is a shadow table, and "" otherwise.

@@ -33,10 +33,11 @@ const managedComment = "Made by Gesta, which adds columns as events bring them u
 
 // create returns the statements that create the table, with the columns whose types are known. It returns nil if the
 // type of a key column is not known yet.
-func (d *dialect) create(seen sqlsink.Kinds) []query {
+func (d *dialect) create(b *sqlsink.Batch, seen sqlsink.Kinds) []query {
+	var marks []query
 	var columns, keys []string
 	for _, c := range d.plan.Keys {
-		of := typeOf(&c, seen[c.Name])
+		of := d.newType(b, &c, seen[c.Name], &marks)
 		if of == "" {
 			return nil
 		}
@@ -51,29 +52,30 @@ func (d *dialect) create(seen sqlsink.Kinds) []query {
 		}
 	}
 	for _, c := range others {
-		if of := typeOf(&c, seen[c.Name]); of != "" {
+		if of := d.newType(b, &c, seen[c.Name], &marks); of != "" {
 			columns = append(columns, quote(c.Name)+" "+of)
 		}
 	}
-	return []query{
+	return append([]query{
 		{sql: fmt.Sprintf("create table %s (%s, primary key (%s))", d.target(), strings.Join(columns, ", "), strings.Join(keys, ", "))},
 		{sql: fmt.Sprintf("comment on table %s is '%s'", d.target(), managedComment)},
-	}
+	}, marks...)
 }
 
-// add returns a statement that adds a batch's new columns. A column without a configured type gets the type of its
-// first value.
-func (d *dialect) add(t *table, seen sqlsink.Kinds) []query {
+// add returns a statement that adds a batch's new columns. A column without a configured type gets that of the
+// captured column that it copies, or else that of its first value.
+func (d *dialect) add(t *table, b *sqlsink.Batch, seen sqlsink.Kinds) []query {
+	var marks []query
 	var add []string
 	for _, name := range seen.Names() {
 		if c := d.plan.Column(name); t.find(name) == nil {
-			add = append(add, fmt.Sprintf("add column if not exists %s %s", quote(name), typeOf(&c, seen[name])))
+			add = append(add, fmt.Sprintf("add column if not exists %s %s", quote(name), d.newType(b, &c, seen[name], &marks)))
 		}
 	}
 	if len(add) == 0 {
 		return nil
 	}
-	return []query{{sql: "alter table " + d.target() + " " + strings.Join(add, ", ")}}
+	return append([]query{{sql: "alter table " + d.target() + " " + strings.Join(add, ", ")}}, marks...)
 }
 
 // EnsureTable creates a missing table if its types do not depend on events.
@@ -107,7 +109,7 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 			return nil, true, err
 		}
 	}
-	return d.writer(s, t, b.Columns), ended, nil
+	return d.writer(s, t, b.Columns), ended, b.ResolveCopies(t.stores)
 }
 
 // prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
@@ -122,6 +124,9 @@ func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*t
 		t = parseTable(results[0])
 	}
 	if change := d.neededDDL(t, b); len(change) > 0 {
+		if err := b.CheckOneType(); err != nil {
+			return nil, err
+		}
 		made, err := d.runDDL(ctx, s, t.oid == "", change)
 		if err != nil {
 			return nil, err
@@ -136,20 +141,20 @@ func (d *dialect) neededDDL(t *table, b *sqlsink.Batch) []query {
 	switch {
 	case d.live != "" && t.oid == "":
 		return d.copyTable()
-	case d.plan.NoCreate || t.oid != "" && (b == nil || !t.managed):
+	case d.plan.NoCreate || t.oid != "" && b == nil:
 		return nil
 	}
 	absent := func(name string) bool { return t.find(name) == nil }
 	if t.oid != "" {
-		if !slices.ContainsFunc(b.Columns, absent) {
-			return nil
+		if !t.managed || !slices.ContainsFunc(b.Columns, absent) {
+			return d.retype(t, b)
 		}
-		return d.add(t, b.Kinds(d.plan, absent))
+		return append(d.retype(t, b), d.add(t, b, b.Kinds(d.plan, absent))...)
 	}
 	if b == nil {
 		b = &sqlsink.Batch{}
 	}
-	return d.create(b.Kinds(d.plan, absent))
+	return d.create(b, b.Kinds(d.plan, absent))
 }
 
 // runDDL creates or alters the target table in a separate transaction. Workers are serialized, so a later one sees that

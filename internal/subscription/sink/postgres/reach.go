@@ -26,7 +26,7 @@ func (d *dialect) Check(ctx context.Context, s *session) error {
 		if d.plan.NoCreate {
 			return sqlsink.Missing(d.plan.Table, d.target())
 		}
-		if results, err = s.run(ctx, append(d.create(d.assumeText()), d.describe())...); err != nil {
+		if results, err = s.run(ctx, append(d.create(&sqlsink.Batch{}, d.assumeText()), d.describe())...); err != nil {
 			return d.addGrantHint(err)
 		}
 		t = parseTable(results[len(results)-1])

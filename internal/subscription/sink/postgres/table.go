@@ -44,7 +44,8 @@ type column struct {
 	// jsonNull is set for a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
 	jsonNull bool
 	// folds is set if different strings can denote the same value.
-	folds bool
+	folds   bool
+	comment string
 }
 
 func (t *table) find(name string) *column {
@@ -133,7 +134,8 @@ select c.oid::text,
 	coalesce((select not collisdeterministic from pg_collation l where l.oid = a.attcollation), false),
 	a.attnotnull or base.not_null,
 	a.attidentity = 'a',
-	greatest(t.typndims, (select attndims from pg_attribute where attrelid = to_regclass($2) and attname = a.attname))
+	greatest(t.typndims, (select attndims from pg_attribute where attrelid = to_regclass($2) and attname = a.attname)),
+	col_description(c.oid, a.attnum)
 from pg_class c
 	left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
 	left join pg_type t on t.oid = a.atttypid` + joinBaseType + `
@@ -176,6 +178,7 @@ func parseTable(r *pgconn.Result) *table {
 			c := parseType(row[5:9])
 			c.name, c.required, c.generated = string(row[4]), yes(9), yes(10)
 			c.jsonNull, c.identity = c.class == document && yes(12), yes(13)
+			c.comment = string(row[15])
 			c.dimensions, _ = strconv.Atoi(string(row[14]))
 			c.folds = yes(11) ||
 				!slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"

@@ -131,7 +131,7 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 		return nil, false, err
 	}
 	s.target = t.id()
-	return d.writer(s, t, b.Columns), false, nil
+	return d.writer(s, t, b.Columns), false, b.ResolveCopies(func(string) (document, array bool) { return false, false })
 }
 
 // prepare creates the table, or adds the columns that are new in the definition or the batch, if permitted.

@@ -7,7 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/filter"
 )
 
-// Kinds maps column names to the kind of their values. Columns with only null values are omitted.
+// Kinds maps column names to the kind of their values. Columns with only null values are omitted, unless they copy a
+// captured column.
 type Kinds map[string]filter.Kind
 
 // Names returns the sorted column names.
@@ -24,6 +25,9 @@ func (b *Batch) Kinds(p *Plan, wanted func(column string) bool) Kinds {
 			if i < len(t.Values) {
 				k.add(name, t.Values[i].Kind)
 			}
+		}
+		if _, copied := b.Origin(name); copied && k[name] == filter.None {
+			k[name] = filter.Text
 		}
 	}
 	for i, c := range p.Keys {

@@ -27,6 +27,7 @@ type Plan struct {
 
 	// stream lists the columns that identify a row's stream, as indexes into Keys followed by Columns.
 	stream     []int
+	copiesRow  bool // members is data.after
 	members    *filter.Value
 	delete     *filter.Value
 	unchanged  *filter.Value
@@ -45,7 +46,8 @@ type Column struct {
 	// Document is set if the value is the event's entire payload.
 	Document bool
 
-	value source
+	value  source
+	copies string // the captured column that value returns unchanged, or ""
 }
 
 // Compile compiles a table mapping. at is the path of its field, such as to.postgres, and errors start with the path of
@@ -66,6 +68,7 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 		p.stream = streamColumns(p.Keys)
 		p.Columns = c.columns("columns", t.Columns.Each)
 		p.members = c.value("columns", t.Columns.Members)
+		p.copiesRow = strings.TrimSpace(string(t.Columns.Members)) == "data.after"
 		p.delete = c.condition("delete", t.Delete)
 		p.unchanged = c.value("columns", "data.unchanged")
 		c.version(p)
@@ -158,7 +161,7 @@ func (c *compiler) columns(field string, from map[string]resource.Column) []Colu
 }
 
 func (c *compiler) column(field, name string, from resource.Column) Column {
-	column := Column{Name: name, Type: from.Type}
+	column := Column{Name: name, Type: from.Type, copies: copiedColumn(from.Value)}
 	if from.Type != "" && !typeName.MatchString(from.Type) {
 		c.refuse(field+"."+name+".type", "is %.60q, which is not a valid SQL type such as numeric(12,2)", from.Type)
 	}

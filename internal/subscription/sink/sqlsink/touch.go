@@ -20,6 +20,10 @@ type Batch struct {
 	// anything is written.
 	Gone     [][]filter.Result
 	OfStream []string
+
+	// origins lists the captured columns that a column copies, one for each table definition in events.
+	origins map[string][]Origin
+	events  []subscription.Event
 }
 
 // Touch is the effect of one event on a row.
@@ -70,6 +74,7 @@ func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Ba
 	for _, c := range p.Columns {
 		b.Columns = append(b.Columns, c.Name)
 	}
+	b.findOrigins(p, events)
 	half := 0
 	if !p.Open && len(events) >= parallelThreshold {
 		half = len(events) / 2

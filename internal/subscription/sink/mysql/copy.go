@@ -1,0 +1,97 @@
+package mysql
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	driver "github.com/go-sql-driver/mysql"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+	"github.com/gesta-db/gesta/internal/tabledef"
+)
+
+// conversion holds the statement that changes a column's type, and the one to run if its values do not fit.
+type conversion struct{ exact, asText string }
+
+// retypes returns the conversions that make the copies of captured columns follow a change of type.
+func (d *dialect) retypes(t *table, b *sqlsink.Batch, maria bool) (all []conversion) {
+	if b == nil || d.plan.NoCreate {
+		return nil
+	}
+	for _, c := range t.columns {
+		typeOf := func(origin sqlsink.Origin) string { return d.copyType(c.name, origin, maria) }
+		origin, changed := b.Retyped(c.name, c.comment, typeOf)
+		if !changed {
+			continue
+		}
+		modify := func(to string) string {
+			if c.notNull {
+				to += " not null"
+			}
+			return fmt.Sprintf("alter table %s modify column %s %s comment %s", d.target(), quote(c.name), to, text(origin.Mark(typeOf(origin))))
+		}
+		fallback := "longtext"
+		if d.isKey(c.name) {
+			fallback = d.textKey(maria)
+		}
+		all = append(all, conversion{modify(typeOf(origin)), modify(fallback)})
+	}
+	return all
+}
+
+// retype runs conversions.
+func (d *dialect) retype(ctx context.Context, s *session, all []conversion) error {
+	for _, c := range all {
+		err := s.run(ctx, c.exact)
+		if dbErr := (*driver.MySQLError)(nil); errors.As(err, &dbErr) && faultOf[dbErr.Number] == subscription.FaultEvent {
+			err = s.run(ctx, c.asText)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// stores reports whether a column stores JSON documents. MySQL has no arrays.
+func (t *table) stores(name string) (isDocument, isArray bool) {
+	c := t.find(name)
+	return c != nil && c.class == document, false
+}
+
+// mappedTypes holds the types that a mirror gives to the columns of a definition.
+type mappedTypes struct {
+	def   *tabledef.Table
+	types []string // nil if the definition has an unknown kind of type
+}
+
+// copyType returns the type that a mirror gives to a captured column, adjusted so that a key needs no prefix index.
+func (d *dialect) copyType(column string, origin sqlsink.Origin, maria bool) string {
+	server := &serverCatalog{serverInfo: &serverInfo{maria: maria}}
+	mapped := d.mapped.Load()
+	if mapped == nil || mapped.def != origin.Table {
+		mapped = &mappedTypes{def: origin.Table}
+		mapped.types, _ = server.columnTypes(origin.Table)
+		d.mapped.Store(mapped)
+	}
+	of := "longtext"
+	if mapped.types != nil {
+		of = mapped.types[origin.Index]
+	}
+	if !d.isKey(column) {
+		if origin.Type().Kind == tabledef.JSON {
+			return "json" // in a text column, a document that is a string would lose its quotes
+		}
+		return of
+	}
+	t, limit := parseType(of), maxKeyBytes/len(d.plan.Keys)
+	switch size := server.maxBytes(t); {
+	case size > 0 && size <= limit:
+		return of
+	case t.kind() == tabledef.Bytes:
+		return fmt.Sprintf("varbinary(%d)", limit)
+	}
+	return d.textKey(maria)
+}

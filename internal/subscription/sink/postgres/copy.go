@@ -1,0 +1,68 @@
+package postgres
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+	"github.com/gesta-db/gesta/internal/tabledef"
+)
+
+// newType is like typeOf, but a column that copies a captured column gets that column's type. It then appends to marks
+// the statement that records this in the new column's comment.
+func (d *dialect) newType(b *sqlsink.Batch, c *sqlsink.Column, seen filter.Kind, marks *[]query) string {
+	origin, copied := b.Origin(c.Name)
+	if !copied || c.Type != "" {
+		return typeOf(c, seen)
+	}
+	*marks = append(*marks, d.markCopy(c.Name, origin))
+	return copyType(origin)
+}
+
+func (d *dialect) markCopy(column string, origin sqlsink.Origin) query {
+	return query{sql: fmt.Sprintf("comment on column %s.%s is '%s'", d.target(), quote(column), origin.Mark(copyType(origin)))}
+}
+
+// retypeColumn converts a column directly, or else through text. If its values do not fit the new type, it becomes a
+// text column, which accepts all later values.
+const retypeColumn = `begin
+	alter table %[1]s alter %[2]s type %[3]s using %[2]s::%[3]s;
+exception when cannot_coerce or data_exception or integrity_constraint_violation then
+	begin
+		alter table %[1]s alter %[2]s type %[3]s using %[2]s::text::%[3]s;
+	exception when data_exception or integrity_constraint_violation then
+		alter table %[1]s alter %[2]s type text using %[2]s::text;
+	end;
+end`
+
+// retype returns the statements that make the copies of captured columns follow a change of type.
+func (d *dialect) retype(t *table, b *sqlsink.Batch) (all []query) {
+	for _, c := range t.columns {
+		if origin, changed := b.Retyped(c.name, c.comment, copyType); changed {
+			body := fmt.Sprintf(retypeColumn, d.target(), quote(c.name), copyType(origin))
+			literal := "E'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(body) + "'"
+			all = append(all, query{sql: "do " + literal}, d.markCopy(c.name, origin))
+		}
+	}
+	return all
+}
+
+// stores reports whether a column stores JSON documents or arrays.
+func (t *table) stores(name string) (isDocument, isArray bool) {
+	c := t.find(name)
+	return c != nil && c.class == document, c != nil && c.class == array
+}
+
+// copyType returns the type that a mirror gives to a captured column, except that it uses no user-defined types.
+func copyType(origin sqlsink.Origin) string {
+	t := origin.Type()
+	builtIn := !t.UserDefined && (t.Element == nil || !t.Element.UserDefined)
+	switch {
+	case origin.Table.Engine == tabledef.Postgres && builtIn && typeSyntax.MatchString(t.Native) && !objectReference.MatchString(t.Native):
+		return t.Native
+	case t.Kind == tabledef.Array && t.Element != nil:
+		return portableType(t.Element) + "[]"
+	}
+	return portableType(t)
+}
