@@ -33,7 +33,12 @@ func TestTrimKeepsNewestTableDefinition(t *testing.T) {
 	}
 	got, err := r.f.newest(t.Context(), event.Tables, "beats/")
 	if err != nil || got == nil || string(got.Data) != "2" || len(got.Metadata) > 0 {
-		t.Errorf("newest definition = %+v, %v; want version 2 without metadata", got, err)
+		t.Fatalf("newest definition = %+v, %v; want version 2 without metadata", got, err)
+	}
+	// A source loads the definition in this way.
+	spec := event.LoadSpec{Topic: []byte(event.Tables), Key: []byte("beats/"), After: got.Revision - 1, AtMost: got.Revision, Bytes: 1}
+	if l, err := r.s.Load(t.Context(), spec); err != nil || len(l.Events) != 1 {
+		t.Errorf("Load returned %d events, %v", len(l.Events), err)
 	}
 }
 

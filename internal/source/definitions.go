@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/tabledef"
@@ -53,6 +54,9 @@ func loadDefinitions(ctx context.Context, log streamReader, s *resource.Source, 
 // loadDefinition returns the definition at the head of a stream, or nil if the log no longer has it.
 func loadDefinition(ctx context.Context, log streamReader, head event.StreamHead) (*tabledef.Table, error) {
 	l, err := log.Load(ctx, event.LoadSpec{Topic: []byte(event.Tables), Key: head.Key, After: head.Revision - 1, AtMost: head.Revision, Bytes: 1})
+	if errs.CodeOf(err) == errs.Trimmed { // an older release does not carry definitions forward
+		return nil, nil
+	}
 	if err != nil || len(l.Events) == 0 {
 		return nil, err
 	}
