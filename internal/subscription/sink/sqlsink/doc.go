@@ -21,6 +21,7 @@
 //     changes yields the same table as applying the events one by one.
 //   - A column keeps its value if the event has none for it or lists it in data.unchanged. A null writes NULL, or
 //     the JSON value null if a JSON column does not accept NULL.
+//   - A created column that copies a captured column has that column's type, and follows its changes; see copy.go.
 //   - With a version column, an event with a lower version than the row has no effect. In a tie, the later event wins.
 //   - Deleting a stream deletes its rows, provided that each row has columns that identify the stream.
 //   - An event that cannot be mapped is rejected as a whole, with FaultEvent and the name of the column.
