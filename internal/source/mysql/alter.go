@@ -14,7 +14,6 @@ type alteration struct {
 	added    []string     // nullable columns without a default, in lower case
 	modified []definition // columns that are redefined under the same name
 	unique   bool         // a unique index is added
-	cascade  bool         // a cascading foreign key is added
 }
 
 // definition is a column definition in a statement.
@@ -154,12 +153,7 @@ func (a *alteration) parseAdd(s *statement) bool {
 	case s.accept("unique"):
 		a.unique = true
 		return true
-	case s.accept("foreign"):
-		for ; len(s.words) > 0; s.next() {
-			a.cascade = a.cascade || s.cascade() != ""
-		}
-		return true
-	case s.acceptAny("index", "key", "fulltext", "spatial", "check", "partition"):
+	case s.acceptAny("foreign", "index", "key", "fulltext", "spatial", "check", "partition"):
 		return true
 	}
 	s.accept("column")

@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -17,8 +18,8 @@ import (
 )
 
 const (
-	// heartbeat is the interval at which an idle server sends heartbeats. Draining an idle source waits for one.
-	heartbeat = time.Second
+	// defaultHeartbeat is the interval at which an idle server sends heartbeats. Draining an idle source waits for one.
+	defaultHeartbeat = time.Second
 	// readTimeout is how long a connection may be silent before it is considered dead.
 	readTimeout = 35 * time.Second
 )
@@ -62,8 +63,9 @@ func dial(ctx context.Context, a *address.Address) (*client.Conn, error) {
 }
 
 // startDump requests all transactions except the known ones. serverID must be unique among the server's replicas.
-func startDump(ctx context.Context, a *address.Address, serverID uint32, known gtids) (dump, error) {
-	c, err := dial(ctx, a)
+func startDump(ctx context.Context, s *settings, serverID uint32, known gtids) (dump, error) {
+	heartbeat := cmp.Or(s.heartbeat, defaultHeartbeat)
+	c, err := dial(ctx, s.address)
 	if err != nil {
 		return dump{}, err
 	}

@@ -10,7 +10,6 @@ import (
 	"io"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
@@ -18,22 +17,24 @@ import (
 	"github.com/klauspost/compress/zstd"
 
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // listener parses the events of one binlog stream and converts those of captured tables into changes.
 type listener struct {
 	feed     *feed
+	schema   *schemaTracker
 	into     *transactions
 	parser   *replication.BinlogParser
 	charsets *charsets
-	received bool   // at least one transaction has been received
-	format   []byte // the format description event
-	checksum int    // length of each event's trailing checksum
-	wanted   map[string]*layout
-	name     []byte
-	kind     replication.EventType // type of the event being parsed
+	received bool                    // at least one transaction has been received
+	format   []byte                  // the format description event
+	checksum int                     // length of each event's trailing checksum
+	tables   map[string]*binlogTable // by listener.key
+	// generation is schemaTracker.generation when tables was last cleared.
+	generation uint64
+	name       []byte
+	kind       replication.EventType // type of the event being parsed
 
 	change   cdc.Change
 	old, new []cdc.Cell
@@ -41,11 +42,8 @@ type listener struct {
 }
 
 // newListener returns a listener that passes the changes of the feed's tables to into.
-func newListener(ctx context.Context, f *feed, into *transactions) *listener {
-	l := &listener{feed: f, into: into, charsets: newCharsets(ctx, f.sql), wanted: map[string]*layout{}}
-	for _, t := range f.connector.tables {
-		l.wanted[l.key([]byte(t.schema), []byte(t.name))] = nil
-	}
+func newListener(ctx context.Context, schema *schemaTracker, into *transactions) *listener {
+	l := &listener{feed: schema.feed, schema: schema, into: into, charsets: newCharsets(ctx, schema.sql), tables: map[string]*binlogTable{}}
 	l.parser = l.newParser()
 	l.parser.SetVerifyChecksum(true)
 	return l
@@ -63,36 +61,6 @@ func (l *listener) newParser() *replication.BinlogParser {
 	return p
 }
 
-// key returns a table's key in wanted. Names can contain dots, but not NUL.
-func (l *listener) key(schema, name []byte) string {
-	l.name = append(append(append(l.name[:0], schema...), 0), name...)
-	if l.feed.server.caseInsensitive {
-		return strings.ToLower(string(l.name))
-	}
-	return string(l.name)
-}
-
-// decode decodes a rows event, unless its table is not captured or its transaction is already in the log.
-func (l *listener) decode(e *replication.RowsEvent, data []byte) error {
-	at, err := e.DecodeHeader(data)
-	if err != nil || l.into.covered {
-		return err
-	}
-	layout, wanted := l.wanted[l.key(e.Table.Schema, e.Table.Table)]
-	if !wanted {
-		return nil
-	}
-	if layout == nil || layout.table != e.Table {
-		err = errors.New("a rows event does not match the preceding table map event")
-	} else if err = validateRows(e, l.kind, data[at:]); err == nil && e.DecodeData(at, data) != nil {
-		err = errors.New("a row has an invalid value") // the library's error quotes the row, excluded columns included
-	}
-	if err != nil {
-		return fmt.Errorf("table %s.%s: %w", e.Table.Schema, e.Table.Table, err)
-	}
-	return nil
-}
-
 // callRecovering calls into the binlog library, which panics on truncated input.
 func callRecovering(call func() error) (err error) {
 	defer func() {
@@ -106,7 +74,7 @@ func callRecovering(call func() error) (err error) {
 // follow streams the binlog until an error occurs.
 func (l *listener) follow(ctx context.Context, known gtids) error {
 	l.into.restart(known)
-	d, err := startDump(ctx, l.feed.connector.address, l.feed.connector.serverID, known)
+	d, err := startDump(ctx, &l.feed.connector.settings, l.feed.connector.serverID, known)
 	if err != nil {
 		return err
 	}
@@ -146,6 +114,7 @@ func (l *listener) event(raw []byte) error {
 		return l.into.loadData(body)
 	case replication.GTID_EVENT, replication.GTID_TAGGED_LOG_EVENT, replication.MARIADB_GTID_EVENT:
 		l.received = true
+		l.forgetTables(l.generation)
 	}
 	return l.parse(l.parser, raw, l.checksum)
 }
@@ -194,6 +163,7 @@ func (l *listener) parse(p *replication.BinlogParser, raw []byte, checksum int) 
 		if of.Query, err = l.charsets.statement(of); err != nil {
 			return err
 		}
+		defer l.forgetTables(l.schema.generation) // CREATE TABLE ... SELECT is followed by rows
 	}
 	return l.into.handle(e.Header, e.Event)
 }
@@ -257,138 +227,6 @@ func readEvent(r io.Reader) ([]byte, error) {
 		return nil, fmt.Errorf("reading a compressed transaction: %w", err)
 	}
 	return raw.Bytes(), nil
-}
-
-// describe processes the table map that precedes a table's rows.
-func (l *listener) describe(e *replication.TableMapEvent, raw []byte) (err error) {
-	key := l.key(e.Schema, e.Table)
-	known, wanted := l.wanted[key]
-	if !wanted || l.into.covered {
-		return nil
-	}
-	if raw = raw[6:]; known == nil || !bytes.Equal(known.raw, raw) { // skip the table ID
-		name := l.feed.configuredName(string(e.Schema) + "." + string(e.Table))
-		if known, err = layoutOf(e, raw, l.charsets, l.current(name)); err != nil {
-			return inTable(name, err)
-		}
-		known.name, l.wanted[key] = name, known
-	}
-	flagged, changed, err := l.into.flagExcluded(known.name, known.relation)
-	if err != nil {
-		return err
-	}
-	if changed != nil {
-		l.into.merge("lineages", patch{known.name: changed})
-	}
-	known.table, known.relation = e, flagged
-	return nil
-}
-
-// current returns a table's definition in MariaDB's catalog, or nil for MySQL.
-func (l *listener) current(name string) *table {
-	if !l.feed.server.mariadb {
-		return nil
-	}
-	t, err := l.feed.find(l.charsets.ctx, name)
-	if err != nil { // the stream can be behind a change of the table
-		return &table{}
-	}
-	return t
-}
-
-// inTable adds a table's name to an error, which stays a *source.Stop if it was one.
-func inTable(name string, err error) error {
-	var stopped *source.Stop
-	if errors.As(err, &stopped) {
-		return stop("table %s: %v", name, err)
-	}
-	return fmt.Errorf("table %s: %w", name, err)
-}
-
-// configuredName returns a table's name as it is spelled in the source's configuration.
-func (f *feed) configuredName(key string) string {
-	for _, t := range f.connector.tables {
-		if t.String() == key || f.server.caseInsensitive && strings.EqualFold(t.String(), key) {
-			return t.String()
-		}
-	}
-	return key
-}
-
-// rows converts the row images of a rows event into changes.
-func (l *listener) rows(e *replication.RowsEvent) error {
-	if len(e.Rows) == 0 {
-		return nil
-	}
-	layout := l.wanted[l.key(e.Table.Schema, e.Table.Table)]
-	c := &l.change
-	for i := 0; i < len(e.Rows); i++ {
-		*c = cdc.Change{Relation: layout.relation}
-		l.text = l.text[:0]
-		lacks, err := omitted{}, error(nil)
-		switch e.Type() {
-		case replication.EnumRowsEventTypeInsert:
-			c.Op = cdc.Insert
-			c.New, lacks, err = l.cells(&l.new, layout, e.Rows[i], e.SkippedColumns[i])
-		case replication.EnumRowsEventTypeDelete:
-			c.Op = cdc.Delete
-			c.Old, _, err = l.cells(&l.old, layout, e.Rows[i], e.SkippedColumns[i])
-		default:
-			c.Op = cdc.Update
-			if i+1 == len(e.Rows) {
-				return malformed(inTable(layout.name, errors.New("an update has no new row")))
-			}
-			if c.Old, _, err = l.cells(&l.old, layout, e.Rows[i], e.SkippedColumns[i]); err == nil {
-				i++
-				c.New, lacks, err = l.cells(&l.new, layout, e.Rows[i], e.SkippedColumns[i])
-			}
-		}
-		if err != nil {
-			return inTable(layout.name, err)
-		}
-		if !layout.keyed && c.Op != cdc.Insert { // without a key, the affected row cannot be identified
-			l.into.rows++
-			continue
-		}
-		if err = l.into.change(c, lacks); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// cells converts a row image. Values that were not sent, or were sent only as a JSON diff, are marked as unchanged.
-func (l *listener) cells(into *[]cdc.Cell, of *layout, values []any, skipped []int) (row []cdc.Cell, lacks omitted, err error) {
-	values = values[:len(of.columns)] // without hidden columns
-	if cap(*into) < len(values) {
-		*into = make([]cdc.Cell, len(values))
-	}
-	row = (*into)[:len(values)]
-	for i, value := range values {
-		if value == nil {
-			row[i] = cdc.Cell{Kind: cdc.Null}
-			continue
-		}
-		// In a partial update, an empty JSON value is either an empty document or an empty list of differences.
-		text, isBytes := value.([]byte)
-		empty := isBytes && len(text) == 0 && of.columns[i].form == asJSON && into == &l.new &&
-			l.kind == replication.PARTIAL_UPDATE_ROWS_EVENT
-		if _, difference := value.(*replication.JsonDiff); difference || empty {
-			row[i], lacks.some, lacks.changed = cdc.Cell{Kind: cdc.Unchanged}, true, append(lacks.changed, i)
-			continue
-		}
-		from := len(l.text)
-		if l.text, err = of.columns[i].append(l.text, value); err != nil {
-			return nil, lacks, fmt.Errorf("column %s: %w", of.relation.Columns[i].Name, err)
-		}
-		row[i] = cdc.Cell{Kind: cdc.Text, Text: l.text[from:len(l.text):len(l.text)]}
-	}
-	for _, i := range skipped {
-		if i < len(row) {
-			row[i], lacks.some = cdc.Cell{Kind: cdc.Unchanged}, true
-		}
-	}
-	return row, lacks, nil
 }
 
 // uuidOf formats the 16-byte server UUID of a MySQL GTID.

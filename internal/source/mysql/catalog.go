@@ -2,9 +2,8 @@ package mysql
 
 import (
 	"context"
-	"fmt"
+	"database/sql"
 	"maps"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -24,10 +23,13 @@ type table struct {
 	rows    uint64 // estimated row count
 	columns []catalogColumn
 	// key lists, in index order, the columns of the primary key or of the unique index that the server uses instead.
-	key     []string
-	primary bool   // the table has a PRIMARY KEY
-	cascade string // describes a cascading foreign key; set only by feed.findCascades
-	problem error  // why the table can never be captured, if so
+	key         []string
+	primary     bool  // the table has a PRIMARY KEY
+	problem     error // why the table cannot be captured, if so
+	ignored     bool  // it is a view or a sequence, which patterns do not select
+	mariadb     bool
+	types       declaredTypes
+	foreignKeys []foreignKey
 }
 
 // catalogColumn describes a column as information_schema reports it. typ is the full type, such as varchar(20).
@@ -35,50 +37,202 @@ type catalogColumn struct {
 	name, typ  string
 	dataType   string // the type name without its length
 	charset    string
+	collation  string
 	backfilled bool // adding the column gives existing rows a value
 	nullable   bool
 	key        bool // part of the table's key
 }
 
-// tablesCondition returns a SQL condition that matches the given tables, and its arguments.
-func tablesCondition(schema, name string, all []tableName) (condition string, args []any) {
-	places := make([]string, len(all))
-	for i, t := range all {
-		places[i] = "(" + schema + " = ? and " + name + " = ?)"
-		args = append(args, t.schema, t.name)
-	}
-	return "(" + strings.Join(places, " or ") + ")", args
+// catalog looks up the selected tables in information_schema.
+type catalog struct {
+	*selection
+	sql    *sql.DB
+	server *server
 }
 
-// findTables looks up the selected tables. Tables that do not exist are omitted from the result.
-func findTables(ctx context.Context, db querier, names []tableName) (map[tableName]*table, error) {
-	where, args := tablesCondition("table_schema", "table_name", names)
-	all, err := queryRows(ctx, db, "select table_schema, table_name, table_type, engine, table_rows from information_schema.tables where "+where, args...)
+// all returns the selected tables by their names in the checkpoint. It fails unless every listed table can be captured.
+// more names further tables to look up, which may be missing from the server's list of tables for lack of privileges.
+func (c *catalog) all(ctx context.Context, more ...tableName) (map[string]*table, error) {
+	names := slices.AppendSeq(more, maps.Values(c.listed))
+	if c.patterns != nil {
+		all, err := queryRows(ctx, c.sql, "select table_schema, table_name from information_schema.tables")
+		if err != nil {
+			return nil, err
+		}
+		for _, row := range all {
+			if t := (tableName{row[0], row[1]}); c.nameOf(t) != "" {
+				names = append(names, t)
+			}
+		}
+	}
+	found, err := c.find(ctx, names...)
 	if err != nil {
 		return nil, err
+	}
+	return found, c.require(found, names, func(string) bool { return false })
+}
+
+// require returns an error if one of the named tables is listed and missing, or cannot be captured although it is
+// listed or has been captured so far.
+func (c *catalog) require(found map[string]*table, names []tableName, captured func(name string) bool) error {
+	for _, name := range names {
+		t, listed := found[c.nameOf(name)], c.lists(name)
+		switch {
+		case t == nil && listed:
+			return stop("table %s not found or not readable; create it, grant select on it, or remove it from the source", name)
+		case t == nil || t.problem == nil:
+		case listed:
+			return t.problem
+		case captured(c.nameOf(name)):
+			return stop("%v, or add the table to exclude_tables", t.problem)
+		}
+	}
+	return nil
+}
+
+// maxNamesPerQuery limits the number of tables in one catalog query.
+const maxNamesPerQuery = 1000
+
+// find looks up selected tables, and returns those that exist by their names in the checkpoint.
+func (c *catalog) find(ctx context.Context, names ...tableName) (map[string]*table, error) {
+	bySchema := map[string][]any{}
+	for _, t := range names {
+		bySchema[t.schema] = append(bySchema[t.schema], t.name)
+	}
+	described := map[tableName]*table{}
+	for schema, tables := range bySchema {
+		for some := range slices.Chunk(tables, maxNamesPerQuery) {
+			if err := c.describe(ctx, schema, some, described); err != nil {
+				return nil, err
+			}
+		}
+	}
+	found := map[string]*table{}
+	for _, name := range names {
+		t, key, listed := described[c.fold(name)], c.nameOf(name), c.lists(name)
+		if other := found[key]; other != nil && c.fold(other.tableName) != c.fold(name) {
+			return nil, stop("tables %s and %s have the same qualified name; add one of them to exclude_tables",
+				quoted(name.schema, name.name), quoted(other.schema, other.name))
+		}
+		if found[key] != nil || t != nil && t.ignored && !listed {
+			continue
+		}
+		visible := t != nil
+		if !visible {
+			t = &table{tableName: name, problem: stop("the source's user cannot read %s; grant select on it", name)}
+		}
+		denied, err := c.inspect(ctx, t)
+		if err != nil {
+			return nil, err
+		}
+		if t.problem == nil && !listed {
+			t.problem = t.checkColumns()
+		}
+		if visible || denied && !listed {
+			found[key] = t
+		}
+	}
+	return found, nil
+}
+
+// findOne looks up a captured table. It returns nil without an error if a pattern selects the table and it is missing.
+func (c *catalog) findOne(ctx context.Context, name tableName) (*table, error) {
+	found, err := c.find(ctx, name)
+	if err == nil {
+		err = c.require(found, []tableName{name}, func(string) bool { return true })
+	}
+	if err != nil {
+		return nil, err
+	}
+	return found[c.nameOf(name)], nil
+}
+
+// inspect sets a table's declared types and foreign keys, and reports whether the user lacks the privilege to see its
+// complete definition. It uses SHOW CREATE TABLE, because MariaDB's information_schema hides constraints from a user
+// who has only the SELECT privilege. That statement also waits for a DDL statement that is committing, so the server's
+// GTID set afterwards includes every statement that the catalog has shown.
+func (c *catalog) inspect(ctx context.Context, t *table) (denied bool, err error) {
+	all, err := queryRows(ctx, c.sql, "show create table "+quoted(t.schema, t.name))
+	n := errorNumber(err)
+	if denied = n == errTableDenied || n == errDatabaseDenied; denied { // the user may have privileges on some columns
+		all, err = queryRows(ctx, c.sql, foreignKeysSQL, t.schema, t.name)
+	}
+	if err != nil && !tableChanged(err) {
+		return false, err
+	}
+	types := map[string]string{}
+	for _, column := range t.columns {
+		types[column.name] = declaredAs(column.typ)
+	}
+	for _, row := range all {
+		s := &statement{tokenize(row[1]), t.schema}
+		s.accept("create", "table")
+		s.table()
+		if s = s.group(); s == nil {
+			continue
+		}
+		t.foreignKeys = append(t.foreignKeys, s.foreignKeys()...)
+		for _, d := range s.declarations() {
+			if i := t.column(d.name); i >= 0 && d.typ == declaredJSON {
+				types[t.columns[i].name] = d.typ
+			}
+		}
+	}
+	t.types = newDeclaredTypes(types)
+	return denied, nil
+}
+
+// foreignKeysSQL returns each foreign key of a table in the form of SHOW CREATE TABLE.
+const foreignKeysSQL = `select '', concat('create table t (foreign key (',
+		group_concat('"', replace(k.column_name, '"', '""'), '"' order by k.ordinal_position), ') references "',
+		replace(min(k.referenced_table_schema), '"', '""'), '"."', replace(min(k.referenced_table_name), '"', '""'), '" (',
+		group_concat('"', replace(k.referenced_column_name, '"', '""'), '"' order by k.ordinal_position),
+		') on delete ', min(r.delete_rule), ' on update ', min(r.update_rule), ')')
+	from information_schema.referential_constraints r
+	join information_schema.key_column_usage k using (constraint_schema, table_name, constraint_name)
+	where constraint_schema = ? and table_name = ? and k.referenced_table_name is not null
+	group by constraint_name order by constraint_name`
+
+// column returns the index of a column, or -1. It ignores case.
+func (t *table) column(name string) int {
+	return slices.IndexFunc(t.columns, func(c catalogColumn) bool { return strings.EqualFold(c.name, name) })
+}
+
+// describe adds the existing tables among the named ones of a database to into, by folded name.
+func (c *catalog) describe(ctx context.Context, schema string, names []any, into map[tableName]*table) error {
+	where := "table_schema = ? and table_name = ?" // MariaDB reads the whole directory for any other condition
+	if len(names) > 1 {
+		where = "table_schema = ? and table_name in (?" + strings.Repeat(", ?", len(names)-1) + ")"
+	}
+	args := append([]any{schema}, names...)
+	all, err := queryRows(ctx, c.sql, "select table_schema, table_name, table_type, engine, table_rows from information_schema.tables where "+where, args...)
+	if err != nil {
+		return err
 	}
 	found := map[tableName]*table{}
 	for _, row := range all {
-		t := &table{tableName: tableName{row[0], row[1]}}
+		t := &table{tableName: tableName{row[0], row[1]}, mariadb: c.server.mariadb}
 		t.rows, _ = strconv.ParseUint(row[4], 10, 64)
 		t.problem = t.checkSupported(row[2], row[3])
+		t.ignored = row[2] != "BASE TABLE" && row[2] != "SYSTEM VERSIONED"
 		found[t.tableName] = t
 	}
-	all, err = queryRows(ctx, db, `select table_schema, table_name, column_name, column_type, data_type, coalesce(character_set_name, ''),
+	all, err = queryRows(ctx, c.sql, `select table_schema, table_name, column_name, column_type, data_type, character_set_name, collation_name,
 		column_default is not null and column_default <> 'NULL' or is_nullable = 'NO' or extra like '%GENERATED%' and extra not like 'DEFAULT%' or
 		extra like '%auto_increment%', is_nullable = 'YES', column_key = 'PRI' from information_schema.columns where `+where+" order by ordinal_position", args...)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, row := range all {
 		if t := found[tableName{row[0], row[1]}]; t != nil {
-			t.columns = append(t.columns, catalogColumn{row[2], row[3], strings.ToLower(row[4]), row[5], row[6] == "1", row[7] == "1", row[8] == "1"})
+			t.columns = append(t.columns, catalogColumn{row[2], row[3], strings.ToLower(row[4]), row[5], row[6], row[7] == "1", row[8] == "1", row[9] == "1"})
 		}
 	}
-	// dropped between the two queries
-	maps.DeleteFunc(found, func(_ tableName, t *table) bool { return len(t.columns) == 0 })
-	all, err = queryRows(ctx, db, "select table_schema, table_name, index_name, column_name from information_schema.statistics "+
+	all, err = queryRows(ctx, c.sql, "select table_schema, table_name, index_name, column_name from information_schema.statistics "+
 		"where non_unique = 0 and "+where+" order by seq_in_index", args...)
+	if err != nil {
+		return err
+	}
 	indexes := map[tableName]map[string][]string{}
 	for _, row := range all {
 		name := tableName{row[0], row[1]}
@@ -89,8 +243,14 @@ func findTables(ctx context.Context, db querier, names []tableName) (map[tableNa
 	}
 	for name, t := range found {
 		t.chooseKey(indexes[name])
+		if slices.ContainsFunc(t.key, func(name string) bool { return t.column(name) < 0 }) {
+			t.key = nil // altered between the queries; the stream will deliver the statement
+		}
+		if len(t.columns) > 0 { // otherwise dropped between the queries
+			into[c.fold(name)] = t
+		}
 	}
-	return found, err
+	return nil
 }
 
 // chooseKey sets the table's key from its unique indexes, which map names to columns. Without a primary key, the server
@@ -126,25 +286,6 @@ func (t *table) checkSupported(kind, engine string) error {
 	return nil
 }
 
-// mariadbTypes returns the columns whose types the binlog does not identify, with their type names.
-func (t *table) mariadbTypes() map[string]string {
-	all := map[string]string{}
-	for _, c := range t.columns {
-		if c.dataType == "uuid" || c.dataType == "inet4" || c.dataType == "inet6" {
-			all[c.name] = c.dataType
-		}
-	}
-	return all
-}
-
-// hashColumn matches the names of the columns that MariaDB appends to a table for unique indexes on long values.
-var hashColumn = regexp.MustCompile(`^DB_ROW_HASH_\d+$`)
-
-// hides reports whether a column of the binlog is internal to MariaDB, so that queries do not return it.
-func (t *table) hides(name string) bool {
-	return hashColumn.MatchString(name) && !slices.ContainsFunc(t.columns, func(c catalogColumn) bool { return c.name == name })
-}
-
 // checkColumns returns an error with the remedy if the binlog's values of a column cannot be decoded.
 func (t *table) checkColumns() error {
 	for _, c := range t.columns {
@@ -153,140 +294,6 @@ func (t *table) checkColumns() error {
 		}
 	}
 	return nil
-}
-
-// tableState records a table's definition as of its snapshot. It is part of the checkpoint.
-type tableState struct {
-	// Columns holds one string per column: its type, character set and name, separated by spaces.
-	Columns []string `json:"columns"`
-	// Nullable lists the columns that allow NULL.
-	Nullable []string `json:"nullable"`
-	// Dropped lists, in lower case, the names that columns have lost by a drop or a rename. Events and their copies
-	// still have values under these names.
-	Dropped []string `json:"dropped"`
-	// Key lists the key columns.
-	Key []string `json:"key"`
-	// FormerKeys lists the table's earlier keys, each as entries of Columns.
-	FormerKeys [][]string `json:"former_keys"`
-	// Cascade describes a foreign key whose cascading changes are missing from the binlog, if there is one.
-	Cascade string `json:"cascade"`
-	// To is the target topic and key prefix. Excluded lists the excluded columns.
-	To       string   `json:"to"`
-	Excluded []string `json:"excluded"`
-	// Unread is set until the table's snapshot is complete.
-	Unread bool `json:"unread"`
-	// Again requests another snapshot after the current one, whose earlier rows may be out of date.
-	Again bool `json:"again"`
-	// After is the key of the last row that the snapshot has read.
-	After []string `json:"after"`
-	// Read is when the last snapshot completed, in Unix seconds.
-	Read int64 `json:"read,omitempty"`
-}
-
-// stateOf returns a table's current state, including its target and excluded columns.
-func (cn *Connector) stateOf(t *table) *tableState {
-	m := &tableState{Key: t.key, Cascade: t.cascade}
-	for _, c := range t.columns {
-		m.Columns = append(m.Columns, strings.ReplaceAll(c.typ, " ", "_")+" "+c.charset+" "+c.name)
-		if c.nullable {
-			m.Nullable = append(m.Nullable, c.name)
-		}
-	}
-	if cn.declared != nil {
-		rows, rel := databaseOf(cn.declared.MySQL, cn.address.Database), &cdc.Relation{Schema: t.schema, Table: t.name}
-		m.To = cdc.TopicOf(cn.declared, rel) + "/" + rows.KeyPrefix(cn.declared, rel)
-		for _, c := range t.columns {
-			if rows.Excludes(rel, c.name) {
-				m.Excluded = append(m.Excluded, c.name)
-			}
-		}
-	}
-	return m
-}
-
-// inherit copies the history of a table from its previous state. dropped lists the names that a statement has removed,
-// which the catalog may already show again.
-func (s *tableState) inherit(was *tableState, dropped []string) {
-	names := s.columnNames()
-	gone := slices.DeleteFunc(was.columnNames(), func(name string) bool { return slices.Contains(names, name) })
-	s.Dropped = slices.Concat(was.Dropped, dropped, gone)
-	slices.Sort(s.Dropped)
-	s.Dropped, s.Read = slices.Compact(s.Dropped), was.Read
-	s.FormerKeys = was.FormerKeys
-	if key := was.keyColumns(); len(key) > 0 && !slices.Equal(key, s.keyColumns()) {
-		same := func(other []string) bool { return slices.Equal(key, other) }
-		s.FormerKeys = append(slices.DeleteFunc(slices.Clone(was.FormerKeys), same), key)
-	}
-}
-
-// keyColumns returns the entries of Columns that form the key.
-func (s *tableState) keyColumns() []string {
-	return slices.DeleteFunc(slices.Clone(s.Columns), func(entry string) bool {
-		return !slices.Contains(s.Key, strings.SplitN(entry, " ", 3)[2])
-	})
-}
-
-// columnNames returns the names of the columns in lower case.
-func (s *tableState) columnNames() (names []string) {
-	for _, text := range s.Columns {
-		names = append(names, strings.ToLower(strings.SplitN(text, " ", 3)[2]))
-	}
-	return names
-}
-
-// changed returns why a table needs a new snapshot, or "".
-func (s *tableState) changed(now *tableState, t *table) string {
-	switch {
-	case len(now.Key) > 0 && !slices.Equal(s.Key, now.Key):
-		return "has a different key"
-	case s.Cascade != "" && now.Cascade == "":
-		return "no longer has a cascading foreign key"
-	case s.To != "" && s.To != now.To:
-		return "has a different target topic or key prefix"
-	case slices.ContainsFunc(s.Excluded, func(name string) bool { return !slices.Contains(now.Excluded, name) }):
-		return "has a column that is no longer excluded"
-	}
-	was, gone := map[string][]string{}, len(s.Columns)
-	for _, text := range s.Columns {
-		parts := strings.SplitN(text, " ", 3)
-		was[parts[2]] = parts
-	}
-	for _, c := range t.columns {
-		if was[c.name] != nil {
-			gone--
-		}
-	}
-	for i, c := range t.columns {
-		switch before, now := was[c.name], strings.SplitN(now.Columns[i], " ", 3); {
-		case before == nil && (c.backfilled || gone > 0 || slices.Contains(s.Dropped, strings.ToLower(c.name))):
-			// if another column is gone, this one may be its new name
-			return "has a new column " + c.name + " that may contain values"
-		case before != nil && (before[1] != now[1] || before[0] != now[0] && !widened(before[0], now[0])):
-			return "has a modified column " + c.name
-		case !c.nullable && slices.Contains(s.Nullable, c.name):
-			return "has a column " + c.name + " that no longer allows NULL"
-		}
-	}
-	return ""
-}
-
-// widened reports whether a type change only increases the maximum length.
-func widened(was, now string) bool {
-	var from, to int
-	for _, typ := range []string{"varchar(%d)", "varbinary(%d)"} {
-		if _, err := fmt.Sscanf(was, typ, &from); err != nil {
-			continue
-		}
-		_, err := fmt.Sscanf(now, typ, &to)
-		return err == nil && to >= from
-	}
-	return false
-}
-
-// same reports whether the stored state already matches the current one.
-func (s *tableState) same(now *tableState) bool {
-	return s.To == now.To && s.Cascade == now.Cascade && slices.Equal(s.Columns, now.Columns) && slices.Equal(s.Key, now.Key) &&
-		slices.Equal(s.Excluded, now.Excluded) && slices.Equal(s.Nullable, now.Nullable) && slices.Equal(s.Dropped, now.Dropped)
 }
 
 // splitTableName parses a table name from the source's configuration, database.table or just table. A name without a

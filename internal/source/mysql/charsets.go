@@ -4,6 +4,7 @@ import (
 	"context"
 	"database/sql"
 	"encoding/hex"
+	"errors"
 	"fmt"
 	"sync"
 
@@ -17,14 +18,21 @@ type charsets struct {
 	sql *sql.DB
 
 	mu          sync.Mutex
-	byCollation map[uint64]*charset
+	byCollation map[uint64]collation
 	byName      map[string]*charset
+}
+
+// collation is a collation's name and character set.
+type collation struct {
+	name    string
+	charset *charset
 }
 
 // charset converts text to UTF-8.
 type charset struct {
 	all           *charsets
 	name          string
+	maxLength     int         // bytes per character
 	isUTF8        bool        // the encoding is UTF-8
 	single        [256][]byte // the UTF-8 form of each single-byte character
 	multiByte     bool        // bytes from 128 on can start multi-byte characters
@@ -33,43 +41,42 @@ type charset struct {
 
 // newCharsets returns an empty cache, whose queries run under ctx.
 func newCharsets(ctx context.Context, db *sql.DB) *charsets {
-	return &charsets{ctx: ctx, sql: db, byCollation: map[uint64]*charset{}, byName: map[string]*charset{}}
+	return &charsets{ctx: ctx, sql: db, byCollation: map[uint64]collation{}, byName: map[string]*charset{}}
 }
 
-// forCollation returns the character set of a collation.
-func (c *charsets) forCollation(collation uint64) (*charset, error) {
+// collation looks up a collation by its ID.
+func (c *charsets) collation(id uint64) (found collation, err error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if known := c.byCollation[collation]; known != nil {
+	if known, ok := c.byCollation[id]; ok {
 		return known, nil
 	}
 	var name string
 	var length int
-	ask := "select s.character_set_name, s.maxlen from information_schema.collations c join information_schema.character_sets s " +
+	ask := "select c.collation_name, s.character_set_name, s.maxlen from information_schema.collations c join information_schema.character_sets s " +
 		"on s.character_set_name = c.character_set_name where c.id = ?"
-	err := c.sql.QueryRowContext(c.ctx, ask, collation).Scan(&name, &length)
-	if err != nil { // in MariaDB, a collation can be shared by several character sets, with a separate ID for each
-		ask = "select s.character_set_name, s.maxlen from information_schema.collation_character_set_applicability c join " +
+	err = c.sql.QueryRowContext(c.ctx, ask, id).Scan(&found.name, &name, &length)
+	if errors.Is(err, sql.ErrNoRows) { // in MariaDB, a collation can be shared by several character sets, with a separate ID for each
+		ask = "select c.full_collation_name, s.character_set_name, s.maxlen from information_schema.collation_character_set_applicability c join " +
 			"information_schema.character_sets s on s.character_set_name = c.character_set_name where c.id = ?"
-		err = c.sql.QueryRowContext(c.ctx, ask, collation).Scan(&name, &length)
+		err = c.sql.QueryRowContext(c.ctx, ask, id).Scan(&found.name, &name, &length)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("cannot look up the character set of collation %d: %w", collation, err)
+		return found, fmt.Errorf("cannot look up the character set of collation %d: %w", id, err)
 	}
-	set := c.byName[name]
-	if set == nil {
-		if set, err = c.load(name, length); err != nil {
-			return nil, err
+	if found.charset = c.byName[name]; found.charset == nil {
+		if found.charset, err = c.load(name, length); err != nil {
+			return found, err
 		}
-		c.byName[name] = set
+		c.byName[name] = found.charset
 	}
-	c.byCollation[collation] = set
-	return set, nil
+	c.byCollation[id] = found
+	return found, nil
 }
 
 // load builds a charset by asking the server to convert each single byte.
 func (c *charsets) load(name string, length int) (*charset, error) {
-	set := &charset{all: c, name: name, multiByte: length > 1}
+	set := &charset{all: c, name: name, maxLength: length, multiByte: length > 1}
 	switch name {
 	case "utf8", "utf8mb3", "utf8mb4":
 		set.isUTF8 = true
@@ -126,11 +133,11 @@ func (c *charsets) statement(e *replication.QueryEvent) ([]byte, error) {
 	if isASCII(e.Query) || collation == 0 || collation == binaryCollation {
 		return e.Query, nil
 	}
-	set, err := c.forCollation(collation)
+	client, err := c.collation(collation)
 	if err != nil {
 		return nil, err
 	}
-	text, err := set.append(nil, e.Query)
+	text, err := client.charset.append(nil, e.Query)
 	if errorNumber(err) != 0 || err == nil && len(text) == 0 {
 		return e.Query, nil
 	}

@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -18,7 +21,7 @@ func (cn *Connector) Check(ctx context.Context) (notes []string, err error) {
 	f, err := cn.connect(ctx)
 	defer f.disconnect()
 	if err == nil {
-		notes, err = f.check(ctx)
+		notes, err = checker{f}.check(ctx)
 	}
 	if errors.As(err, new(source.UnknownColumns)) {
 		return notes, err
@@ -30,37 +33,15 @@ func (cn *Connector) Check(ctx context.Context) (notes []string, err error) {
 	return notes, err
 }
 
+// checker runs the checks on a connected feed that has not been opened.
+type checker struct{ *feed }
+
 // check verifies the tables and the binlog of a connected feed. It returns warnings about conditions that do not
 // prevent the source from working.
-func (f *feed) check(ctx context.Context) (notes []string, err error) {
-	catalog, err := f.connector.catalog(ctx, f.sql, f.server.caseInsensitive)
+func (f checker) check(ctx context.Context) (notes []string, err error) {
+	all, notes, err := f.checkTables(ctx)
 	if err != nil {
 		return nil, err
-	}
-	var all []*cdc.Relation
-	for name, t := range catalog {
-		if err = t.checkColumns(); err != nil {
-			return nil, err
-		}
-		if err = f.findCascades(ctx, t); err != nil {
-			return nil, err
-		}
-		if err = f.connector.rejectCascade(t); err != nil {
-			return nil, err
-		}
-		of := queryOf(t).rel
-		all = append(all, of)
-		if lacks := cdc.OutboxLacks(of); f.connector.outbox && len(lacks) > 0 {
-			return nil, stop("%s is not a valid outbox table: missing columns %s", name, strings.Join(lacks, ", "))
-		}
-		if f.connector.outbox && f.connector.orderBy != "" {
-			if err = t.canOrder(f.connector.orderBy); err != nil {
-				return nil, err
-			}
-		}
-		if len(t.key) == 0 && !f.connector.outbox {
-			notes = append(notes, name+" has no primary key: only inserts are captured, not existing rows, updates or deletes")
-		}
 	}
 	if err = f.checkDump(ctx); err != nil {
 		return nil, err
@@ -78,9 +59,74 @@ func (f *feed) check(ctx context.Context) (notes []string, err error) {
 	return append(notes, excluded...), err
 }
 
+// checkTables verifies the selected tables and returns their relations.
+func (f checker) checkTables(ctx context.Context) (all []*cdc.Relation, notes []string, err error) {
+	found, err := f.catalog.all(ctx)
+	if err != nil {
+		return nil, nil, err
+	}
+	notes = f.unmatchedPatterns(found)
+	if err = f.capturable(found); err != nil {
+		return nil, nil, err
+	}
+	cascades := newCascadeGraph(f.catalog, f.connector.outbox)
+	if _, err = cascades.update(ctx, found, nil); err != nil {
+		return nil, nil, err
+	}
+	if notes = append(notes, uncapturedWarnings(f.uncaptured)...); f.connector.cascadesInterval == 0 {
+		notes = append(notes, cascades.warnings()...)
+	}
+	var cascading []string
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		t := found[name]
+		of := queryOf(t).rel
+		if err = t.checkColumns(); err == nil && f.connector.outbox {
+			err = f.checkOutbox(t, of)
+		}
+		if err != nil {
+			return nil, nil, err
+		}
+		if all = append(all, of); cascades.describe(t.tableName) != "" {
+			cascading = append(cascading, name)
+		}
+	}
+	if len(cascading) > 0 && f.connector.cascadesInterval == 0 {
+		notes = append(notes, fmt.Sprintf("this server does not write the changes of cascading foreign keys to its binlog, so a "+
+			"change that can cascade causes a new snapshot of the affected tables (%d in all, such as %s)", len(cascading), cascading[0]))
+	}
+	return all, notes, nil
+}
+
+// checkOutbox verifies the columns of an outbox table.
+func (f checker) checkOutbox(t *table, of *cdc.Relation) error {
+	if lacks := cdc.OutboxLacks(of); len(lacks) > 0 {
+		return stop("%s is not a valid outbox table: missing columns %s", t, strings.Join(lacks, ", "))
+	}
+	if f.connector.orderBy != "" {
+		return t.canOrder(f.connector.orderBy)
+	}
+	return nil
+}
+
+// unmatchedPatterns returns a note for each pattern that matches none of the found tables.
+func (f checker) unmatchedPatterns(found map[string]*table) (notes []string) {
+	if !f.connector.hasPatterns() {
+		return nil
+	}
+	tables := slices.Collect(maps.Values(found))
+	for _, entry := range f.connector.resource.MySQL.Tables {
+		alone := &resource.Source{MySQL: &resource.MySQLSource{Tables: []string{entry}}}
+		selector := alone.Selector(f.connector.address.Database, f.server.caseInsensitive)
+		if !slices.ContainsFunc(tables, func(t *table) bool { return selector.Selects(t.schema, t.name) }) {
+			notes = append(notes, "pattern "+entry+" matches no table that the source's user can read; tables that are created later are captured")
+		}
+	}
+	return notes
+}
+
 // checkReplica rejects a replica that does not write replicated changes to its binlog. If the user lacks the privilege
 // to find out, it returns a note instead.
-func (f *feed) checkReplica(ctx context.Context) (notes []string, err error) {
+func (f checker) checkReplica(ctx context.Context) (notes []string, err error) {
 	if f.server.values["log_replica_updates"] != "OFF" && f.server.values["log_slave_updates"] != "OFF" {
 		return nil, nil
 	}
@@ -99,7 +145,7 @@ func (f *feed) checkReplica(ctx context.Context) (notes []string, err error) {
 }
 
 // retention warns if the server purges its binlog so soon that a stopped source could miss changes.
-func (f *feed) retention(ctx context.Context) []string {
+func (f checker) retention(ctx context.Context) []string {
 	all, err := queryRows(ctx, f.sql, "select value from mysql.rds_configuration where name = 'binlog retention hours'")
 	if err == nil && len(all) == 1 && all[0][0] == "" { // only RDS has this table
 		return []string{"RDS purges the binlog as soon as possible, so a stopped source will miss changes; run: " +
@@ -113,12 +159,12 @@ func (f *feed) retention(ctx context.Context) []string {
 
 // checkDump verifies that the binlog can be streamed. All nodes run this check at the same time, so it uses a random
 // server ID: the server would close the older of two sessions with the same one.
-func (f *feed) checkDump(ctx context.Context) error {
+func (f checker) checkDump(ctx context.Context) error {
 	executed, err := f.server.executed(ctx, f.sql)
 	if err != nil {
 		return err
 	}
-	d, err := startDump(ctx, f.connector.address, rand.Uint32()|1<<31, executed)
+	d, err := startDump(ctx, &f.connector.settings, rand.Uint32()|1<<31, executed)
 	if err != nil {
 		return err
 	}
@@ -138,7 +184,7 @@ func (f *feed) checkDump(ctx context.Context) error {
 
 // checkFilters rejects a server that filters databases out of its binlog. If the user lacks the privilege to find out,
 // it returns a note instead.
-func (f *feed) checkFilters(ctx context.Context) (notes []string, err error) {
+func (f checker) checkFilters(ctx context.Context) (notes []string, err error) {
 	all, err := queryRows(ctx, f.sql, "show binary log status")
 	if err != nil {
 		all, err = queryRows(ctx, f.sql, "show master status")

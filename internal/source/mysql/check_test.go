@@ -19,8 +19,8 @@ func TestCheck(t *testing.T) {
 			d.run("create table versions(id int primary key) with system versioning")
 		}
 		for name, words := range map[string]string{
-			"items": "", "notes": "no primary key", "absent": "not found", "logged": "engine = InnoDB", "seen": "list the underlying tables",
-			"parts": "on delete cascade", "versions": "system-versioned",
+			"items": "", "notes": "", "absent": "not found", "logged": "engine = InnoDB", "seen": "list the underlying tables",
+			"parts": "cascading foreign keys", "versions": "system-versioned",
 		} {
 			if name == "versions" && d.kind == kindMySQL || name == "parts" && d.kind == kindMySQL {
 				continue

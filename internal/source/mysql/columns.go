@@ -6,7 +6,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"regexp"
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/go-mysql-org/go-mysql/mysql"
 	"github.com/go-mysql-org/go-mysql/replication"
@@ -16,12 +19,11 @@ import (
 
 // layout describes how a table's rows are encoded at one position in the binlog.
 type layout struct {
-	name     string                     // the name in the source's configuration
-	table    *replication.TableMapEvent // the latest table map
 	relation *cdc.Relation
 	columns  []column
-	keyed    bool
 	raw      []byte // the encoded table map without the table ID
+	// ambiguous names a column whose values cannot be decoded, because its type in MariaDB is unknown.
+	ambiguous string
 }
 
 // column holds the information needed to convert a binlog value to the same text as a query returns.
@@ -33,35 +35,51 @@ type column struct {
 	fractionDigits int      // digits of fractional seconds
 	labels         [][]byte // labels of an ENUM or SET
 	charset        *charset
+	collation      string
 	mariadbType    string // MariaDB's uuid, inet4 or inet6, which the binlog encodes as bytes
 }
 
-// layoutOf builds a layout from a table map. charsets resolves collations. current is the table in MariaDB's catalog,
-// which shows what the map does not; it is nil for MySQL.
-func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, current *table) (*layout, error) {
+// tableIDBytes is the length of the table ID at the start of a table map.
+const tableIDBytes = 6
+
+// layoutHints holds what a table map does not show.
+type layoutHints struct {
+	mariadb bool
+	types   map[string]string // see declaredTypes
+	columns []string          // the lower-case names of the columns in the catalog
+}
+
+// hashColumn matches the names of the columns that MariaDB appends to a table for unique indexes on long values.
+var hashColumn = regexp.MustCompile(`^DB_ROW_HASH_\d+$`)
+
+// hides reports whether a column of the binlog is internal to MariaDB, so that queries do not return it.
+func (h *layoutHints) hides(name string) bool {
+	return h.mariadb && hashColumn.MatchString(name) && !slices.Contains(h.columns, strings.ToLower(name))
+}
+
+// layoutOf builds a layout from a table map, whose encoded form is body. charsets resolves collations.
+func layoutOf(e *replication.TableMapEvent, body []byte, charsets *charsets, hints *layoutHints) (*layout, error) {
 	if len(e.ColumnName) != int(e.ColumnCount) {
 		return nil, errors.New("the binlog has no column names")
 	}
-	l := &layout{raw: bytes.Clone(raw), relation: &cdc.Relation{Schema: string(e.Schema), Table: string(e.Table)}, keyed: len(e.PrimaryKey) > 0}
+	l := &layout{raw: bytes.Clone(body[tableIDBytes:]), relation: &cdc.Relation{Schema: string(e.Schema), Table: string(e.Table)}}
 	var collations, labelled map[int]uint64
+	var types mapTypes
 	if err := callRecovering(func() error {
-		collations, labelled = collationsOf(e), e.EnumSetCollationMap()
+		collations, labelled, types = collationsOf(e), e.EnumSetCollationMap(), mapTypesOf(e, body)
 		return nil
 	}); err != nil {
-		return nil, fmt.Errorf("collations: %w", err)
+		return nil, fmt.Errorf("column metadata: %w", err)
 	}
-	enums, sets, named := e.EnumStrValue, e.SetStrValue, map[string]string{}
+	enums, sets := e.EnumStrValue, e.SetStrValue
 	count := int(e.ColumnCount)
-	if current != nil {
-		named = current.mariadbTypes()
-		for count > 1 && current.hides(string(e.ColumnName[count-1])) {
-			count--
-		}
+	for count > 1 && hints.hides(string(e.ColumnName[count-1])) {
+		count--
 	}
 	for i := range count {
 		typ, length := realType(e.ColumnType[i], int(e.ColumnMeta[i]))
 		c, name := column{typ: typ}, string(e.ColumnName[i])
-		collation := collations[i]
+		collation, declared := collations[i], hints.types[strings.ToLower(name)]
 		switch c.typ {
 		case mysql.MYSQL_TYPE_ENUM:
 			if len(enums) == 0 {
@@ -73,18 +91,28 @@ func layoutOf(e *replication.TableMapEvent, raw []byte, charsets *charsets, curr
 				return nil, fmt.Errorf("column %s: the binlog has no SET labels", name)
 			}
 			c.labels, sets, collation = sets[0], sets[1:], labelled[i]
+		case mysql.MYSQL_TYPE_STRING:
+			if hints.mariadb && collation == binaryCollation && !c.identifyBinary(length, declared) {
+				l.ambiguous = name
+			}
 		}
-		if err := c.complete(collation, length, named[name], charsets); err != nil {
+		if err := c.complete(collation, length, charsets); err != nil {
+			return nil, fmt.Errorf("column %s: %w", name, err)
+		}
+		described, err := types.columnType(i, &c, length)
+		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", name, err)
 		}
 		l.columns = append(l.columns, c)
-		l.relation.Columns = append(l.relation.Columns, cdc.Column{Name: name, Type: uint32(c.form)})
+		l.relation.Columns = append(l.relation.Columns,
+			cdc.Column{Name: name, Type: uint32(c.form), SQLType: described.sqlType(declared), NotNull: !bit(e.NullBitmap, i)})
 	}
 	for _, i := range e.PrimaryKey {
 		if i >= uint64(count) {
 			return nil, fmt.Errorf("the primary key refers to column %d of %d", i, count)
 		}
 		l.relation.Columns[i].Key = true
+		l.relation.KeyOrder = append(l.relation.KeyOrder, l.relation.Columns[i].Name)
 	}
 	return l, nil
 }
@@ -107,8 +135,8 @@ const mariadbCompressedBlob, mariadbCompressedVarchar = 140, 141
 var verbatim = &charset{isUTF8: true}
 
 // complete derives a column's conversion from its type and its metadata in the table map. length is the type's length
-// or its digits of fractional seconds, and named is its MariaDB type, if the binlog does not identify that.
-func (c *column) complete(collation uint64, length int, named string, charsets *charsets) (err error) {
+// or its digits of fractional seconds.
+func (c *column) complete(collation uint64, length int, charsets *charsets) (err error) {
 	switch c.typ {
 	case mysql.MYSQL_TYPE_TINY, mysql.MYSQL_TYPE_SHORT, mysql.MYSQL_TYPE_INT24, mysql.MYSQL_TYPE_LONG, mysql.MYSQL_TYPE_LONGLONG,
 		mysql.MYSQL_TYPE_NEWDECIMAL, mysql.MYSQL_TYPE_BIT, mysql.MYSQL_TYPE_YEAR:
@@ -130,13 +158,12 @@ func (c *column) complete(collation uint64, length int, named string, charsets *
 		c.form = asBytes
 	case mysql.MYSQL_TYPE_ENUM, mysql.MYSQL_TYPE_SET:
 		if c.charset = verbatim; collation != binaryCollation {
-			c.charset, err = charsets.forCollation(collation)
+			err = c.setCollation(collation, charsets)
 		}
 	case mariadbCompressedBlob, mariadbCompressedVarchar:
 		return stop("MariaDB's COMPRESSED columns are not supported; remove the attribute, then resync the source")
 	case mysql.MYSQL_TYPE_STRING:
-		if c.length = length; collation == binaryCollation && named != "" {
-			c.mariadbType = named
+		if c.length = length; c.mariadbType != "" {
 			return nil
 		}
 		fallthrough
@@ -145,8 +172,15 @@ func (c *column) complete(collation uint64, length int, named string, charsets *
 			c.form = asBytes
 			return nil
 		}
-		c.charset, err = charsets.forCollation(collation)
+		err = c.setCollation(collation, charsets)
 	}
+	return err
+}
+
+// setCollation sets a text column's collation and character set.
+func (c *column) setCollation(id uint64, charsets *charsets) error {
+	found, err := charsets.collation(id)
+	c.collation, c.charset = found.name, found.charset
 	return err
 }
 

@@ -6,7 +6,6 @@ import (
 	"encoding/binary"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -19,19 +18,25 @@ import (
 
 // settings is the configuration of a MySQL source.
 type settings struct {
-	address  *address.Address
-	serverID uint32 // server_id, which must be unique among the server's replicas
-	tables   []tableName
-	outbox   bool   // the only table is a transactional outbox
-	fromEnd  bool   // skip the initial snapshot
-	orderBy  string // column that orders the existing rows of an outbox
-	bounds   cdc.Bounds
+	address   *address.Address
+	serverID  uint32      // server_id, which must be unique among the server's replicas
+	tables    []tableName // the listed tables, without patterns
+	outbox    bool        // the only table is a transactional outbox
+	fromEnd   bool        // skip the initial snapshot
+	orderBy   string      // column that orders the existing rows of an outbox
+	bounds    cdc.Bounds
+	heartbeat time.Duration // 0 for defaultHeartbeat
 	// cascadesInterval is the interval between snapshots of tables with cascading foreign keys, or 0 for none.
 	cascadesInterval time.Duration
 	// declared determines the target topics. If it is nil, a changed target does not cause a new snapshot.
 	declared *resource.Source
 	rows     *cdc.Database
+	// resource is the source's definition, and environment is where it runs.
+	resource    *resource.Source
+	environment source.Environment
 }
+
+func (s *settings) hasPatterns() bool { return s.resource != nil && s.resource.HasPatterns() }
 
 // Connector captures changes from a MySQL or MariaDB server.
 type Connector struct {
@@ -54,14 +59,16 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 		return nil, errs.New(errs.Invalid, "invalid database URL: %s", secrets.Redact(err.Error()))
 	}
 	o := &Connector{settings: settings{address: a, serverID: serverIDOf(at.ID), outbox: m.Outbox != "", orderBy: m.OrderBy, fromEnd: s.From == resource.FromEnd,
-		bounds: cdc.BoundsOf(at), cascadesInterval: time.Duration(m.CascadesEvery), declared: s, rows: databaseOf(m, a.Database)}, secrets: secrets, translate: translatorOf(s, a.Database), written: at.Written}
+		bounds: cdc.BoundsOf(at), cascadesInterval: time.Duration(m.CascadesEvery), declared: s, resource: s, environment: at, rows: databaseOf(m, a.Database)}, secrets: secrets, translate: translatorOf(s, a.Database), written: at.Written}
 	for _, name := range append(m.Tables[:len(m.Tables):len(m.Tables)], m.Outbox) {
 		if name != "" {
 			schema, table := splitTableName(name, a.Database)
 			if schema == "" {
 				return nil, errs.New(errs.Invalid, "neither table %s nor the URL specifies a database; use database.table", name)
 			}
-			o.tables = append(o.tables, tableName{schema, table})
+			if name == m.Outbox || !resource.IsPattern(name) {
+				o.tables = append(o.tables, tableName{schema, table})
+			}
 		}
 	}
 	if o.outbox || o.fromEnd {
@@ -98,8 +105,9 @@ func (cn *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, e
 	f, err := cn.connect(ctx)
 	if err == nil {
 		f.at = p
-		if err = f.open(ctx); err == nil {
-			f.begin(ctx)
+		schema := &schemaTracker{feed: f, cascades: newCascadeGraph(f.catalog, cn.outbox)}
+		if err = schema.open(ctx); err == nil {
+			f.begin(ctx, schema)
 			return f, nil
 		}
 	}
@@ -110,135 +118,38 @@ func (cn *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, e
 // connect connects to the server and verifies its settings. The caller must disconnect the returned feed, even after an
 // error.
 func (cn *Connector) connect(ctx context.Context) (f *feed, err error) {
-	f = &feed{connector: cn, queue: cdc.NewQueue(), snapshotWake: make(chan struct{}, 1), pending: patch{}}
-	if f.sql, err = open(cn.address); err != nil {
+	f = &feed{
+		connector: cn, queue: cdc.NewQueue(), pending: patch{}, uncaptured: map[tableName]string{}, delays: delays{},
+		snapshotWake: make(chan struct{}, 1), watchWake: make(chan struct{}, 1),
+	}
+	to := *cn.address
+	if cn.hasPatterns() { // the database may be dropped, and all queries qualify their tables
+		to.Database = ""
+	}
+	if f.sql, err = open(&to); err != nil {
 		return f, err
 	}
 	if f.server, err = inspectServer(ctx, f.sql); err != nil {
 		return f, err
 	}
+	f.catalog = &catalog{newSelection(&cn.settings, f.server.caseInsensitive), f.sql, f.server}
 	return f, f.server.checkSettings()
 }
 
-// catalog looks up the selected tables and fails if one is missing.
-func (cn *Connector) catalog(ctx context.Context, db querier, folded bool) (map[string]*table, error) {
-	found, err := findTables(ctx, db, cn.tables)
-	if err != nil {
-		return nil, err
-	}
-	all := map[string]*table{}
-	for _, name := range cn.tables {
-		t := found[name]
-		for other := range found {
-			if t == nil && folded && strings.EqualFold(other.String(), name.String()) {
-				t = found[other]
-			}
-		}
-		if t == nil {
-			return nil, stop("table %s not found or not readable; create it, grant select on it, or remove it from the source", name)
-		}
-		if t.problem != nil {
-			return nil, t.problem
-		}
-		all[name.String()] = t
-	}
-	return all, nil
-}
-
-// find looks up one selected table.
-func (f *feed) find(ctx context.Context, name string) (*table, error) {
-	all, err := f.connector.catalog(ctx, f.sql, f.server.caseInsensitive)
-	if err != nil {
-		return nil, err
-	}
-	return all[name], nil
-}
-
-// open determines whether the feed can start or resume.
-func (f *feed) open(ctx context.Context) error {
-	o := f.connector
-	catalog, err := o.catalog(ctx, f.sql, f.server.caseInsensitive)
-	if err != nil {
-		return err
-	}
-	if err = f.findCascades(ctx, slices.Collect(maps.Values(catalog))...); err != nil {
-		return err
-	}
-	executed, err := f.server.executed(ctx, f.sql)
-	if err != nil {
-		return err
-	}
-	f.accepted = f.at.Resume == resumeAccept
-	if f.at.Kind == "" || f.at.Resume == resumeResync {
-		f.resetCheckpoint(executed)
-	} else if err = f.resume(ctx, executed); err != nil {
-		return err
-	}
-	states := f.at.Tables
-	f.compare(catalog)
-	f.openLineages(catalog, states, executed)
-	f.began = f.at.Began
-	f.merger = newMerger(f.position)
-	return nil
-}
-
-// resetCheckpoint moves the checkpoint to the server's current position. For a resync, it also schedules a snapshot of
-// every table.
-func (f *feed) resetCheckpoint(executed gtids) {
-	at := patch{}
-	for sourceID := range f.at.At {
-		at[sourceID] = nil
-	}
-	for sourceID, n := range executed.bySource {
-		at[sourceID] = string(n.append(nil))
-	}
-	kind := kindMySQL
-	if executed.mariadb {
-		kind = kindMariaDB
-	}
-	again := f.at.Resume == resumeResync
-	f.pending = patch{"kind": kind, "at": at, "newest": nil, "part": nil, "held": nil, "resume": nil}
-	f.position = executed
-	f.at.Kind, f.at.Newest, f.at.Part, f.at.Held = kind, nil, nil, nil
-	for _, m := range f.at.Tables {
-		m.Unread, m.After = again, nil
-	}
-	f.resync, f.skipped = again, true
-}
-
-// compare compares the tables with their states in the checkpoint and schedules the necessary snapshots.
-func (f *feed) compare(catalog map[string]*table) {
-	changes, states := patch{}, map[string]*tableState{}
-	for name, t := range catalog {
-		now, was := f.connector.stateOf(t), f.at.Tables[name]
-		switch {
-		case was == nil:
-			now.Unread = !f.connector.fromEnd || f.resync
-		case f.resync:
-			now.inherit(was, nil)
-			now.Unread = true
-		default:
-			if f.connector.fromEnd && len(was.Key) == 0 { // earlier versions did not record a unique key
-				was.Key = now.Key
-			}
-			why := was.changed(now, t)
-			now.inherit(was, nil)
-			if now.Unread = was.Unread || was.Again || why != "" && !f.accepted && !f.connector.outbox; why == "" {
-				now.After, now.Again = was.After, was.Again
-			}
-			if why == "" && was.same(now) && was.Unread == now.Unread {
-				states[name] = now
-				continue
-			}
-		}
-		states[name], changes[name] = now, now
-	}
-	for name := range f.at.Tables {
-		if states[name] == nil {
-			changes[name] = nil
+// capturable removes the tables that cannot be captured from found, and records the reasons in f.uncaptured. It fails
+// if the others do not map to distinct, valid topics.
+func (f *feed) capturable(found map[string]*table) error {
+	var names []*cdc.Relation
+	for _, name := range slices.Sorted(maps.Keys(found)) {
+		if t := found[name]; t.problem != nil {
+			f.uncaptured[f.catalog.fold(t.tableName)] = t.problem.Error()
+			delete(found, name)
+		} else {
+			names = append(names, &cdc.Relation{Schema: t.schema, Table: t.name})
 		}
 	}
-	if f.at.Tables = states; len(changes) > 0 {
-		f.pending["tables"] = changes
+	if !f.connector.hasPatterns() {
+		return nil
 	}
+	return f.connector.rows.CheckTopics(f.connector.resource, names)
 }

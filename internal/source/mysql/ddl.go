@@ -3,95 +3,280 @@ package mysql
 import (
 	"cmp"
 	"context"
-	"errors"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/retry"
-	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
-// applyStatement determines the effect of a statement on the captured tables. It returns the truncated tables and the
-// checkpoint changes. The catalog can be ahead of the statement; in that case, a table that has changed since gets a
-// snapshot, which sees the later change.
-func (f *feed) applyStatement(ctx context.Context, g gtid, schema, text string) (emptied []*cdc.Relation, changes patch, err error) {
-	var named []effect
-	all := effects(schema, text)
+// schemaTracker follows the captured tables through DDL statements. Only the stream's goroutine uses it.
+type schemaTracker struct {
+	*feed
+	cascades *cascadeGraph
+	// events and definitions are nil if the source writes no definitions.
+	events      *cdc.Events
+	definitions *cdc.Definitions
+	unverified  []catalogRead // in the order in which they were read
+	// generation changes whenever the listener's knowledge of tables is out of date. It also provides their versions.
+	generation uint64
+}
+
+// outcome is the effect of a statement on the log.
+type outcome struct {
+	emptied []*cdc.Relation
+	tables  []*tabledef.Table // see source.Batch.Tables
+	changes patch             // checkpoint changes by section
+}
+
+// set records a change to one entry of a section of the checkpoint.
+func (o *outcome) set(section, name string, value any) {
+	if o.changes == nil {
+		o.changes = patch{}
+	}
+	if o.changes[section] == nil {
+		o.changes[section] = patch{}
+	}
+	o.changes[section].(patch)[name] = value
+}
+
+// namedEffect is an effect on a selected table, with the table's name in the checkpoint.
+type namedEffect struct {
+	effect
+	name string
+}
+
+// applyStatement determines the effect of a statement on the captured tables. The catalog can be ahead of the
+// statement; in that case, a table that has changed since gets a snapshot, which sees the later change.
+func (s *schemaTracker) applyStatement(ctx context.Context, g gtid, schema, text string) (*outcome, error) {
+	all, o := effects(schema, text), &outcome{}
+	if err := s.applyEffects(ctx, g, all, o); err != nil {
+		return nil, err
+	}
+	if slices.ContainsFunc(all, func(e effect) bool { return e.kind == anyRowsChanged }) {
+		s.deferSnapshots(o)
+	}
+	if o.changes["tables"] != nil {
+		s.wakeSnapshotter()
+	}
+	return o, nil
+}
+
+// discover returns the name under which a table in the binlog is captured, or "". It adopts a table that a pattern
+// selects although the stream has not shown its creation.
+func (s *schemaTracker) discover(ctx context.Context, g gtid, t tableName) (name string, o *outcome, err error) {
+	name, o = s.catalog.nameOf(t), &outcome{}
+	if name == "" || s.stateOf(name) != nil {
+		return name, o, nil
+	}
+	generation := s.generation
+	if err = s.applyEffects(ctx, g, []effect{{table: t, kind: tableDefined}}, o); s.stateOf(name) == nil {
+		name, s.generation = "", generation // otherwise, each of the table's transactions would repeat the lookup
+	}
+	s.wakeSnapshotter()
+	return name, o, err
+}
+
+// selected returns the effects on selected tables. It replaces an effect on a database with those on its tables.
+func (s *schemaTracker) selected(all []effect) (named []namedEffect) {
+	s.merger.mu.Lock()
+	defer s.merger.mu.Unlock()
 	for _, e := range all {
-		for _, t := range f.connector.tables {
-			if e.table == t || e.table == (tableName{schema: t.schema}) || f.server.caseInsensitive && strings.EqualFold(e.table.String(), t.String()) {
-				e.table = t
-				named = append(named, e)
+		if name := s.catalog.nameOf(e.table); name != "" {
+			if s.at.Tables[name] != nil || !e.written && e.kind != tableTruncated {
+				named = append(named, namedEffect{e, name})
+			}
+		} else if database := s.catalog.fold(e.table); e.gone && database.name == "" {
+			maps.DeleteFunc(s.uncaptured, func(t tableName, _ string) bool { return t.schema == database.schema })
+			for name, t := range s.tracked {
+				if e.table = t.tableName; s.catalog.fold(e.table).schema == database.schema {
+					named = append(named, namedEffect{e, name})
+				}
 			}
 		}
 	}
-	changes, states := patch{}, patch{}
-	if len(named) > 0 {
-		if emptied, err = f.applyEffects(ctx, g, named, changes, states); err != nil {
-			return nil, nil, err
-		}
-	}
-	if slices.ContainsFunc(all, func(e effect) bool { return e.kind == anyRowsChanged }) {
-		f.deferSnapshots(states)
-	}
-	if len(states) > 0 {
-		changes["tables"] = states
-		f.wakeSnapshotter()
-	}
-	return emptied, changes, nil
+	return named
 }
 
-// applyEffects applies the effects of transaction g on captured tables, and returns the truncated tables. It adds the
-// changed lineages to changes, and the changed table states to states.
-func (f *feed) applyEffects(ctx context.Context, g gtid, all []effect, changes, states patch) (emptied []*cdc.Relation, err error) {
-	if err = f.awaitCatalog(ctx, g); err != nil {
-		return nil, err
+// applyEffects applies the effects of transaction g, and adds the result to o.
+func (s *schemaTracker) applyEffects(ctx context.Context, g gtid, all []effect, o *outcome) error {
+	named := s.selected(all)
+	if len(named) == 1 && named[0].kind == tableTruncated {
+		s.truncate(named[0].name, o)
+		return nil
 	}
-	catalog, err := f.catalog(ctx)
+	var outdated, names []tableName
+	for i := range all {
+		outdated = append(outdated, s.cascades.outdatedBy(&all[i])...)
+	}
+	if len(named) == 0 && len(outdated) == 0 {
+		return nil
+	}
+	s.generation++
+	for _, e := range named {
+		if listed := s.catalog.lists(e.table); listed || !e.gone {
+			names = append(names, e.table)
+		}
+	}
+	if err := s.dropListed(ctx, named); err != nil {
+		return err
+	}
+	if err := s.awaitCatalog(ctx, g); err != nil {
+		return err
+	}
+	found, err := s.awaitTables(ctx, names...)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	lineages, err := f.followDDL(all)
+	cascadesChanged, err := s.cascades.update(ctx, found, outdated)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if len(lineages) > 0 {
-		changes["lineages"] = lineages
+	executed, err := s.server.executed(ctx, s.sql)
+	if err != nil {
+		return err
 	}
-	for _, e := range all {
-		name := e.table.String()
-		t := catalog[name]
-		if e.kind == tableTruncated {
-			emptied = append(emptied, queryOf(t).rel)
-			continue
-		}
-		if f.connector.outbox && e.kind == tableRowsChanged {
-			return nil, gap("%s %s, so events may be missing", name, e.reason)
-		}
-		if err = f.findCascades(ctx, t); err != nil {
-			return nil, err
-		}
-		if e.alter.cascade && f.missesCascades() { // it may have changed rows and been dropped since
-			e.reason = "has a new cascading foreign key"
-		}
-		if err = f.connector.rejectCascade(t); err != nil && e.reason != "" {
-			return nil, err
-		}
-		if now := f.redefine(name, t, e); now != nil {
-			states[name] = *now
+	s.merger.mu.Lock()
+	defer s.merger.mu.Unlock()
+	defer s.wakeWatcher()
+	if err = s.applyNamed(named, found, executed, o); err == nil {
+		s.recheckCascades(all, cascadesChanged, o)
+	}
+	return err
+}
+
+// applyNamed updates the states of the tables that a statement names. found holds those that were in the catalog before
+// the server had executed the given transactions. The caller holds merger.mu.
+func (s *schemaTracker) applyNamed(named []namedEffect, found map[string]*table, executed gtids, o *outcome) error {
+	if err := s.followDDL(named, o); err != nil {
+		return err
+	}
+	types := make([]declaredTypes, len(named)) // determined first, because a statement can swap tables
+	for i, e := range named {
+		types[i] = s.typesAfter(&e, found[e.name])
+	}
+	read := catalogRead{executed: executed}
+	for i, e := range named {
+		t, captured := found[e.name], s.at.Tables[e.name] != nil
+		delete(s.uncaptured, s.catalog.fold(e.table))
+		switch {
+		case s.connector.outbox && e.kind == tableRowsChanged:
+			return gap("%s %s, so events may be missing", e.name, e.reason)
+		case e.gone && !s.catalog.lists(e.table):
+			s.drop(e.name, o)
+		case t != nil && t.problem != nil:
+			s.uncaptured[s.catalog.fold(e.table)] = t.problem.Error()
+		case t != nil || captured || e.created || e.from.name != "":
+			s.renameColumns(&e, o)
+			s.redefine(&e, t, types[i], o)
+			read.tables = append(read.tables, readTable{e.name, s.generation, t})
 		}
 	}
-	return emptied, nil
+	if len(read.tables) > 0 {
+		s.unverified = append(s.unverified, read)
+	}
+	return nil
+}
+
+// typesAfter returns a table's declared types after a statement. t is the table in the catalog, or nil. The caller
+// holds merger.mu.
+func (s *schemaTracker) typesAfter(e *namedEffect, t *table) declaredTypes {
+	was := s.at.Tables[e.name]
+	switch origin := cmp.Or(e.from, e.like); {
+	case e.created && e.reason == "" && was != nil && !s.isDropped(e.name): // IF NOT EXISTS
+		return was.declaredTypes(nil)
+	case origin.name != "":
+		was = s.at.Tables[s.catalog.nameOf(origin)]
+	case e.created:
+		return declaredTypes{}.altered(&e.effect)
+	}
+	switch {
+	case was != nil:
+		return was.declaredTypes(nil).altered(&e.effect)
+	case t != nil:
+		return t.types
+	}
+	return declaredTypes{}
+}
+
+// redefine updates a table's state after a statement and schedules a snapshot if needed. t is nil if a later statement
+// has removed the table. The caller holds merger.mu.
+func (s *schemaTracker) redefine(e *namedEffect, t *table, types declaredTypes, o *outcome) {
+	was, tracked := s.at.Tables[e.name], s.tracked[e.name]
+	why, now := e.reason, &tableState{}
+	if was == nil {
+		was, why, tracked.tableName = &tableState{}, "is new", s.catalog.fold(e.table)
+	}
+	if t == nil {
+		*now = *was
+	} else {
+		now, tracked.tableName, tracked.rows = s.connector.stateOf(t, s.cascades), t.tableName, t.rows
+		now.inherit(was, slices.Collect(maps.Keys(e.renames)))
+		why = cmp.Or(why, e.alter.changesRows(now.Dropped, t), was.changed(now, t))
+	}
+	now.Types, tracked.version = types, s.generation
+	s.tracked[e.name] = tracked
+	s.inheritKey(e.name, now, len(was.Columns) == 0)
+	switch {
+	case why != "" && !s.connector.outbox:
+		now.Unread, now.After, now.Again = true, nil, false
+		now.Explained = now.Explained || !s.catalog.lists(e.table)
+		s.expedite(e.name)
+	case was.same(now):
+		return
+	default:
+		now.Unread, now.After, now.Again = was.Unread, was.After, was.Again
+	}
+	s.setState(e.name, now)
+	s.merger.unfinished = true
+	o.set("tables", e.name, *now)
+}
+
+// drop stops capturing a table that a pattern selects. The caller holds merger.mu.
+func (s *schemaTracker) drop(name string, o *outcome) {
+	if s.at.Tables[name] == nil {
+		return
+	}
+	o.tables = s.appendDropped(o.tables, name)
+	o.set("tables", name, nil)
+	o.set("began", name, nil)
+	delete(s.at.Tables, name)
+	delete(s.tracked, name)
+	s.expedite(name)
+	s.state.ForgetTable(name)
+}
+
+// truncate adds a TRUNCATE of a table to o. Its relation has no types, so it does not define the table.
+func (s *schemaTracker) truncate(name string, o *outcome) {
+	s.merger.mu.Lock()
+	defer s.merger.mu.Unlock()
+	t := s.tracked[name]
+	if s.catalog.lists(t.tableName) || s.definitions == nil || s.latest(name) != nil { // otherwise it never had rows
+		o.emptied = append(o.emptied, keyRelation(&cdc.Relation{Schema: t.schema, Table: t.name}, s.at.Tables[name].keyColumns()))
+	}
+}
+
+// hints returns what a table map does not show about a table. redefined reports that the map differs from the previous
+// one although the stream had no statement in between.
+func (s *schemaTracker) hints(name string, redefined bool) *layoutHints {
+	s.merger.mu.Lock()
+	defer s.merger.mu.Unlock()
+	if tracked := s.tracked[name]; redefined && !s.connector.outbox {
+		s.generation++
+		tracked.version = s.generation
+		s.tracked[name] = tracked
+	}
+	m := s.at.Tables[name]
+	return &layoutHints{mariadb: s.server.mariadb, types: m.declaredTypes(nil).byColumn(), columns: m.columnNames()}
 }
 
 // awaitCatalog waits until the catalog reflects transaction g. MySQL writes DDL to the binlog before it commits it to
 // the data dictionary, whereas MariaDB's catalog queries wait for the statement's lock.
-func (f *feed) awaitCatalog(ctx context.Context, g gtid) error {
-	for !f.server.mariadb {
-		executed, err := f.server.executed(ctx, f.sql)
+func (s *schemaTracker) awaitCatalog(ctx context.Context, g gtid) error {
+	for !s.server.mariadb {
+		executed, err := s.server.executed(ctx, s.sql)
 		if err != nil || executed.has(g) {
 			return err
 		}
@@ -106,108 +291,20 @@ func (f *feed) awaitCatalog(ctx context.Context, g gtid) error {
 // away.
 const missingTableTimeout = 30 * time.Second
 
-// catalog looks up the selected tables, waiting up to missingTableTimeout for dropped ones to return.
-func (f *feed) catalog(ctx context.Context) (all map[string]*table, err error) {
+// awaitTables is like catalog.find, but fails if a table does not meet catalog.require within missingTableTimeout.
+func (f *feed) awaitTables(ctx context.Context, names ...tableName) (map[string]*table, error) {
 	const again = 500 * time.Millisecond
 	for end := time.Now().Add(missingTableTimeout); ; {
-		all, err = f.connector.catalog(ctx, f.sql, f.server.caseInsensitive)
-		var stopped *source.Stop
-		if !errors.As(err, &stopped) || time.Now().After(end) {
-			return all, err
+		found, err := f.catalog.find(ctx, names...)
+		if err != nil {
+			return nil, err
+		}
+		err = f.catalog.require(found, names, func(name string) bool { return f.stateOf(name) != nil })
+		if err == nil || time.Now().After(end) {
+			return found, err
 		}
 		if err = retry.Sleep(ctx, again); err != nil {
 			return nil, err
-		}
-	}
-}
-
-// redefine updates a table's state after a statement and schedules a snapshot if needed. It returns the new state, or
-// nil if nothing changed.
-func (f *feed) redefine(name string, t *table, e effect) *tableState {
-	f.merger.mu.Lock()
-	defer f.merger.mu.Unlock()
-	was, now := f.at.Tables[name], f.connector.stateOf(t)
-	now.inherit(was, slices.Collect(maps.Keys(e.renames)))
-	why := cmp.Or(e.reason, e.alter.changesRows(now.Dropped, t), was.changed(now, t))
-	switch {
-	case why != "" && !f.connector.outbox:
-		now.Unread = true
-		delete(f.deferred.since, name)
-	case was.same(now):
-		return nil
-	default:
-		now.Unread, now.After, now.Again = was.Unread, was.After, was.Again
-	}
-	f.at.Tables[name], f.merger.unfinished = now, true
-	return now
-}
-
-// complete fetches the values that the binlog omitted from a row. The row is read once the change is visible to other
-// sessions. If the row has been updated or deleted since, the stream delivers that change too.
-func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *changePos) error {
-	c.Complete()
-	for _, i := range lacks.changed {
-		c.New[i] = cdc.Cell{Kind: cdc.Unchanged}
-	}
-	missing := c.Lacks()
-	if len(missing) == 0 {
-		return nil
-	}
-	name := f.configuredName(c.Relation.Schema + "." + c.Relation.Table)
-	t, err := f.find(ctx, name)
-	if err != nil {
-		return err
-	}
-	q := queryOf(t)
-	var where []string
-	for i, column := range c.Relation.Columns {
-		n := slices.IndexFunc(q.rel.Columns, func(now cdc.Column) bool { return now.Name == column.Name })
-		if column.Key && n >= 0 && c.New[i].Kind == cdc.Text {
-			where = append(where, quoted(column.Name)+" = "+q.columns[n].literal(string(c.New[i].Text)))
-		}
-	}
-	if len(where) == 0 {
-		return nil
-	}
-	for {
-		found, _, err := f.chunk(ctx, q, strings.Join(where, " and "), 1)
-		if err != nil {
-			return err
-		}
-		if !f.sees(found.low, at.seen) {
-			if err = retry.Sleep(ctx, visibilityInterval); err != nil {
-				return err
-			}
-			continue
-		}
-		if len(found.rows) != 1 {
-			return nil
-		}
-		if t, err = f.find(ctx, name); err != nil {
-			return err
-		}
-		if !f.sameColumns(name, c.Relation, queryOf(t).rel) { // a new snapshot supplies the values instead
-			return f.resnapshotIfOlder(ctx, name, time.Now().Add(time.Second))
-		}
-		fill(c, missing, q.rel, found.rows[0])
-		return nil
-	}
-}
-
-// sees reports whether a query with the given low watermark sees g, the transaction that is being streamed.
-func (f *feed) sees(low gtids, g gtid) bool {
-	if !low.mariadb || len(low.bySource[g.sourceID].spans) == 0 || low.last(g.sourceID).server == g.server {
-		return low.has(g)
-	}
-	return !f.merger.position().has(low.last(g.sourceID)) // a transaction that is not emitted yet follows g
-}
-
-// fill copies the missing columns from a queried row into a change.
-func fill(c *cdc.Change, missing []string, of *cdc.Relation, row []cdc.Cell) {
-	for i, column := range c.Relation.Columns {
-		n := slices.IndexFunc(of.Columns, func(now cdc.Column) bool { return now.Name == column.Name })
-		if n >= 0 && slices.Contains(missing, column.Name) {
-			c.New[i] = row[n]
 		}
 	}
 }

@@ -7,12 +7,20 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// recordStartOffset records the log's end offset when a snapshot starts for a table that already has rows in the log.
-// Every row that exists upstream gets an event after that offset, from the snapshot or from the stream.
-func (s *snapshotter) recordStartOffset(ctx context.Context, name string, of *cdc.Relation, formerKeys [][]string) error {
+// prepareSnapshot precedes the first chunk. It removes the rows that the snapshot cannot replace, and records the log's
+// end offset if the table already has rows in the log. Every row that exists upstream gets an event after that offset,
+// from the snapshot or from the stream.
+func (s *snapshotter) prepareSnapshot(ctx context.Context, name string, m *tableState, of *cdc.Relation) error {
+	if m.Unkeyed {
+		truncate := &cdc.Change{Op: cdc.Truncate, Relation: &cdc.Relation{Schema: of.Schema, Table: of.Table}}
+		if _, err := s.queue.Put(ctx, source.Batch{Events: s.translator.Append(nil, truncate, &changePos{})}, 0); err != nil {
+			return err
+		}
+	}
 	known, err := s.streams.HasRows(ctx, of)
 	if err != nil || !known {
 		return err
@@ -20,7 +28,7 @@ func (s *snapshotter) recordStartOffset(ctx context.Context, name string, of *cd
 	if err = s.streams.Flush(ctx); err != nil {
 		return err
 	}
-	if err = s.deleteFormerKeys(ctx, of, formerKeys); err != nil {
+	if err = s.deleteFormerKeys(ctx, of, m.FormerKeys); err != nil {
 		return err
 	}
 	end, err := s.connector.written.End(ctx)
@@ -64,10 +72,13 @@ func keyRelation(of *cdc.Relation, key []string) *cdc.Relation {
 func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableState, of *cdc.Relation) error {
 	if since := s.began[name]; since != 0 && of != nil && s.streams.Keyed(of) != nil {
 		err := s.streams.Flush(ctx)
-		if err == nil {
+		s.merger.mu.Lock()
+		current, explained := s.at.Tables[name] == m, m.Explained
+		s.merger.mu.Unlock()
+		if err == nil && current && !explained {
 			err = s.checkMassDeletion(ctx, of, since)
 		}
-		if err == nil {
+		if err == nil && current {
 			err = s.streams.DeleteStale(ctx, of, since, s.translator, &changePos{})
 		}
 		if err != nil {
@@ -81,16 +92,22 @@ func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableS
 	}
 	done := *m
 	done.Unread, done.Again, done.After, done.Read = m.Again, false, nil, time.Now().Unix()
-	if done.Unread {
+	done.Unkeyed, done.Explained = len(m.Key) == 0, m.Explained && m.Again
+	if done.Unread && !s.delays.has(name) {
 		s.deferred.add(name, time.Now())
 	}
-	s.at.Tables[name] = &done
+	if tracked, ok := s.tracked[name]; ok {
+		tracked.rows = s.rows
+		s.tracked[name] = tracked
+	}
+	s.state.Table(name, func(p *source.TableProgress) { p.Done = true })
+	s.setState(name, &done)
 	if s.completed == nil {
 		s.completed = map[string]int{}
 	}
 	s.completed[name]++
 	delete(s.began, name)
-	state := patch{"after": nil, "unread": done.Unread, "again": nil, "read": done.Read}
+	state := patch{"after": nil, "unread": done.Unread, "again": nil, "read": done.Read, "unkeyed": done.Unkeyed, "explained": done.Explained}
 	_, err := s.queue.Put(ctx, checkpointBatch(patch{"tables": patch{name: state}, "began": patch{name: nil}}), 0)
 	return err
 }

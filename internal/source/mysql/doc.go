@@ -13,6 +13,8 @@
 //   - A part is one of the commits into which an oversized transaction is split.
 //   - A lineage follows a table's columns through renames, so that excluded columns stay excluded. An entry is a
 //     column name that is listed in the exclude_columns setting.
+//   - A table is listed if the source names it without a wildcard. Other tables are selected by a pattern.
+//   - A table is stale if it has changes that the stream cannot deliver, such as cascades, until its next snapshot.
 //   - An outbox is a table whose inserted rows are the events themselves.
 //
 // # Guarantees
@@ -42,15 +44,24 @@
 //	a table is altered                               a new snapshot, unless alter.go knows that rows are unchanged
 //	a table is swapped in, as gh-ost and pt-osc do   a new snapshot
 //	an excluded column is renamed                    it stays excluded; the source stops if it cannot identify it
+//	a table appears or disappears under a pattern    a snapshot, or a definition that marks it as dropped
+//	a foreign key cascades without row events        a rate-limited snapshot of the tables that it can reach
 //	a partition is dropped or exchanged              a new snapshot
 //	a key changes or a table is truncated            deletions are generated for the rows that no longer exist
 //	settings, privileges, engines, proxies           rejected with a remedy when the source is applied
 //
 // # Design
 //
-// A feed has one session for the binlog stream and a pool for queries. Start reading at connector.go and feed.go.
-// binlogevents.go converts binlog events into changes, transactions.go assembles them into batches, xa.go holds back
-// prepared XA transactions, and statements.go parses statements. Existing rows are read concurrently with the stream,
-// in chunks that resume after a crash. chunks.go runs the queries, and watermark.go orders each chunk among the
-// streamed changes.
+// A feed has one session for the binlog stream and a pool for queries. Start reading at connector.go, open.go and
+// feed.go. binlogevents.go and binlogrows.go convert binlog events into changes, transactions.go assembles them into
+// batches, and xa.go holds back prepared XA transactions.
+//
+// statements.go parses statements, and ddl.go applies them to the states of the tables. The catalog can be ahead of the
+// stream, so definitions.go defines a table from the catalog only when the stream has caught up with it. sqltypes.go
+// derives the same types from the catalog and from the binlog.
+//
+// Existing rows are read concurrently with the stream, in chunks that resume after a crash. snapshots.go selects the
+// table, chunks.go runs the queries, and watermark.go orders each chunk among the streamed changes. keyless.go stops the
+// stream instead, for a table without a key. foreignkeys.go and cascades.go find the tables that a cascade makes stale,
+// and resnapshots.go schedules their snapshots.
 package mysql

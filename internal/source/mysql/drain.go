@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // drainInterval is how often Drain checks the feed's progress.
@@ -14,19 +15,27 @@ const drainInterval = 50 * time.Millisecond
 // It then waits for the snapshots that are outstanding at that point, and starts the deferred ones immediately. It does
 // not wait for snapshots that are scheduled later, because statements may keep scheduling them forever.
 func (f *feed) Drain(ctx context.Context) (number uint64, err error) {
-	end, err := f.server.executed(ctx, f.sql)
-	if err != nil {
-		return 0, f.connector.classify(err)
-	}
 	f.draining.Add(1)
 	defer f.draining.Add(-1)
-	var targets map[string]int // nil until the checkpoint covers end
-	for {
-		if at := f.drained.Load(); targets == nil && at != nil && end.within(*at) {
-			targets = f.snapshotTargets()
+	for range 2 { // the second round passes the catalog reads of the first, and so writes their definitions
+		end, err := f.server.executed(ctx, f.sql)
+		if err != nil {
+			return 0, f.connector.classify(err)
 		}
-		done := targets != nil && !f.expediteSnapshots(targets)
-		if number, err = f.queue.Newest(); err != nil || done { // read after done, so it covers every earlier batch
+		covered := func() bool { return f.drained.Load() != nil && end.within(*f.drained.Load()) }
+		if number, err = pollQueue(ctx, f.queue, covered); err != nil {
+			return number, err
+		}
+	}
+	targets := f.snapshotTargets()
+	return pollQueue(ctx, f.queue, func() bool { return !f.expediteSnapshots(targets) })
+}
+
+// pollQueue waits until a condition holds or the feed fails, and returns the number of the latest batch.
+func pollQueue(ctx context.Context, q *cdc.Queue, condition func() bool) (number uint64, err error) {
+	for {
+		done := condition()
+		if number, err = q.Newest(); err != nil || done { // read after done, so it covers every earlier batch
 			return number, err
 		}
 		if err = retry.Sleep(ctx, drainInterval); err != nil {
@@ -61,8 +70,8 @@ func (f *feed) expediteSnapshots(targets map[string]int) (outstanding bool) {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
 	for name, target := range targets {
-		if f.at.Tables[name].Unread && f.completed[name] < target {
-			delete(f.deferred.since, name)
+		if m := f.at.Tables[name]; m != nil && m.Unread && f.completed[name] < target {
+			f.expedite(name)
 			f.wakeSnapshotter()
 			outstanding = true
 		}

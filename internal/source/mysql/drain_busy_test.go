@@ -70,7 +70,7 @@ func TestDrainWaitsForRepeatedSnapshot(t *testing.T) {
 		if m == nil {
 			t.Fatalf("snapshot %d is still deferred", i+1)
 		}
-		f.deferSnapshots(patch{})
+		f.deferSnapshots(&outcome{})
 		f.deferred.quiet = maxDeferral
 		if targets == nil {
 			targets = f.snapshotTargets()

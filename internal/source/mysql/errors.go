@@ -44,6 +44,8 @@ func errorNumber(err error) int {
 // Server error numbers.
 const (
 	errBinlogRead          = 1236 // the binlog cannot be read; only the message gives the reason
+	errDatabaseDenied      = 1044
+	errNoDatabase          = 1049
 	errNoColumn            = 1054
 	errTableDenied         = 1142
 	errNoTable             = 1146
@@ -55,7 +57,13 @@ const (
 // tableChanged reports whether a query failed because its table was altered after it was looked up.
 func tableChanged(err error) bool {
 	n := errorNumber(err)
-	return n == errNoColumn || n == errNoTable || n == errTableDefChanged
+	return n == errNoColumn || n == errNoTable || n == errNoDatabase || n == errTableDefChanged
+}
+
+// timedOut reports whether a query exceeded its time limit.
+func timedOut(err error) bool {
+	n := errorNumber(err)
+	return n == errQueryTimeout || n == errQueryTimeoutMariaDB
 }
 
 // permanentErrors are the errors that need an operator, such as a wrong password, a missing privilege or an unknown
@@ -66,7 +74,7 @@ var permanentErrors = []int{1044, 1045, 1049, 1095, 1142, 1143, 1227, 1370, 1698
 func classify(err error, secrets redact.Redactor) error {
 	var lost *source.Gap
 	var stopped *source.Stop
-	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) {
+	if err == nil || errors.As(err, &lost) || errors.As(err, &stopped) || errors.Is(err, source.ErrReopen) {
 		return err
 	}
 	text := secrets.Redact(strings.ReplaceAll(err.Error(), "\n", "; "))

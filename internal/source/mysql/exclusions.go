@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"context"
 	"slices"
 	"strings"
 
@@ -21,9 +22,21 @@ func (f *feed) openLineages(catalog map[string]*table, states map[string]*tableS
 	if confirmed {
 		f.pending["confirm_exclusions"] = nil
 	}
-	for name, t := range catalog {
-		entries, columns := f.connector.rows.ExcludedNames(t.schema, t.name), columnNames(queryOf(t).rel)
-		l := stored[name]
+	tables := map[string]tableName{}
+	for name := range stored { // the lineage of a dropped table applies to a later one with its name
+		if t, selected := f.catalog.parse(name); selected {
+			tables[name] = t
+		}
+	}
+	for name, t := range f.tracked {
+		tables[name] = t.tableName
+	}
+	for name, t := range tables {
+		entries, l := f.connector.rows.ExcludedNames(t.schema, t.name), stored[name]
+		var columns []string
+		if catalog[name] != nil {
+			columns = columnNames(queryOf(catalog[name]).rel)
+		}
 		if l == nil {
 			l = newLineage(states[name], entries, columns)
 		}
@@ -69,6 +82,9 @@ func newLineage(m *tableState, entries, columns []string) *lineage {
 // scheduleSnapshot requests a new snapshot of a table while the feed opens.
 func (f *feed) scheduleSnapshot(name string) {
 	m := f.at.Tables[name]
+	if m == nil {
+		return
+	}
 	m.Unread, m.After = true, nil
 	changes, _ := f.pending["tables"].(patch)
 	if changes == nil {
@@ -119,43 +135,53 @@ func (f *feed) flagExcluded(name string, of *cdc.Relation) (flagged *cdc.Relatio
 	return of.WithExcluded(func(i int) bool { return l.excludes(columns[i]) }), changed, nil
 }
 
-// followDDL applies the effects of a statement to the lineages, and returns those that changed.
-func (f *feed) followDDL(effects []effect) (patch, error) {
-	f.merger.mu.Lock()
-	defer f.merger.mu.Unlock()
+// flagQueried is like flagExcluded for the relation of a snapshot, and queues the changed lineage.
+func (s *snapshotter) flagQueried(ctx context.Context, name string, of *cdc.Relation) (*cdc.Relation, error) {
+	flagged, changed, err := s.flagExcluded(name, of)
+	if err == nil && changed != nil {
+		_, err = s.queue.Put(ctx, checkpointBatch(patch{"lineages": patch{name: changed}}), 0)
+	}
+	return flagged, err
+}
+
+// followDDL applies the effects of a statement to the lineages, and adds those that changed to o. The caller holds
+// merger.mu.
+func (s *schemaTracker) followDDL(effects []namedEffect, o *outcome) error {
 	for _, e := range effects {
-		if err := f.checkTableRename(e); err != nil {
-			return nil, err
+		entries := s.connector.rows.ExcludedNames(e.table.schema, e.table.name)
+		if s.at.Lineages[e.name] == nil && len(entries) > 0 { // the table is new
+			s.at.Lineages[e.name] = &lineage{Entries: entries}
+		}
+		if err := s.checkTableRename(&e); err != nil {
+			return err
 		}
 	}
-	changes := patch{}
 	for _, e := range effects {
-		l := f.at.Lineages[e.table.String()]
-		if l == nil || e.kind == tableTruncated {
+		l := s.at.Lineages[e.name]
+		if l == nil {
 			continue
 		}
-		if f.finishEdit(l, f.merger.emitted); e.renames != nil {
+		if s.finishEdit(l, s.merger.emitted); e.renames != nil {
 			l.alter(e.renames)
 		} else {
 			l.Replaced = true
 		}
-		f.ddlCount++
-		changes[e.table.String()] = *l
+		o.set("lineages", e.name, *l)
 	}
-	return changes, nil
+	return nil
 }
 
 // checkTableRename stops the source if a table with excluded columns takes the name of another selected table, for
 // which those columns are not excluded. A confirmation covers only the renames that precede it.
-func (f *feed) checkTableRename(e effect) error {
-	from, to := f.at.Lineages[f.configuredName(e.from.String())], f.at.Lineages[e.table.String()]
-	if from == nil || from.Confirmed && !f.passedEdit(from, f.merger.emitted) {
+func (s *schemaTracker) checkTableRename(e *namedEffect) error {
+	from, to := s.at.Lineages[s.catalog.nameOf(e.from)], s.at.Lineages[e.name]
+	if from == nil || from.Confirmed && !s.passedEdit(from, s.merger.emitted) {
 		return nil
 	}
 	for _, name := range from.Columns {
 		if from.excludes(name) && (to == nil || !to.excludes(name)) {
 			reason := "it was renamed from " + e.from.String() + ", where column " + name + " is excluded"
-			return cdc.UncertainExclusion(e.table.String(), reason, from.Columns)
+			return cdc.UncertainExclusion(e.name, reason, from.Columns)
 		}
 	}
 	return nil

@@ -18,6 +18,7 @@ type feed struct {
 	connector *Connector
 	sql       *sql.DB
 	server    *server
+	catalog   *catalog
 	at        position          // the checkpoint; its current table states are guarded by merger.mu
 	position  gtids             // transactions that have been captured
 	purged    gtids             // transactions that the server has purged from its binlog
@@ -26,13 +27,19 @@ type feed struct {
 	accepted  bool              // an operator has confirmed that nothing is missing
 	resync    bool              // all tables need a new snapshot
 	skipped   bool              // the feed starts at the server's position, not at a checkpoint
-	ddlCount  uint64            // counts the statements that changed a lineage; guarded by merger.mu
-	deferred  deferrals
-	reading   *tableState    // the state of the table whose snapshot started last; guarded by merger.mu
-	completed map[string]int // counts the completed snapshots of each table; guarded by merger.mu
+
+	// The following fields are guarded by merger.mu.
+	tracked         map[string]trackedTable // has the same keys as at.Tables
+	uncaptured      map[tableName]string    // why tables that match a pattern are not captured, by folded name
+	cascadeWarnings []string
+	deferred        deferrals
+	delays          delays
+	reading         *tableState    // the state of the table whose snapshot started last
+	completed       map[string]int // counts the completed snapshots of each table
 
 	merger       *merger
 	snapshotWake chan struct{} // signaled when a snapshot is scheduled
+	watchWake    chan struct{} // signaled when the warnings have changed
 	queue        *cdc.Queue
 	state        cdc.State
 
@@ -49,28 +56,30 @@ type feed struct {
 func checkpointBatch(p patch) source.Batch { return source.Batch{Due: true, Patch: p.Bytes()} }
 
 // begin starts the feed's goroutines. They run until Close is called or one of them fails.
-func (f *feed) begin(ctx context.Context) {
+func (f *feed) begin(ctx context.Context, schema *schemaTracker) {
 	ctx, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	f.cancel = cancel
 	if len(f.pending) > 0 {
 		_, _ = f.queue.Put(ctx, checkpointBatch(f.pending), 0) // cannot block, because the queue is empty
 	}
 	reader := &snapshotter{feed: f, translator: f.connector.translate()}
-	rows, _ := reader.translator.(*cdc.Events) // nil for an outbox, whose rows have no streams of their own
-	reader.streams = cdc.Streams{Events: rows, Written: f.connector.written, Queue: f.queue}
-	if !f.connector.outbox {
-		f.ended.Go(func() {
-			defer errs.Contain(ctx)
-			cancel(reader.run(ctx))
-		})
-	}
+	reader.streams = f.connector.streamsOf(reader.translator, f.queue)
 	f.ended.Go(func() {
 		defer errs.Contain(ctx)
 		cancel(f.watch(ctx))
 	})
 	f.ended.Go(func() {
 		defer errs.Contain(ctx)
-		err := f.run(ctx)
+		err := schema.verify(ctx, f.position) // defines the tables before any of their rows
+		if err == nil && !f.connector.outbox {
+			f.ended.Go(func() {
+				defer errs.Contain(ctx)
+				cancel(reader.run(ctx))
+			})
+		}
+		if err == nil {
+			err = f.run(ctx, schema)
+		}
 		if cause := context.Cause(ctx); cause != nil {
 			err = cause
 		}
@@ -79,11 +88,20 @@ func (f *feed) begin(ctx context.Context) {
 	})
 }
 
-// run streams the binlog, restarting from an earlier position when necessary.
-func (f *feed) run(ctx context.Context) error {
-	to := f.connector.translate()
+// maxDeletionBytes is an upper bound on the size of a generated deletion with a typical key.
+const maxDeletionBytes = 2 << 10
+
+// streamsOf returns the row streams that a translator writes to. The rows of an outbox have no streams of their own.
+func (cn *Connector) streamsOf(to cdc.Translator, queue *cdc.Queue) cdc.Streams {
 	rows, _ := to.(*cdc.Events)
-	streams := cdc.Streams{Events: rows, Written: f.connector.written, Queue: f.queue}
+	limit := max(1, min(cn.bounds.Events, cn.bounds.Bytes/maxDeletionBytes))
+	return cdc.Streams{Events: rows, Written: cn.written, Queue: queue, MaxEvents: limit}
+}
+
+// run streams the binlog, restarting from an earlier position when necessary.
+func (f *feed) run(ctx context.Context, schema *schemaTracker) error {
+	to := f.connector.translate()
+	streams := f.connector.streamsOf(to, f.queue)
 	t := &transactions{
 		Translator: &recordingTranslator{to, f.merger}, bounds: f.connector.bounds, at: f.position, newest: f.at.Newest, part: f.at.Part, held: cloneHeld(f.at.Held),
 		xa: xaStates{waiting: map[string]*bufferedXA{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
@@ -91,7 +109,8 @@ func (f *feed) run(ctx context.Context) error {
 			_, err := f.queue.Put(ctx, b, 0)
 			return err
 		},
-		onEmitted:  f.merger.markEmitted,
+		onBegin:    func() error { return f.merger.enter(ctx) },
+		onStale:    f.onStale,
 		onXACommit: f.merger.commitXA,
 		onRollback: f.merger.forget,
 		flagExcluded: func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error) {
@@ -100,8 +119,8 @@ func (f *feed) run(ctx context.Context) error {
 			return f.flagExcluded(name, of)
 		},
 		complete: func(c *cdc.Change, lacks omitted, at *changePos) error { return f.complete(ctx, c, lacks, at) },
-		onStatement: func(g gtid, schema, text string) ([]*cdc.Relation, patch, error) {
-			return f.applyStatement(ctx, g, schema, text)
+		onStatement: func(g gtid, database, text string) (*outcome, error) {
+			return schema.applyStatement(ctx, g, database, text)
 		},
 		truncated: func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error {
 			return streams.DeleteTruncated(ctx, of, pending, add)
@@ -111,18 +130,25 @@ func (f *feed) run(ctx context.Context) error {
 		draining:   func() bool { return f.draining.Load() > 0 },
 		drained:    func(at gtids) { f.drained.Store(&at) },
 	}
+	t.onEmitted = func(g gtid, at time.Time) error {
+		err := schema.verify(ctx, t.at)
+		if err == nil {
+			f.merger.markEmitted(g, at)
+		}
+		return err
+	}
 	if len(t.part.name()) == 0 {
 		t.part = nil
 	}
 	if f.connector.outbox {
-		if err := f.readOutbox(ctx, to); err != nil {
+		if err := f.readOutbox(ctx, schema, to); err != nil {
 			return err
 		}
 		f.state.Phase("streaming")
 	}
 	for check := true; ; {
 		f.position, f.at.Newest, f.at.Held = t.at, t.newest, t.held
-		l := newListener(ctx, f, t)
+		l := newListener(ctx, schema, t)
 		err := l.follow(ctx, f.skippable(check))
 		if check && !l.received && errorNumber(err) == errBinlogRead {
 			check = false // the latest captured transaction was purged, which is not a gap by itself

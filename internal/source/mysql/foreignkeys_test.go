@@ -1,21 +1,21 @@
 package mysql
 
 import (
-	"errors"
+	"reflect"
 	"testing"
-
-	"github.com/gesta-db/gesta/internal/source"
 )
 
-func TestCascadeOf(t *testing.T) {
-	for definition, want := range map[string]bool{
-		"CONSTRAINT `f` FOREIGN KEY (`p`) REFERENCES `p` (`id`) ON DELETE CASCADE":                      true,
-		"CONSTRAINT `f` FOREIGN KEY (`p`) REFERENCES `p` (`id`) ON DELETE NO ACTION ON UPDATE SET NULL": true,
-		"CONSTRAINT `f` FOREIGN KEY (`p`) REFERENCES `p` (`id`) ON DELETE RESTRICT":                     false,
-		"`on delete cascade` timestamp ON UPDATE CURRENT_TIMESTAMP COMMENT 'on delete cascade'":         false,
+func TestForeignKeys(t *testing.T) {
+	const key = "CONSTRAINT `f` FOREIGN KEY (`A`, `b`) REFERENCES "
+	columns, referenced := []string{"a", "b"}, []string{"x", "y"}
+	for definition, want := range map[string][]foreignKey{
+		key + "`p` (`x`, `y`) ON DELETE CASCADE":                                                                           {{columns, referenced, tableName{"shop", "p"}, actionCascade, ""}},
+		key + "`o`.`p` (`x`, `y`) ON DELETE NO ACTION ON UPDATE SET NULL":                                                  {{columns, referenced, tableName{"o", "p"}, "", actionSetNull}},
+		key + "`p` (`x`, `y`) ON DELETE RESTRICT":                                                                          nil,
+		"`foreign key` timestamp ON UPDATE CURRENT_TIMESTAMP COMMENT 'foreign key (a) references p (x) on delete cascade'": nil,
 	} {
-		if got := cascadeOf("CREATE TABLE `c` (`id` int, " + definition + ") ENGINE=InnoDB"); (got != "") != want {
-			t.Errorf("%s: got %q", definition, got)
+		if got := (&statement{tokenize("`id` int, " + definition), "shop"}).foreignKeys(); !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: got %v, want %v", definition, got, want)
 		}
 	}
 }
@@ -33,27 +33,9 @@ func TestCascadesWithMinimalPrivileges(t *testing.T) {
 	must(t, j.open())
 	j.read("items")
 
-	d.run("alter table items add constraint f foreign key (owner) references owners(id) on delete set null", "delete from owners")
-	if _, err := j.origin.Check(t.Context()); err == nil {
-		t.Error("the cascading foreign key was accepted")
-	}
-	for range 2 { // a retry must not get past the stop
-		var err error
-		for err == nil {
-			var b source.Batch
-			if b, err = j.next(); err == nil {
-				j.write(b)
-			}
-		}
-		if !errors.As(err, new(*source.Stop)) {
-			t.Fatalf("got %v, want a stop", err)
-		}
-		j.close()
-		must(t, j.open())
-	}
-	j.close()
-	d.run("alter table items drop foreign key f")
-	must(t, j.open())
+	d.run("alter table items add constraint f foreign key (owner) references owners(id) on delete set null")
+	j.drain()
+	d.run("delete from owners")
 	j.until("R items >1,n")
 }
 

@@ -42,10 +42,12 @@ func decodeEvents(t *testing.T, mariadb bool, events ...[]byte) ([]source.Event,
 	defer func() { _ = db.Close() }()
 	f := &feed{connector: &Connector{settings: settings{tables: []tableName{{"shop", "t"}}}}, server: &server{mariadb: mariadb}, sql: db}
 	position := gtids{mariadb, map[string]numbers{}}
+	f.catalog, f.merger = &catalog{newSelection(&f.connector.settings, false), db, f.server}, newMerger(position)
+	f.at.Tables, f.tracked = map[string]*tableState{"shop.t": {Types: declaredTypes{"binary value"}}}, map[string]trackedTable{}
 	into := (&newRows{merger: newMerger(position)}).transactions(position)
 	into.Translator = translatorOf(&resource.Source{Topic: "shop", MySQL: &resource.MySQLSource{Tables: []string{"t"}}}, "shop")()
-	l := newListener(t.Context(), f, into)
-	l.charsets.byCollation[0] = verbatim
+	l := newListener(t.Context(), &schemaTracker{feed: f, cascades: &cascadeGraph{catalog: f.catalog}}, into)
+	l.charsets.byCollation[0] = collation{charset: verbatim}
 	format := binlogEvent(replication.FORMAT_DESCRIPTION_EVENT, []byte("\x04\x008.4.0"), make([]byte, 45+4),
 		[]byte{replication.EventHeaderSize}, bytes.Repeat([]byte{8}, 200), make([]byte, 5))
 	begin := binlogEvent(replication.GTID_EVENT, make([]byte, 17), []byte{1, 0, 0, 0, 0, 0, 0, 0})

@@ -58,9 +58,8 @@ func (d *deferrals) warnings() []string {
 		" and other tables may be out of date until their next snapshot; use binlog_format = ROW in all sessions"}
 }
 
-// deferSnapshots handles a statement that may have changed any table. It adds the changed table states to states, which
-// holds those of the tables that the statement names.
-func (f *feed) deferSnapshots(states patch) {
+// deferSnapshots handles a statement that may have changed any table. It adds the changed table states to o.
+func (f *feed) deferSnapshots(o *outcome) {
 	if f.connector.outbox {
 		warning := "a session uses statement-based logging; events that its triggers, views or functions insert into the " +
 			"outbox are not captured. Use binlog_format = ROW in all sessions"
@@ -71,18 +70,9 @@ func (f *feed) deferSnapshots(states patch) {
 	defer f.merger.mu.Unlock()
 	now := time.Now()
 	f.deferred.observe(now)
-	f.merger.unfinished = true
 	for name, was := range f.at.Tables {
-		switch {
-		case states[name] != nil || was.Again:
-		case !was.Unread:
-			next := *was
-			next.Unread, next.After = true, nil
-			f.at.Tables[name], states[name] = &next, next
+		if complete := !was.Unread; f.markStale(name, o) && complete {
 			f.deferred.add(name, now)
-		case f.reading == was || was.After != nil:
-			was.Again = true // in place, because a new state would restart the snapshot
-			states[name] = *was
 		}
 	}
 }

@@ -50,8 +50,9 @@ func TestStatementDuringSnapshot(t *testing.T) {
 	running, waiting, done := &tableState{Unread: true}, &tableState{Unread: true}, &tableState{}
 	f := &feed{connector: &Connector{}, merger: newMerger(gtids{}), reading: running}
 	f.at.Tables = map[string]*tableState{"running": running, "waiting": waiting, "done": done}
-	states := patch{}
-	f.deferSnapshots(states)
+	o := &outcome{}
+	f.deferSnapshots(o)
+	states := o.changes["tables"].(patch)
 	if !f.stillCurrent("running", running) || !running.Again || states["running"] == nil {
 		t.Errorf("the running snapshot has state %+v and patch %v", running, states["running"])
 	}

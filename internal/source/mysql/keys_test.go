@@ -1,6 +1,7 @@
 package mysql
 
 import (
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -34,8 +35,8 @@ func TestUniqueKeys(t *testing.T) {
 					}
 				}
 			}
-			if key != "" {
-				want = []string{"R " + key, "U " + key}
+			if want = []string{"R " + key, "U " + key}; key == "" {
+				want = slices.Insert(want, 0, "T ")
 			}
 			if !slices.Equal(got, want) {
 				t.Errorf("%s: got %q, want %q", indexes, got, want)
@@ -45,7 +46,7 @@ func TestUniqueKeys(t *testing.T) {
 	})
 }
 
-// Updates are not captured while a table has no key, so it gets a snapshot when it has one again.
+// Rows have no streams of their own while a table has no key, so it gets a snapshot when it has one again.
 func TestKeyIsRestored(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		for _, c := range [][3]string{
@@ -59,11 +60,6 @@ func TestKeyIsRestored(t *testing.T) {
 			must(t, j.open())
 			j.until("R items >0,7")
 			j.read("items")
-			d.run(c[1], "insert into items values (1, 1)")
-			j.until("I items >1,1")
-			if warnings := j.feed.(*feed).keyWarnings(); len(warnings) != 1 {
-				t.Errorf("a table that lost its key has the warnings %q", warnings)
-			}
 			j.close()
 		}
 	})
@@ -92,7 +88,7 @@ func TestFormerKeys(t *testing.T) {
 		t.Fatalf("the former keys are %q", later.FormerKeys)
 	}
 	want := []cdc.Column{{Name: "id", Type: uint32(asNumber), Key: true}, {Name: "a b", Type: uint32(asBytes), Key: true}}
-	if got := keyRelation(&cdc.Relation{}, later.FormerKeys[0]).Columns; !slices.Equal(got, want) {
+	if got := keyRelation(&cdc.Relation{}, later.FormerKeys[0]).Columns; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

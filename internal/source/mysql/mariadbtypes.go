@@ -5,6 +5,16 @@ import (
 	"net/netip"
 )
 
+// identifyBinary determines the type of a column that MariaDB's binlog shows as binary(length). It returns false if
+// several types are possible and declared, the column's entry in declaredTypes, is none of them.
+func (c *column) identifyBinary(length int, declared string) bool {
+	if length == 16 && (declared == "uuid" || declared == "inet6") || length == 4 && declared == "inet4" {
+		c.mariadbType = declared
+		return true
+	}
+	return length != 16 && length != 4 || declared == declaredBinary
+}
+
 // appendMariaDBType appends the text form of a MariaDB uuid, inet4 or inet6 value.
 func appendMariaDBType(to []byte, typ string, value []byte) ([]byte, error) {
 	switch {

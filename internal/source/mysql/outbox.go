@@ -16,7 +16,7 @@ import (
 
 // readOutbox emits, in the configured order, the rows that the outbox had when the source started. Each row must become
 // exactly one event, so the binlog is scanned concurrently to identify newer rows, which the stream emits later.
-func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
+func (f *feed) readOutbox(ctx context.Context, schema *schemaTracker, to cdc.Translator) error {
 	if !f.at.Tables[f.connector.tables[0].String()].Unread {
 		return nil
 	}
@@ -25,7 +25,7 @@ func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
 	var scanning sync.WaitGroup
 	scanning.Go(func() {
 		defer errs.Contain(ctx)
-		cancel(newListener(ctx, f, newer.transactions(f.position)).follow(ctx, f.skippable(false)))
+		cancel(newListener(ctx, schema, newer.transactions(f.position)).follow(ctx, f.skippable(false)))
 	})
 	err := f.readInOrder(ctx, to, newer)
 	if cause := context.Cause(ctx); cause != nil {
@@ -40,7 +40,7 @@ func (f *feed) readOutbox(ctx context.Context, to cdc.Translator) error {
 // the chunk's query.
 func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRows) error {
 	name := f.connector.tables[0].String()
-	t, err := f.find(ctx, name)
+	t, err := f.catalog.findOne(ctx, f.connector.tables[0])
 	if err != nil {
 		return err
 	}
@@ -76,31 +76,24 @@ func (f *feed) readInOrder(ctx context.Context, to cdc.Translator, newer *newRow
 
 // emitOutbox emits the events for a chunk's rows, skipping rows inserted after the source started.
 func (f *feed) emitOutbox(ctx context.Context, to cdc.Translator, name string, q *tableQuery, found *chunk, newer *newRows) error {
-	b, size := source.Batch{}, 0
+	w := f.newRowWriter(to)
+	w.progress = func(row []cdc.Cell) patch { return patch{"tables": patch{name: patch{"after": q.keyOf(row)}}} }
 	for _, row := range found.rows {
 		if newer.has(found.rel.NameOf(row)) {
 			continue
 		}
-		b.Events = to.Append(b.Events, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}, &changePos{})
-		if size += cdc.SizeOf(&b.Events[len(b.Events)-1]); !f.snapshotBatchFull(b, size) {
-			continue
-		}
-		b.Patch = patch{"tables": patch{name: patch{"after": q.keyOf(row)}}}.Bytes()
-		if _, err := f.queue.Put(ctx, b, 0); err != nil {
+		if err := w.add(ctx, &cdc.Change{Op: cdc.Read, Relation: found.rel, New: row}); err != nil {
 			return err
 		}
-		b, size = source.Batch{}, 0
 	}
 	f.state.Change(func(is *source.FeedStatus) { is.Read += uint64(len(found.rows)) })
-	b.Due, b.Patch = true, patch{"tables": patch{name: patch{"after": found.last, "unread": found.last != nil, "read": time.Now().Unix()}}}.Bytes()
-	_, err := f.queue.Put(ctx, b, 0)
-	return err
+	return w.flush(ctx, patch{"tables": patch{name: patch{"after": found.last, "unread": found.last != nil, "read": time.Now().Unix()}}})
 }
 
 // orderedBy builds a query that orders a table by the given column and then by its primary key.
 func orderedBy(t *table, column string) *tableQuery {
 	q := queryOf(t)
-	at := slices.IndexFunc(t.columns, func(c catalogColumn) bool { return strings.EqualFold(c.name, column) })
+	at := t.column(column)
 	q.keys = slices.DeleteFunc(q.keys, func(i int) bool { return i == at })
 	q.keys = append([]int{at}, q.keys...)
 	names := make([]string, len(q.keys))
@@ -113,7 +106,7 @@ func orderedBy(t *table, column string) *tableQuery {
 
 // canOrder returns an error if a table cannot be read in the order of the given column.
 func (t *table) canOrder(column string) error {
-	at := slices.IndexFunc(t.columns, func(c catalogColumn) bool { return strings.EqualFold(c.name, column) })
+	at := t.column(column)
 	switch {
 	case at < 0:
 		return stop("%s has no column %s, which order_by specifies; set order_by to an existing column", t, column)
@@ -141,8 +134,13 @@ func (n *newRows) transactions(from gtids) *transactions {
 	return &transactions{
 		Translator: n, bounds: cdc.Bounds{Events: math.MaxInt, Bytes: math.MaxInt}, at: from.clone(), held: map[string]preparedTxn{},
 		xa: xaStates{waiting: map[string]*bufferedXA{}, decided: map[string]gtid{}}, dirty: map[string]bool{}, written: time.Now(),
-		emit:         func(source.Batch) error { return nil },
-		onEmitted:    n.merger.markEmitted,
+		emit:    func(source.Batch) error { return nil },
+		onBegin: func() error { return nil },
+		onEmitted: func(g gtid, at time.Time) error {
+			n.merger.markEmitted(g, at)
+			return nil
+		},
+		onStale:      func(string, string) (*outcome, error) { return &outcome{}, nil },
 		onXACommit:   func([]note, gtid) {},
 		onRollback:   func() {},
 		onUnseenXA:   func(string) patch { return nil },
@@ -152,7 +150,7 @@ func (n *newRows) transactions(from gtids) *transactions {
 		flagExcluded: func(_ string, of *cdc.Relation) (*cdc.Relation, *lineage, error) { return of, nil, nil },
 		complete:     func(*cdc.Change, omitted, *changePos) error { return nil },
 		truncated:    func(*cdc.Relation, []source.Event, func(*cdc.Change) error) error { return nil },
-		onStatement:  func(gtid, string, string) ([]*cdc.Relation, patch, error) { return nil, nil, nil },
+		onStatement:  func(gtid, string, string) (*outcome, error) { return &outcome{}, nil },
 	}
 }
 

@@ -2,16 +2,21 @@ package mysql
 
 import "strings"
 
-// columnRenames parses the clauses of an ALTER TABLE statement. It maps the lower-case name of each renamed column to
-// its new name, and that of each dropped column to "". All clauses refer to the names before the statement.
-func (s *statement) columnRenames() map[string]string {
-	renames := map[string]string{}
+// columnRenames parses the clauses of an ALTER TABLE statement. renames maps the lower-case name of each renamed column
+// to its new name in lower case, and that of each dropped column to "". newNames has the new names as they are written,
+// including those that differ only in case. All clauses refer to the names before the statement.
+func (s *statement) columnRenames() (renames, newNames map[string]string) {
+	renames, newNames = map[string]string{}, map[string]string{}
 	for _, clause := range s.clauses() {
-		if from, to := clause.columnClause(); from != "" && from != to {
-			renames[from] = to
+		from, to := clause.columnClause()
+		if from != "" && from != strings.ToLower(to) {
+			renames[from] = strings.ToLower(to)
+		}
+		if to != "" {
+			newNames[from] = to
 		}
 	}
-	return renames
+	return renames, newNames
 }
 
 // columnClause parses one clause. from is empty unless the clause renames or drops a column.
@@ -21,12 +26,12 @@ func (s *statement) columnClause() (from, to string) {
 		s.accept("if", "exists")
 		from = s.column()
 		s.accept("to")
-		return from, s.column()
+		return from, s.columnAsWritten()
 	case s.accept("change"):
 		s.accept("column")
 		s.accept("if", "exists")
 		from = s.column()
-		return from, s.column()
+		return from, s.columnAsWritten()
 	case s.accept("drop"):
 		for _, object := range []string{"index", "key", "primary", "foreign", "check", "constraint", "partition"} {
 			if s.accept(object) {
@@ -40,11 +45,14 @@ func (s *statement) columnClause() (from, to string) {
 	return "", ""
 }
 
-// column consumes a column name, which MariaDB allows to be qualified, and returns it in lower case.
-func (s *statement) column() (name string) {
+// column consumes a column name and returns it in lower case.
+func (s *statement) column() string { return strings.ToLower(s.columnAsWritten()) }
+
+// columnAsWritten consumes a column name, which MariaDB allows to be qualified.
+func (s *statement) columnAsWritten() (name string) {
 	s.accept(".")
 	for more := true; more && len(s.words) > 0; more = s.accept(".") {
 		name, s.words = strings.TrimPrefix(s.words[0], "`"), s.words[1:]
 	}
-	return strings.ToLower(name)
+	return name
 }

@@ -41,15 +41,16 @@ func TestKeysOfSets(t *testing.T) {
 	})
 }
 
-// Only inserts are captured for a table without a key, because other changes cannot be matched to a row.
+// Updates and deletions of a table without a key have the complete old row.
 func TestTablesWithoutAKey(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.run("create table items(n int)", "insert into items values (1)")
 		j := d.journal("items")
 		must(t, j.open())
-		d.run("insert into items values (2)", "update items set n = 3", "delete from items", "insert into items values (4)")
+		j.read("items")
+		d.run("update items set n = 3", "delete from items", "insert into items values (4)")
 		j.until("I items >4")
-		j.expect("I items >2", "-", "I items >4", "-")
+		j.expect("T items >", "R items >1", "-", "U items 1>3", "-", "D items 3>", "-", "I items >4", "-")
 	})
 }
 

@@ -5,11 +5,13 @@ import (
 	"database/sql"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	driver "github.com/go-sql-driver/mysql"
 
 	address "github.com/gesta-db/gesta/internal/mysql"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // maxIdleTime is how long an unused connection is kept. It is shorter than the session's wait_timeout.
@@ -43,6 +45,8 @@ type server struct {
 	version         string
 	caseInsensitive bool // table names are case-insensitive
 	values          map[string]string
+	// lastSnapshot caches the result of session.snapshotPosition, for which MariaDB scans a binlog file.
+	lastSnapshot atomic.Pointer[binlogPosition]
 }
 
 // variables lists the server variables that a source depends on. No server has all of them.
@@ -89,6 +93,14 @@ func (s *server) checkSettings() error {
 	return nil
 }
 
+// engine returns the server's product for table definitions.
+func (s *server) engine() tabledef.Engine {
+	if s.mariadb {
+		return tabledef.MariaDB
+	}
+	return tabledef.MySQL
+}
+
 // gtidVariable returns the variable that holds the transactions in the server's binlog.
 func (s *server) gtidVariable() string {
 	if s.mariadb {
@@ -98,7 +110,7 @@ func (s *server) gtidVariable() string {
 }
 
 // executed returns the transactions that the server has executed.
-func (s *server) executed(ctx context.Context, db *sql.DB) (gtids, error) {
+func (s *server) executed(ctx context.Context, db querier) (gtids, error) {
 	return s.gtids(ctx, db, "select "+s.gtidVariable())
 }
 

@@ -20,144 +20,17 @@ type effect struct {
 	// reason explains why the table needs a new snapshot. It is empty if the text of the statement shows no such need.
 	reason string
 	alter  alteration
-	// renames is the result of columnRenames. It is nil unless the statement alters the table in place.
-	renames map[string]string
+	// renames and newNames are the result of columnRenames. renames is nil unless the statement alters the table in place.
+	renames, newNames map[string]string
 	// from is the previous name of a renamed table.
 	from tableName
-}
-
-// tokenize splits a statement into identifiers, keywords, numbers and punctuation. A quoted identifier keeps a leading
-// backquote, and a string becomes a single quote. Comments are dropped, except for the contents of executable ones.
-func tokenize(text string) (all []string) {
-	for i := 0; i < len(text); {
-		rest := text[i:]
-		switch c := text[i]; {
-		case strings.HasPrefix(rest, "/*!"), strings.HasPrefix(rest, "/*M!"):
-			i += strings.IndexByte(rest, '!') + 1
-			for i < len(text) && text[i] >= '0' && text[i] <= '9' {
-				i++
-			}
-		case strings.HasPrefix(rest, "*/") && !strings.HasPrefix(rest, "*/*"): // the end of an executable comment
-			i += 2
-		case strings.HasPrefix(rest, "/*"):
-			i += indexAfter(rest, "*/", 2)
-		case c == '#' || len(rest) > 2 && rest[:2] == "--" && rest[2] <= ' ':
-			i += indexAfter(rest, "\n", 1)
-		case c == '\'':
-			all = append(all, "'")
-			i += skipQuoted(rest)
-		case c == '`' || c == '"':
-			n := skipQuoted(rest)
-			all = append(all, "`"+strings.ReplaceAll(strings.Trim(rest[:n], rest[:1]), rest[:1]+rest[:1], rest[:1]))
-			i += n
-		case letter(c) || digit(c):
-			n := 1
-			for n < len(rest) && (letter(rest[n]) || digit(rest[n])) {
-				n++
-			}
-			all = append(all, rest[:n])
-			i += n
-		default:
-			if c > ' ' {
-				all = append(all, rest[:1])
-			}
-			i++
-		}
-	}
-	return all
-}
-
-// letter reports whether c is a byte other than a digit that can occur in an unquoted identifier.
-func letter(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c == '$' || c >= 0x80
-}
-
-func digit(c byte) bool { return c >= '0' && c <= '9' }
-
-// indexAfter returns the index after the first occurrence of sign at or after from, or len(text) if there is none.
-func indexAfter(text, sign string, from int) int {
-	if at := strings.Index(text[from:], sign); at >= 0 {
-		return from + at + len(sign)
-	}
-	return len(text)
-}
-
-// skipQuoted returns the index after the quoted string at the start of text. A doubled or backslash-escaped quote does
-// not end it.
-func skipQuoted(text string) int {
-	for i := 1; i < len(text); i++ {
-		switch {
-		case text[i] == '\\' && text[0] != '`':
-			i++
-		case text[i] == text[0] && i+1 < len(text) && text[i+1] == text[0]:
-			i++
-		case text[i] == text[0]:
-			return i + 1
-		}
-	}
-	return len(text)
-}
-
-// statement is a SQL statement that is consumed token by token.
-type statement struct {
-	words  []string
-	schema string
-}
-
-// accept consumes the next tokens if they match words, ignoring case.
-func (s *statement) accept(words ...string) bool {
-	if len(s.words) < len(words) {
-		return false
-	}
-	for i, w := range words {
-		if !strings.EqualFold(s.words[i], w) {
-			return false
-		}
-	}
-	s.words = s.words[len(words):]
-	return true
-}
-
-// skip consumes any of the given optional words, in any order.
-func (s *statement) skip(words ...string) {
-	for i := 0; i < len(words); i++ {
-		if s.accept(words[i]) {
-			i = -1
-		}
-	}
-}
-
-// skipWait consumes MariaDB's WAIT n or NOWAIT.
-func (s *statement) skipWait() {
-	if s.accept("nowait"); s.accept("wait") {
-		s.next()
-	}
-}
-
-// table consumes a table name.
-func (s *statement) table() (t tableName) {
-	if len(s.words) == 0 {
-		return t
-	}
-	t = tableName{s.schema, strings.TrimPrefix(s.words[0], "`")}
-	if s.words = s.words[1:]; len(s.words) > 1 && s.words[0] == "." {
-		t = tableName{t.name, strings.TrimPrefix(s.words[1], "`")}
-		s.words = s.words[2:]
-	}
-	return t
-}
-
-// after returns the rest of the statement after the first occurrence of second that directly follows one of firsts, or
-// nil if there is none.
-func (s *statement) after(second string, firsts ...string) *statement {
-	for i := 1; i < len(s.words); i++ {
-		for _, first := range firsts {
-			if strings.EqualFold(s.words[i], second) && strings.EqualFold(s.words[i-1], first) {
-				return &statement{s.words[i+1:], s.schema}
-			}
-		}
-	}
-	return nil
+	// gone and created report that the statement removes or creates the table. written reports that it is DML.
+	gone, created, written bool
+	// cascades reports that the statement adds a cascading foreign key.
+	cascades bool
+	// declared lists the columns that the statement defines, and like is the table that CREATE TABLE copies.
+	declared []declaration
+	like     tableName
 }
 
 // effects returns the effects of a statement on tables, as far as its text shows them.
@@ -190,6 +63,9 @@ func effects(schema, text string) []effect {
 		}
 	}
 	all := s.written()
+	for i := range all {
+		all[i].written = true
+	}
 	// System tables cannot have triggers. Amazon RDS logs its heartbeat as a statement on one.
 	if len(all) > 0 && !slices.ContainsFunc(all, func(e effect) bool { return e.table.schema != "mysql" }) {
 		return all
@@ -231,7 +107,7 @@ func (s *statement) renamed() (all []effect) {
 
 // renamedAway returns the effect of a rename on the old name.
 func renamedAway(from, to tableName) effect {
-	return effect{table: from, kind: tableDefined, reason: "was renamed to " + to.String()}
+	return effect{table: from, kind: tableDefined, reason: "was renamed to " + to.String(), gone: true}
 }
 
 // renamedFrom returns the effect of a rename on the new name. The shadow table of an online schema change tool, such as
@@ -275,7 +151,9 @@ func (s *statement) altered(reliable bool) []effect {
 	if s.after("partition", "drop", "truncate", "import", "discard") != nil || s.after("tablespace", "import", "discard") != nil {
 		return []effect{{table: t, kind: tableRowsChanged, reason: why}}
 	}
-	e := effect{table: t, kind: tableDefined, renames: s.columnRenames()}
+	e := effect{table: t, kind: tableDefined, declared: s.alteredDeclarations()}
+	e.renames, e.newNames = s.columnRenames()
+	e.cascades = s.after("cascade", "delete", "update") != nil || s.after("set", "delete", "update") != nil
 	for _, clause := range s.clauses() {
 		if !e.alter.parse(clause) || ignore || !reliable {
 			e.reason = "was altered in a way that can change existing rows"
@@ -298,6 +176,9 @@ func (s *statement) created() (all []effect) {
 	if s.accept("unique") {
 		return s.indexed(true)
 	}
+	if replaces && s.acceptAny("database", "schema") {
+		return []effect{droppedDatabase(s.table().name)}
+	}
 	temporary := s.accept("temporary")
 	if !s.accept("table") {
 		return nil
@@ -305,21 +186,33 @@ func (s *statement) created() (all []effect) {
 	if s.contains("select") { // row-based logging omits the query, which can call stored functions
 		all = append(all, effect{kind: anyRowsChanged})
 	}
-	switch {
-	case temporary:
+	if temporary {
 		return all
-	case s.accept("if", "not", "exists") && !replaces:
-		// no effect if the table exists; otherwise its drop was already seen
-		return append(all, effect{table: s.table(), kind: tableDefined})
 	}
-	return append(all, effect{table: s.table(), kind: tableRowsChanged, reason: "was recreated"})
+	e := effect{kind: tableRowsChanged, reason: "was recreated", created: true}
+	if s.accept("if", "not", "exists") && !replaces { // no effect if the table exists; otherwise its drop was already seen
+		e.kind, e.reason = tableDefined, ""
+	}
+	e.table = s.table()
+	if list := s.group(); list != nil {
+		s, e.declared = list, list.declarations()
+	}
+	if s.accept("like") {
+		e.like = s.table()
+	}
+	return append(all, e)
+}
+
+// droppedDatabase returns the effect on all tables of a database.
+func droppedDatabase(name string) effect {
+	return effect{table: tableName{schema: name}, kind: tableRowsChanged, reason: "was dropped with its database", gone: true}
 }
 
 // dropped returns the effects of a DROP statement, whose first word has been consumed.
 func (s *statement) dropped() (all []effect) {
 	if s.accept("database") || s.accept("schema") {
 		s.accept("if", "exists")
-		return []effect{{table: tableName{schema: s.table().name}, kind: tableRowsChanged, reason: "was dropped with its database"}}
+		return []effect{droppedDatabase(s.table().name)}
 	}
 	if s.accept("index") {
 		return s.indexed(false)
@@ -329,7 +222,7 @@ func (s *statement) dropped() (all []effect) {
 	}
 	s.accept("if", "exists")
 	for len(s.words) > 0 {
-		if all = append(all, effect{table: s.table(), kind: tableRowsChanged, reason: "was dropped"}); !s.accept(",") {
+		if all = append(all, effect{table: s.table(), kind: tableRowsChanged, reason: "was dropped", gone: true}); !s.accept(",") {
 			break
 		}
 	}

@@ -17,22 +17,35 @@ const watchInterval = 10 * time.Second
 // watch updates the feed's status until ctx is done. It retries failed queries, because the stream detects a lost
 // server.
 func (f *feed) watch(ctx context.Context) error {
+	const minInterval = 100 * time.Millisecond
 	for {
-		warnings, err := f.scheduleCascadeSnapshots(ctx)
-		if err != nil {
+		if err := f.scheduleCascadeSnapshots(ctx); err != nil {
 			return err
 		}
 		if executed, err := f.server.executed(ctx, f.sql); err == nil {
-			f.updateStatus(executed, warnings)
+			f.updateStatus(executed)
 		}
-		if err := retry.Sleep(ctx, watchInterval); err != nil {
+		select {
+		case <-f.watchWake:
+		case <-time.After(watchInterval):
+		case <-ctx.Done():
+		}
+		if err := retry.Sleep(ctx, minInterval); err != nil {
 			return err
 		}
 	}
 }
 
+// wakeWatcher makes watch update the status, because the warnings have changed.
+func (f *feed) wakeWatcher() {
+	select {
+	case f.watchWake <- struct{}{}:
+	default:
+	}
+}
+
 // updateStatus publishes the source's position, lag and warnings. executed is the server's current GTID set.
-func (f *feed) updateStatus(executed gtids, warnings []string) {
+func (f *feed) updateStatus(executed gtids) {
 	f.merger.mu.Lock()
 	lag, place := time.Duration(0), f.merger.emitted.String()
 	if newest := f.merger.newest; !newest.IsZero() && !executed.within(f.merger.emitted) {
@@ -45,13 +58,15 @@ func (f *feed) updateStatus(executed gtids, warnings []string) {
 				name, since.Round(time.Minute))
 		}
 	}
-	warnings = slices.Concat(warnings, f.renameWarnings(), f.deferred.warnings())
+	warnings := slices.Concat(uncapturedWarnings(f.uncaptured), f.renameWarnings(), f.deferred.warnings(), f.delays.warnings())
+	if f.connector.cascadesInterval == 0 {
+		warnings = append(warnings, f.cascadeWarnings...)
+	}
 	f.merger.mu.Unlock()
 	if keeps := f.server.binlogRetention(); keeps > 0 && lag > keeps/2 {
 		warnings = append(warnings, fmt.Sprintf("source lag is %s and binlog retention is %s; changes will be lost if the lag exceeds the retention",
 			lag.Round(time.Minute), keeps))
 	}
-	warnings = append(warnings, f.keyWarnings()...)
 	for _, advice := range []*string{f.xaWarning.Load(), f.statementWarning.Load()} {
 		if advice != nil {
 			warnings = append(warnings, *advice)
@@ -66,14 +81,10 @@ func (f *feed) updateStatus(executed gtids, warnings []string) {
 	})
 }
 
-// keyWarnings lists the tables that currently have no key.
-func (f *feed) keyWarnings() (warnings []string) {
-	f.merger.mu.Lock()
-	defer f.merger.mu.Unlock()
-	for name, m := range f.at.Tables {
-		if len(m.Key) == 0 && !f.connector.outbox {
-			warnings = append(warnings, name+" has no primary key, so only inserts are captured; add a primary key")
-		}
+// uncapturedWarnings describes the tables that match a pattern but cannot be captured.
+func uncapturedWarnings(problems map[tableName]string) (warnings []string) {
+	for t, problem := range problems {
+		warnings = append(warnings, t.String()+" matches a pattern but is not captured: "+problem+", or add the table to exclude_tables")
 	}
 	slices.Sort(warnings)
 	return warnings

@@ -3,15 +3,14 @@ package mysql
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"maps"
-	"strings"
 	"time"
 
 	"github.com/go-mysql-org/go-mysql/replication"
 
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 const (
@@ -27,8 +26,10 @@ type transactions struct {
 	cdc.Translator
 	bounds cdc.Bounds
 	emit   func(source.Batch) error
-	// onEmitted is called for each transaction after it has been emitted.
-	onEmitted func(gtid, time.Time)
+	// onBegin is called before each transaction that is not in the log yet, and can block. onEmitted is called after it
+	// has been emitted.
+	onBegin   func() error
+	onEmitted func(gtid, time.Time) error
 	// flagExcluded marks the excluded columns of a table; see feed.flagExcluded.
 	flagExcluded func(name string, of *cdc.Relation) (*cdc.Relation, *lineage, error)
 	// complete fetches the values that the binlog omitted from a row.
@@ -36,9 +37,10 @@ type transactions struct {
 	// truncated generates the deletions for the rows that a TRUNCATE removes. pending holds the transaction's events
 	// that are not in the log yet.
 	truncated func(of *cdc.Relation, pending []source.Event, add func(*cdc.Change) error) error
-	// onStatement returns the effect of a statement on the captured tables: the truncated tables and the checkpoint
-	// changes.
-	onStatement func(g gtid, schema, text string) (emptied []*cdc.Relation, changes patch, err error)
+	// onStatement returns the effect of a statement on the captured tables.
+	onStatement func(g gtid, schema, text string) (*outcome, error)
+	// onStale schedules a snapshot of a table with changes that the stream cannot deliver, for the given reason.
+	onStale func(name, why string) (*outcome, error)
 	// onXACommit receives the notes of an XA transaction when it commits.
 	onXACommit func([]note, gtid)
 	// onPrepared receives the current set of unresolved XA transactions.
@@ -67,9 +69,11 @@ type transactions struct {
 	previousInDomain string // MariaDB only: the domain's position before the current transaction
 	rows             uint64
 	events           []source.Event
-	bytes            int
+	splitter         cdc.Splitter
+	tables           []*tabledef.Table // definitions that precede the events
 	saved            []savepoint
 	statements       map[loggedStatement]bool // statements of an unresolved XA transaction
+	stale            map[string]string        // reasons by table, for the calls of markStale in this transaction
 	changes          patch                    // checkpoint changes other than the position
 
 	dirty   map[string]bool // source IDs that have advanced since the checkpoint was written
@@ -84,12 +88,6 @@ type omitted struct {
 	some bool
 	// changed lists the columns that were modified but sent only as a JSON diff.
 	changed []int
-}
-
-// savepoint records the number of pending events and emitted parts at a SAVEPOINT.
-type savepoint struct {
-	name         string
-	events, part int
 }
 
 // handle processes one binlog event.
@@ -155,10 +153,10 @@ func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
 	if t.at.mariadb && len(t.at.bySource[g.sourceID].spans) > 0 {
 		t.previousInDomain = string(t.at.bySource[g.sourceID].append(nil))
 	}
-	t.events, t.bytes = nil, 0
+	t.events, t.tables, t.stale = nil, nil, nil
 	t.replayed = t.captured(g)
 	if t.covered = t.replayed; !t.covered {
-		return nil
+		return t.onBegin()
 	}
 	name := g.String()
 	if t.newest != nil && t.newest.GTID == name && t.newest.Time != at.UnixMicro() {
@@ -168,6 +166,7 @@ func (t *transactions) begin(g gtid, at time.Time, standalone bool) error {
 	for _, h := range t.held {
 		if h.GTID == name && !h.Emitted { // reread the rows of a prepared XA transaction, for when it commits
 			t.covered, t.previousInDomain = false, h.Behind
+			return t.onBegin()
 		}
 	}
 	return nil
@@ -203,104 +202,12 @@ func (t *transactions) captured(g gtid) bool {
 // inParts reports whether part of the current transaction is already in the log.
 func (t *transactions) inParts() bool { return t.part != nil && t.part.GTID == t.pos.gtid.String() }
 
-// statement processes a query event, which is transaction control, DDL, or DML logged without its rows.
-func (t *transactions) statement(schema, text string) error {
-	first, rest, _ := strings.Cut(text, " ")
-	switch first = strings.ToUpper(first); {
-	case first == "BEGIN":
-		t.standalone = false
-		return nil
-	case first == "XA":
-		return t.xa.statement(t, rest)
-	case first == "COMMIT":
-		return t.finish()
-	case first == "ROLLBACK" && rest == "":
-		t.undo(0)
-		return t.finish()
-	case first == "ROLLBACK":
-		return t.rollbackTo(strings.TrimPrefix(rest, "TO "))
-	case first == "SAVEPOINT":
-		t.saved = append(t.saved, savepoint{rest, len(t.events), t.partNumber()})
-		return nil
-	}
-	if err := t.define(schema, text); err != nil || !t.standalone {
-		return err
-	}
-	return t.finish()
-}
-
 // partNumber returns how many parts of the current transaction have been emitted.
 func (t *transactions) partNumber() int {
 	if t.inParts() {
 		return t.part.Number
 	}
 	return 0
-}
-
-// rollbackTo drops the events since a savepoint. The binlog contains such rollbacks only if the transaction also wrote
-// to a non-transactional table.
-func (t *transactions) rollbackTo(name string) error {
-	for i := len(t.saved) - 1; i >= 0 && !t.covered; i-- {
-		if s := t.saved[i]; strings.EqualFold(s.name, name) {
-			if s.part != t.partNumber() {
-				return gap("transaction %s rolled back to a savepoint after part of it was captured", t.pos.gtid)
-			}
-			t.saved = t.saved[:i+1]
-			t.undo(s.events)
-			return nil
-		}
-	}
-	return nil
-}
-
-// undo discards all but the given number of buffered events, for a rollback.
-func (t *transactions) undo(events int) {
-	if !t.covered && len(t.events) > events {
-		t.events = t.events[:events]
-		t.bytes = cdc.SizesOf(t.events)
-		t.onRollback()
-	}
-}
-
-// loadData processes LOAD DATA, which is logged as a statement that follows the file's contents.
-func (t *transactions) loadData(body []byte) error {
-	s := &scanner{rest: body}
-	s.take(8) // thread and duration
-	schemaLength := s.fixed(1)
-	s.take(2)               // error code
-	s.take(s.fixed(2) + 13) // the file's position in the statement, and status variables
-	schema := s.take(schemaLength)
-	if s.take(1); s.err != nil {
-		return malformed(fmt.Errorf("LOAD DATA: %w", s.err))
-	}
-	return t.define(string(schema), string(s.rest))
-}
-
-// define applies the effects of a statement on the captured tables.
-func (t *transactions) define(schema, text string) error {
-	if t.covered {
-		return nil
-	}
-	if t.pos.notes != nil { // takes effect when the XA transaction commits
-		t.statements[loggedStatement{schema, text}] = true
-		return nil
-	}
-	emptied, changes, err := t.onStatement(t.pos.gtid, schema, text)
-	if err != nil {
-		return err
-	}
-	for _, of := range emptied {
-		if err := t.truncated(of, t.events, t.add); err != nil {
-			return err
-		}
-		if err := t.add(&cdc.Change{Op: cdc.Truncate, Relation: of}); err != nil {
-			return err
-		}
-	}
-	for section, entries := range changes {
-		t.merge(section, entries.(patch))
-	}
-	return nil
 }
 
 // merge adds entries to a section of the checkpoint update that is written with the current transaction.
@@ -330,17 +237,13 @@ func (t *transactions) change(c *cdc.Change, lacks omitted) error {
 func (t *transactions) add(c *cdc.Change) error {
 	before := len(t.events)
 	t.events = t.Append(t.events, c, &t.pos)
-	size := cdc.SizesOf(t.events[before:])
-	if before > 0 && (len(t.events) > t.bounds.Events || t.bytes+size > t.bounds.Bytes) {
-		if t.pos.notes != nil {
-			return t.xa.tooLarge(t)
-		}
-		if err := t.split(before); err != nil {
-			return err
-		}
+	switch {
+	case !t.splitter.Split(t.events, before, t.bounds):
+		return nil
+	case t.pos.notes != nil:
+		return t.xa.tooLarge(t)
 	}
-	t.bytes += size
-	return nil
+	return t.split(before)
 }
 
 // split emits the first count buffered events as one part of a transaction that is too large for a single commit. They
@@ -348,10 +251,10 @@ func (t *transactions) add(c *cdc.Change) error {
 func (t *transactions) split(count int) error {
 	next := &part{GTID: t.pos.gtid.String(), Rows: t.rows - 1, Number: t.partNumber() + 1}
 	t.part = next
-	events, rest := t.events[:count:count], t.events[count:]
-	t.events, t.bytes = append(make([]source.Event, 0, count), rest...), 0
+	events, rest, tables := t.events[:count:count], t.events[count:], t.tables
+	t.events, t.tables = append(make([]source.Event, 0, count), rest...), nil
 	cdc.MarkPart(events, next.GTID, next.Number, false)
-	return t.emit(source.Batch{Events: events, Patch: patch{"part": next}.Bytes()})
+	return t.emit(source.Batch{Events: events, Tables: tables, Patch: patch{"part": next}.Bytes()})
 }
 
 // finish emits the remaining events of the current transaction.
@@ -361,30 +264,33 @@ func (t *transactions) finish() error {
 		return nil
 	}
 	t.markCaptured()
-	if t.inParts() {
+	split := t.inParts()
+	if split {
 		cdc.MarkPart(t.events, t.part.GTID, t.part.Number+1, true)
 		t.set("part", nil)
 		t.part = nil
 	}
-	events, due := t.events, t.changes["tables"] != nil || t.changes["lineages"] != nil
-	t.events, t.bytes = nil, 0
+	events, tables := t.events, t.tables
+	due := t.changes["tables"] != nil || t.changes["lineages"] != nil || len(tables) > 0 || split
+	t.events, t.tables = nil, nil
 	last := t.pos.gtid
 	if t.at.mariadb { // a replayed transaction must not move the position back
 		last = t.at.last(last.sourceID)
 	}
-	if len(events) == 0 && t.changes == nil {
-		t.onEmitted(last, t.pos.time)
+	if len(events) == 0 && t.changes == nil && !due {
+		if err := t.onEmitted(last, t.pos.time); err != nil {
+			return err
+		}
 		return t.idle()
 	}
-	if err := t.emit(source.Batch{Events: events, Patch: t.checkpointPatch(), Due: due}); err != nil {
+	if err := t.emit(source.Batch{Events: events, Tables: tables, Patch: t.checkpointPatch(), Due: due}); err != nil {
 		return err
 	}
 	t.unwritten = len(events) == 0 && !due
-	t.onEmitted(last, t.pos.time)
-	if t.draining() { // a busy server sends no heartbeats
-		return t.idle()
+	if err := t.onEmitted(last, t.pos.time); err != nil || !t.draining() {
+		return err
 	}
-	return nil
+	return t.idle() // a busy server sends no heartbeats
 }
 
 // markCaptured adds the current transaction to the captured set.

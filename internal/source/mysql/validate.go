@@ -80,6 +80,18 @@ func (s *scanner) tableName() (schema, table []byte) {
 	return schema, table
 }
 
+// skipTableMapColumns reads a table map event up to its optional metadata.
+func (s *scanner) skipTableMapColumns() {
+	s.tableName()
+	count := s.packed()
+	if count > maxColumns {
+		s.fail(fmt.Errorf("%d columns exceed the limit of %d", count, maxColumns))
+	}
+	s.take(count)           // types
+	s.take(s.packed())      // type metadata
+	s.take((count + 7) / 8) // nullability
+}
+
 // malformedEvent is like malformed, and names the table if the event is a table map.
 func malformedEvent(kind replication.EventType, body []byte, err error) error {
 	if kind == replication.TABLE_MAP_EVENT {
@@ -92,15 +104,7 @@ func malformedEvent(kind replication.EventType, body []byte, err error) error {
 // validateTableMap checks the body of a table map event.
 func validateTableMap(body []byte) error {
 	s := &scanner{rest: body}
-	s.tableName()
-	count := s.packed()
-	if count > maxColumns {
-		s.fail(fmt.Errorf("%d columns exceed the limit of %d", count, maxColumns))
-	}
-	s.take(count)           // types
-	s.take(s.packed())      // type metadata
-	s.take((count + 7) / 8) // nullability
-	for len(s.rest) > 0 {
+	for s.skipTableMapColumns(); len(s.rest) > 0; {
 		kind := byte(s.fixed(1))
 		field := &scanner{rest: s.take(s.packed())}
 		for len(field.rest) > 0 {

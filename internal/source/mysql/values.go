@@ -65,6 +65,12 @@ func (c codec) appendTime(to, text []byte) []byte {
 	return append(to, '"')
 }
 
+// CanBeAmbiguous implements cdc.AmbiguousCodec.
+func (c codec) CanBeAmbiguous() bool { return form(c) == asJSON }
+
+// Ambiguous implements cdc.AmbiguousCodec. The document null looks like SQL NULL in an event.
+func (c codec) Ambiguous(text []byte) bool { return string(text) == "null" }
+
 // Key implements cdc.Codec. It returns the value as it appears in data.key, without quotes.
 func (c codec) Key(text []byte) string {
 	if form(c) == asLocal || form(c) == asInstant {

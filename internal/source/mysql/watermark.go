@@ -27,6 +27,9 @@ type merger struct {
 	// unfinished reports that the transaction being streamed has changed a table's state. A snapshot waits until that
 	// transaction is emitted, so that its first low watermark includes it.
 	unfinished bool
+	// streaming reports that the stream is within a transaction that it has not emitted yet.
+	streaming bool
+	barrier   *barrier // nil unless a table without a key is being read
 
 	newest   time.Time              // commit time of the latest transaction
 	prepared map[string]preparedTxn // prepared XA transactions that are not resolved yet
@@ -53,6 +56,9 @@ func newMerger(passed gtids) *merger {
 func (m *merger) change(c *cdc.Change, at *changePos) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.barrier != nil && at.notes == nil {
+		m.barrier.observe(c.Relation.Schema+"."+c.Relation.Table, at.seen, at.seen != at.gtid)
+	}
 	if !m.active && at.notes == nil {
 		return
 	}
@@ -86,6 +92,9 @@ func (m *merger) enforceLimit() {
 func (m *merger) commitXA(notes []note, by gtid) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	for i := 0; i < len(notes) && m.barrier != nil; i++ {
+		m.barrier.observe(notes[i].table, by, true)
+	}
 	if !m.active {
 		return
 	}
@@ -108,7 +117,7 @@ func (m *merger) forget() {
 func (m *merger) markEmitted(g gtid, at time.Time) {
 	m.mu.Lock()
 	m.emitted.add(g)
-	m.newest, m.unfinished = at, false
+	m.newest, m.unfinished, m.streaming = at, false, false
 	m.mu.Unlock()
 	select {
 	case m.progressed <- struct{}{}:

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // xaStates tracks prepared XA transactions, whose rows appear in the binlog before their outcome is known. The rows of
@@ -27,6 +28,7 @@ type bufferedXA struct {
 	large  bool
 	// statements holds the changes that were logged as statements instead of rows.
 	statements map[loggedStatement]bool
+	stale      map[string]string // see transactions.stale
 }
 
 // loggedStatement is the text of a statement and its default database.
@@ -34,10 +36,16 @@ type loggedStatement struct{ schema, text string }
 
 // release moves the changes of an XA transaction into the transaction that commits it.
 func (u *bufferedXA) release(t *transactions) error {
-	t.events, t.bytes, t.pos.notes = u.events, u.bytes, nil
+	t.events, t.pos.notes, t.stale = u.events, nil, nil
+	t.splitter.Split(t.events, 0, t.bounds)
 	t.onXACommit(u.notes, t.pos.gtid)
 	for s := range u.statements {
 		if err := t.define(s.schema, s.text); err != nil {
+			return err
+		}
+	}
+	for name, why := range u.stale {
+		if err := t.markStale(name, why); err != nil {
 			return err
 		}
 	}
@@ -78,7 +86,7 @@ func (x *xaStates) statement(t *transactions, text string) error {
 
 // tooLarge discards the buffered rows of the current transaction.
 func (x *xaStates) tooLarge(t *transactions) error {
-	t.events, t.bytes = t.events[:0], 0
+	t.events = t.events[:0]
 	*t.pos.notes = nil
 	t.xa.waiting[t.pos.gtid.String()] = &bufferedXA{large: true}
 	return nil
@@ -101,9 +109,9 @@ func (t *transactions) prepared(decided bool) error {
 	}
 	u := x.waiting[g]
 	if delete(x.waiting, g); u == nil {
-		u = &bufferedXA{events: t.events, notes: *t.pos.notes, bytes: t.bytes, statements: t.statements}
+		u = &bufferedXA{events: t.events, notes: *t.pos.notes, bytes: cdc.SizesOf(t.events), statements: t.statements, stale: t.stale}
 	}
-	t.events, t.bytes = nil, 0
+	t.events = nil
 	if u.large && decided {
 		x.decided[g] = t.pos.gtid
 		return errRewind

@@ -1,0 +1,177 @@
+package mysql
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/tabledef"
+)
+
+// This file writes the definitions that no row causes. The catalog can be ahead of the stream, so what it shows applies
+// only once the stream has reached the position at which it was read, and only if the stream had no statement for the
+// table on the way. Otherwise, that statement causes another read.
+
+// catalogRead holds tables as the catalog showed them when the server had executed at most the given transactions.
+type catalogRead struct {
+	executed gtids
+	tables   []readTable
+}
+
+// readTable is a table in the catalog, which is nil if it was missing, and its trackedTable.version at that time.
+type readTable struct {
+	name    string
+	version uint64
+	*table
+}
+
+// verify defines the tables of the catalog reads that the stream has reached at the given position.
+func (s *schemaTracker) verify(ctx context.Context, at gtids) error {
+	if len(s.unverified) == 0 || !s.unverified[0].executed.within(at) {
+		return nil
+	}
+	s.merger.mu.Lock()
+	defer s.merger.mu.Unlock()
+	var existing []readTable
+	o := &outcome{}
+	for ; len(s.unverified) > 0 && s.unverified[0].executed.within(at); s.unverified = s.unverified[1:] {
+		for _, t := range s.unverified[0].tables {
+			switch tracked, captured := s.tracked[t.name]; {
+			case !captured || tracked.version != t.version:
+			case t.table == nil: // dropped tables come first, because another table may take over their topics
+				s.drop(t.name, o)
+				s.generation++
+			default:
+				existing = append(existing, t)
+			}
+		}
+		s.unverified[0].tables = nil
+	}
+	for _, t := range existing {
+		if err := s.define(t, o); err != nil {
+			return err
+		}
+	}
+	if len(o.tables) == 0 && o.changes == nil {
+		return nil
+	}
+	b := source.Batch{Due: true, Tables: o.tables}
+	if o.changes != nil {
+		b.Patch = o.changes.Bytes()
+	}
+	_, err := s.queue.Put(ctx, b, 0)
+	return err
+}
+
+// define adds the definition of a table in the catalog to o. The caller holds merger.mu.
+func (s *schemaTracker) define(t readTable, o *outcome) error {
+	if m := s.at.Tables[t.name]; !slices.Equal(m.Types, t.types) {
+		m.Types = t.types // in place, because a new state would restart the snapshot
+		o.set("tables", t.name, patch{"types": t.types})
+		s.generation++
+	}
+	if s.definitions == nil {
+		return nil
+	}
+	rel, changed, err := s.flagExcluded(t.name, queryOf(t.table).rel)
+	if err != nil {
+		return err
+	}
+	if changed != nil {
+		o.set("lineages", t.name, changed)
+	}
+	if shape := s.events.Shape(rel); s.definitions.Changed(shape) {
+		o.tables = append(o.tables, shape)
+	}
+	return nil
+}
+
+// latest returns a captured table's definition at the stream's position, or nil. The caller holds merger.mu.
+func (s *schemaTracker) latest(name string) *tabledef.Table {
+	if s.definitions == nil {
+		return nil
+	}
+	t := s.tracked[name]
+	return s.definitions.Latest(s.events.Dropped(t.schema, t.name))
+}
+
+// isDropped reports whether a captured table does not exist at the stream's position. The caller holds merger.mu.
+func (s *schemaTracker) isDropped(name string) bool {
+	latest := s.latest(name)
+	return latest != nil && latest.Dropped
+}
+
+// appendDropped appends the shape that marks a captured table as dropped. The caller holds merger.mu.
+func (s *schemaTracker) appendDropped(to []*tabledef.Table, name string) []*tabledef.Table {
+	if t := s.tracked[name]; s.definitions != nil {
+		return append(to, s.events.Dropped(t.schema, t.name))
+	}
+	return to
+}
+
+// dropListed marks the listed tables that a statement removes as dropped. That cannot wait for the end of the
+// statement's transaction, which the stream passes only if the tables return.
+func (s *schemaTracker) dropListed(ctx context.Context, named []namedEffect) (err error) {
+	s.merger.mu.Lock()
+	defer s.merger.mu.Unlock()
+	var b source.Batch
+	for _, e := range named {
+		if tracked := s.tracked[e.name]; e.gone && s.catalog.lists(e.table) {
+			tracked.version = s.generation
+			s.tracked[e.name], b.Tables = tracked, s.appendDropped(b.Tables, e.name)
+		}
+	}
+	if len(b.Tables) > 0 {
+		_, err = s.queue.Put(ctx, b, 0)
+	}
+	return err
+}
+
+// renameColumns adds to o a table's latest definition with the column renames of a statement. It is committed with the
+// statement's position, so the columns keep their IDs whatever follows. The caller holds merger.mu.
+func (s *schemaTracker) renameColumns(e *namedEffect, o *outcome) {
+	latest := s.latest(e.name)
+	if latest == nil || latest.Dropped || len(e.newNames) == 0 {
+		return
+	}
+	shape, names, taken := *latest, map[string]string{}, map[string]bool{}
+	for _, to := range e.newNames {
+		taken[strings.ToLower(to)] = true
+	}
+	shape.Columns, shape.Key = nil, nil
+	for _, c := range latest.Columns {
+		to, renamed := e.newNames[strings.ToLower(c.Name)]
+		if !renamed && taken[strings.ToLower(c.Name)] {
+			continue // dropped by the same statement
+		}
+		names[c.Name] = cmp.Or(to, c.Name)
+		shape.Columns = append(shape.Columns, tabledef.Column{Name: names[c.Name], Formerly: c.Name, Type: c.Type, NotNull: c.NotNull})
+	}
+	for _, name := range latest.Key {
+		if names[name] != "" {
+			shape.Key = append(shape.Key, names[name])
+		}
+	}
+	o.tables = append(o.tables, &shape)
+}
+
+// inheritKey records in a table's new state which key its rows in the log have. The previous state does not show that
+// if it was ahead of the stream, or if the table is new and replaces a dropped one. The caller holds merger.mu.
+func (s *schemaTracker) inheritKey(name string, now *tableState, isNew bool) {
+	latest := s.latest(name)
+	if latest == nil {
+		return
+	}
+	now.Unkeyed = now.Unkeyed || len(latest.Key) == 0
+	var key []string
+	for _, c := range latest.Columns {
+		if typ, _, _ := strings.Cut(c.Type.Native, " "); slices.Contains(latest.Key, c.Name) {
+			key = append(key, typ+"  "+c.Name)
+		}
+	}
+	if isNew && len(key) > 0 {
+		now.FormerKeys = [][]string{key}
+	}
+}

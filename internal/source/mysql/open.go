@@ -1,0 +1,159 @@
+package mysql
+
+import (
+	"context"
+	"maps"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/source/cdc"
+)
+
+// open determines whether the feed can start or resume, and prepares the states of its tables.
+func (s *schemaTracker) open(ctx context.Context) error {
+	// A new source starts before it reads the catalog, so that the stream has the statements that the catalog lacks.
+	start, err := s.server.executed(ctx, s.sql)
+	if err != nil {
+		return err
+	}
+	found, err := s.findTables(ctx)
+	if err != nil {
+		return err
+	}
+	executed, err := s.server.executed(ctx, s.sql)
+	if err != nil {
+		return err
+	}
+	s.accepted = s.at.Resume == resumeAccept
+	if s.at.Kind == "" || s.at.Resume == resumeResync {
+		s.resetCheckpoint(start)
+	} else if err = s.resume(ctx, start); err != nil {
+		return err
+	}
+	if err = s.loadDefinitions(ctx); err != nil {
+		return err
+	}
+	states := s.at.Tables
+	s.compare(found)
+	s.openLineages(found, states, executed)
+	read := catalogRead{executed: executed}
+	for _, name := range slices.Sorted(maps.Keys(s.at.Tables)) {
+		s.setState(name, s.at.Tables[name])
+		read.tables = append(read.tables, readTable{name: name, table: found[name]})
+	}
+	s.unverified, s.began, s.merger = []catalogRead{read}, s.at.Began, newMerger(s.position)
+	return nil
+}
+
+// findTables looks up the tables to capture and their foreign keys. It fails if a table in the checkpoint still exists
+// but can no longer be captured.
+func (s *schemaTracker) findTables(ctx context.Context) (map[string]*table, error) {
+	var known []tableName
+	for name := range s.at.Tables {
+		if t, selected := s.catalog.parse(name); selected {
+			known = append(known, t)
+		}
+	}
+	found, err := s.catalog.all(ctx, known...)
+	if err != nil {
+		return nil, err
+	}
+	if err = s.catalog.require(found, known, func(string) bool { return true }); err != nil {
+		return nil, err
+	}
+	if err = s.capturable(found); err != nil {
+		return nil, err
+	}
+	_, err = s.cascades.update(ctx, found, nil)
+	s.cascadeWarnings = s.cascades.warnings()
+	return found, err
+}
+
+// loadDefinitions makes the queue write table definitions, unless the source is an outbox.
+func (s *schemaTracker) loadDefinitions(ctx context.Context) (err error) {
+	cn := s.connector
+	if s.events, _ = cn.translate().(*cdc.Events); s.events == nil || cn.resource == nil {
+		return nil
+	}
+	selector := cn.resource.Selector(cn.address.Database, s.server.caseInsensitive)
+	s.definitions, err = cdc.LoadDefinitions(ctx, cn.environment, s.server.engine(), selector)
+	s.queue.Describe(s.definitions)
+	return err
+}
+
+// resetCheckpoint moves the checkpoint to the server's current position. For a resync, it also schedules a snapshot of
+// every table.
+func (f *feed) resetCheckpoint(executed gtids) {
+	at := patch{}
+	for sourceID := range f.at.At {
+		at[sourceID] = nil
+	}
+	for sourceID, n := range executed.bySource {
+		at[sourceID] = string(n.append(nil))
+	}
+	kind := kindMySQL
+	if executed.mariadb {
+		kind = kindMariaDB
+	}
+	again := f.at.Resume == resumeResync
+	f.pending = patch{"kind": kind, "at": at, "newest": nil, "part": nil, "held": nil, "resume": nil}
+	f.position = executed
+	f.at.Kind, f.at.Newest, f.at.Part, f.at.Held = kind, nil, nil, nil
+	for _, m := range f.at.Tables {
+		m.Unread, m.After, m.Explained = again, nil, false
+	}
+	f.resync, f.skipped = again, true
+}
+
+// compare compares the tables with their states in the checkpoint and schedules the necessary snapshots.
+func (s *schemaTracker) compare(found map[string]*table) {
+	changes, states := patch{}, map[string]*tableState{}
+	s.tracked = map[string]trackedTable{}
+	for name, t := range found {
+		s.tracked[name] = trackedTable{tableName: t.tableName, rows: t.rows}
+		now, changed := s.compareTable(name, t)
+		if states[name] = now; changed {
+			changes[name] = now
+		}
+	}
+	for name, was := range s.at.Tables {
+		switch t, selected := s.catalog.parse(name); {
+		case states[name] != nil:
+		case selected: // it is gone, but the stream may still have its rows
+			states[name], s.tracked[name] = was, trackedTable{tableName: t}
+		default:
+			changes[name] = nil
+		}
+	}
+	if s.at.Tables = states; len(changes) > 0 {
+		s.pending["tables"] = changes
+	}
+}
+
+// compareTable returns the state of a table in the catalog, and whether it differs from the one in the checkpoint.
+func (s *schemaTracker) compareTable(name string, t *table) (now *tableState, changed bool) {
+	cn := s.connector
+	now, was := cn.stateOf(t, s.cascades), s.at.Tables[name]
+	if was == nil {
+		now.Unread = !cn.fromEnd || s.resync
+		s.inheritKey(name, now, true)
+		return now, true
+	}
+	if s.resync {
+		now.inherit(was, nil)
+		now.Unread = true
+		return now, true
+	}
+	if cn.fromEnd && len(was.Key) == 0 && was.Types == nil { // earlier versions did not record a unique key
+		was.Key = now.Key
+	}
+	why := was.changed(now, t)
+	if was.Types == nil && len(now.Key) == 0 && !cn.fromEnd {
+		why = "has no key, so earlier versions captured only its inserts"
+	}
+	now.inherit(was, nil)
+	now.Types = was.declaredTypes(t.types)
+	if now.Unread = was.Unread || was.Again || why != "" && !s.accepted && !cn.outbox; why == "" {
+		now.After, now.Again = was.After, was.Again
+	}
+	return now, why != "" || !was.same(now) || was.Unread != now.Unread
+}

@@ -1,0 +1,242 @@
+package mysql
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/go-mysql-org/go-mysql/mysql"
+
+	"github.com/gesta-db/gesta/internal/source/cdc"
+)
+
+// tableQuery reads a table in key order.
+type tableQuery struct {
+	rel     *cdc.Relation
+	columns []column
+	rows    uint64 // estimated row count
+	keys    []int  // indexes of the key columns, in index order
+	selects string
+	from    string
+	order   string
+	// hasExclusions reports that the table has excluded columns, and version is its trackedTable.version before the
+	// catalog was read.
+	hasExclusions bool
+	version       uint64
+}
+
+// queryOf builds a query that selects all columns of a table, as the binlog does.
+func queryOf(t *table) *tableQuery {
+	q := &tableQuery{rel: &cdc.Relation{Schema: t.schema, Table: t.name, KeyOrder: t.key}, rows: t.rows, from: " from " + quoted(t.schema, t.name)}
+	var selected, order []string
+	declared := t.types.byColumn()
+	for _, c := range t.columns {
+		column := columnOf(&c)
+		q.columns = append(q.columns, column)
+		q.rel.Columns = append(q.rel.Columns, cdc.Column{
+			Name: c.name, Type: uint32(column.form), Key: slices.Contains(t.key, c.name), NotNull: !c.nullable,
+			SQLType: c.columnType(t.mariadb).sqlType(declared[strings.ToLower(c.name)]),
+		})
+		text := quoted(c.name)
+		if column.bits != 0 { // select as a double, because the text of a FLOAT loses digits
+			text += " * 1e0"
+		}
+		selected = append(selected, text)
+	}
+	for _, name := range t.key {
+		q.keys = append(q.keys, t.column(name))
+		order = append(order, quoted(name))
+	}
+	q.selects, q.order = strings.Join(selected, ", "), " order by "+strings.Join(order, ", ")
+	return q
+}
+
+// afterKey returns the condition for the rows after a key, in a form that can use the index: a >= x and (a > x or b >
+// y).
+func (q *tableQuery) afterKey(after []string) string {
+	if after == nil {
+		return ""
+	}
+	name, value := quoted(q.rel.Columns[q.keys[len(q.keys)-len(after)]].Name), q.columns[q.keys[len(q.keys)-len(after)]].literal(after[0])
+	if len(after) == 1 {
+		return name + " > " + value
+	}
+	return name + " >= " + value + " and (" + name + " > " + value + " or " + q.afterKey(after[1:]) + ")"
+}
+
+// literal converts a cell's text into a SQL literal for a comparison.
+func (c *column) literal(text string) string {
+	switch {
+	case c.typ == mysql.MYSQL_TYPE_SET: // SET and ENUM values sort by their numeric value
+		bits := uint64(0)
+		for i, label := range c.labels {
+			if slices.Contains(strings.Split(text, ","), string(label)) {
+				bits |= 1 << i
+			}
+		}
+		return strconv.FormatUint(bits, 10)
+	case c.labels != nil:
+		for i, label := range c.labels {
+			if string(label) == text {
+				return strconv.Itoa(i + 1)
+			}
+		}
+		return "0"
+	case c.bits == 32: // the server compares as a double, which the shortest text of a FLOAT does not equal
+		value, _ := strconv.ParseFloat(text, 32) // appendFloat wrote it
+		return strconv.FormatFloat(value, 'e', -1, 64)
+	case c.form == asNumber:
+		return text
+	case c.form == asBytes:
+		return "x'" + strings.TrimPrefix(text, bytesPrefix) + "'"
+	}
+	return "_utf8mb4 x'" + hex.EncodeToString([]byte(text)) + "'"
+}
+
+// keyOf returns the text of a row's key columns, in sort order.
+func (q *tableQuery) keyOf(row []cdc.Cell) []string {
+	texts := make([]string, len(q.keys))
+	for i, k := range q.keys {
+		texts[i] = string(row[k].Text)
+	}
+	return texts
+}
+
+// columnOf returns the information needed to convert a query's values to the same text as the binlog's.
+func columnOf(c *catalogColumn) column {
+	column := column{}
+	switch c.dataType {
+	case "tinyint", "smallint", "mediumint", "int", "bigint":
+		column.form = asNumber
+	case "decimal":
+		column.form, column.typ = asNumber, mysql.MYSQL_TYPE_NEWDECIMAL
+	case "float":
+		column.form, column.bits = asNumber, 32
+	case "double":
+		column.form, column.bits = asNumber, 64
+	case "bit":
+		column.form, column.typ = asNumber, mysql.MYSQL_TYPE_BIT
+	case "year":
+		column.form, column.typ = asNumber, mysql.MYSQL_TYPE_YEAR
+	case "json":
+		column.form = asJSON
+	case "datetime":
+		column.form = asLocal
+	case "timestamp":
+		column.form = asInstant
+	case "enum":
+		column.labels = labelsOf(c.typ)
+	case "set":
+		column.typ, column.labels = mysql.MYSQL_TYPE_SET, labelsOf(c.typ)
+	case "char", "varchar", "tinytext", "text", "mediumtext", "longtext", "date", "time", "uuid", "inet4", "inet6":
+	default: // binary, varbinary, blob, vector and spatial types
+		column.form = asBytes
+	}
+	return column
+}
+
+var labelUnescapes = strings.NewReplacer("''", "'", `\\`, `\`, `\0`, "\x00", `\n`, "\n", `\r`, "\r")
+
+// labelsOf parses the labels of a column type such as enum('a','b').
+func labelsOf(typ string) (labels [][]byte) {
+	for at := strings.IndexByte(typ, '\''); at >= 0 && at < len(typ) && typ[at] == '\''; at++ {
+		n := skipQuoted(typ[at:])
+		labels = append(labels, []byte(labelUnescapes.Replace(typ[at+1:at+max(n-1, 1)])))
+		at += n
+	}
+	return labels
+}
+
+// withTimeout adds a server-side time limit to a query.
+func (s *server) withTimeout(query string) string {
+	if s.mariadb {
+		return fmt.Sprintf("set statement max_statement_time = %d for %s", int(queryTimeout.Seconds()), query)
+	}
+	return fmt.Sprintf("select /*+ max_execution_time(%d) */%s", queryTimeout.Milliseconds(), strings.TrimPrefix(query, "select"))
+}
+
+// page returns the statement that reads up to limit rows that match where, which may be empty.
+func (q *tableQuery) page(where string, limit int) string {
+	if where != "" {
+		where = " where " + where
+	}
+	return "select " + q.selects + q.from + where + q.order + " limit " + strconv.Itoa(limit)
+}
+
+// scan runs a statement that selects the query's columns, and passes the text of each row's values to yield. NULL is
+// nil. If yield fails, the session is closed, which discards the remaining rows.
+func (q *tableQuery) scan(ctx context.Context, db querier, statement string, yield func(texts [][]byte) error) error {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	rows, err := db.QueryContext(ctx, statement)
+	if err != nil {
+		return err
+	}
+	defer func() {
+		cancel()
+		_ = rows.Close() // any error is reported by rows.Err
+	}()
+	values, into := make([]any, len(q.columns)), make([]any, len(q.columns))
+	for i := range values {
+		into[i] = &values[i]
+	}
+	texts, text := make([][]byte, len(values)), []byte{}
+	for rows.Next() {
+		if err = rows.Scan(into...); err != nil {
+			return err
+		}
+		text = text[:0]
+		for i, value := range values {
+			if texts[i] = nil; value == nil {
+				continue
+			}
+			from := len(text)
+			if text, err = q.columns[i].appendQueried(text, value); err != nil {
+				return fmt.Errorf("%s.%s: %w", q.rel.Table, q.rel.Columns[i].Name, err)
+			}
+			texts[i] = text[from:]
+		}
+		if err = yield(texts); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
+}
+
+// errLarge ends a query whose result exceeds twice chunkBytes.
+var errLarge = errors.New("snapshot chunk is larger than expected")
+
+// collect stores the rows of a statement in found. If the rows are much larger than expected, it cancels the statement
+// and keeps the rows read so far.
+func (q *tableQuery) collect(ctx context.Context, db querier, statement string, limit int, found *chunk) (size int, err error) {
+	var kept cdc.Memory
+	err = q.scan(ctx, db, statement, func(texts [][]byte) error {
+		row, n := kept.Row(texts)
+		if found.rows, size = append(found.rows, row), size+n; size > 2*chunkBytes {
+			return errLarge
+		}
+		return nil
+	})
+	if errors.Is(err, errLarge) || err == nil && len(found.rows) == limit {
+		found.last, err = q.keyOf(found.rows[len(found.rows)-1]), nil
+	}
+	return size, err
+}
+
+// nextLimit returns the row limit for the chunk that follows one with the given limit, row count and size.
+func nextLimit(limit, count, size int) int {
+	return min(2*limit, maxChunkRows, max(1, chunkBytes*count/max(size, 1)))
+}
+
+// untimed returns a statement that no time limit of the server applies to.
+func (s *server) untimed(query string) string {
+	if s.mariadb {
+		return "set statement max_statement_time = 0 for " + query
+	}
+	return fmt.Sprintf("select /*+ max_execution_time(%d) */%s", math.MaxInt32, strings.TrimPrefix(query, "select"))
+}

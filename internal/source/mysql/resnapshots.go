@@ -1,0 +1,179 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// The reasons for which the stream cannot deliver a table's changes.
+const (
+	staleCascade    = "a foreign key may have cascaded into it, which the server does not write to the binlog"
+	stalePartialRow = "it has no key, and a session does not use binlog_row_image = FULL"
+)
+
+const (
+	// minDelay is the delay of a table's first snapshot. It doubles with each further one, up to delayPerRow for each of
+	// the table's rows, which limits the average rate of events. That limit is between minDelayLimit and maxDeferral.
+	minDelay      = time.Second
+	delayPerRow   = 10 * time.Millisecond
+	minDelayLimit = 4 * time.Second
+)
+
+// delays limits how often single tables get a new snapshot. It is guarded by merger.mu.
+type delays map[string]*delay
+
+// delay is the latest delay of a table's snapshot.
+type delay struct {
+	until  time.Time
+	length time.Duration
+	why    string // empty once the delay has ended
+}
+
+// add delays the next snapshot of a table with the given number of rows, unless it is already delayed.
+func (d delays) add(name, why string, rows uint64, now time.Time) {
+	if d.has(name) {
+		return
+	}
+	limit := max(time.Duration(min(rows, uint64(maxDeferral/delayPerRow)))*delayPerRow, minDelayLimit)
+	length := minDelay
+	if last := d[name]; last != nil && now.Sub(last.until) < limit {
+		length = min(2*last.length, limit)
+	}
+	d[name] = &delay{now.Add(length), length, why}
+}
+
+func (d delays) has(name string) bool { return d[name] != nil && d[name].why != "" }
+
+// due reports whether the snapshot of an unread table may start.
+func (d delays) due(name string, now time.Time) bool {
+	return !d.has(name) || !now.Before(d[name].until)
+}
+
+// warnings describes the delayed snapshots for the source's status.
+func (d delays) warnings() (all []string) {
+	byReason := map[string][]string{}
+	for name, one := range d {
+		byReason[one.why] = append(byReason[one.why], name)
+	}
+	delete(byReason, "")
+	for why, names := range byReason {
+		warning := slices.Min(names) + " may be out of date until its next snapshot, because " + why
+		if len(names) > 1 {
+			warning += fmt.Sprintf(" (%d tables are affected)", len(names))
+		}
+		all = append(all, warning)
+	}
+	slices.Sort(all)
+	return all
+}
+
+// expedite lets a table's next snapshot start at once. The caller holds merger.mu.
+func (f *feed) expedite(name string) {
+	delete(f.deferred.since, name)
+	if f.delays.has(name) {
+		f.delays[name].why = ""
+		f.wakeWatcher()
+	}
+}
+
+// markStale requests a snapshot that sees the current transaction, without interrupting a running one. It reports
+// whether it changed the table's state, which it adds to o. The caller holds merger.mu.
+func (f *feed) markStale(name string, o *outcome) bool {
+	f.merger.unfinished = true
+	m := f.at.Tables[name]
+	switch {
+	case m.Again:
+		return false
+	case !m.Unread:
+		next := *m
+		m, next.Unread, next.After = &next, true, nil
+		f.setState(name, m)
+	case f.reading == m || m.After != nil:
+		m.Again = true // in place, because a new state would restart the snapshot
+	default:
+		return false
+	}
+	o.set("tables", name, *m)
+	return true
+}
+
+// delaySnapshot schedules a rate-limited snapshot of a table, if it is captured. The caller holds merger.mu.
+func (f *feed) delaySnapshot(name, why string, o *outcome) {
+	if f.at.Tables[name] == nil {
+		return
+	}
+	scheduled, m := f.markStale(name, o), f.at.Tables[name]
+	if !m.Explained {
+		m.Explained = true
+		o.set("tables", name, *m)
+	}
+	if !scheduled {
+		return
+	}
+	f.delays.add(name, why, f.tracked[name].rows, time.Now())
+	if every := f.connector.cascadesInterval; every != 0 && why == staleCascade {
+		f.delays[name].until = time.Unix(m.Read, 0).Add(every)
+	}
+	f.wakeSnapshotter()
+	f.wakeWatcher()
+}
+
+// onStale implements transactions.onStale.
+func (f *feed) onStale(name, why string) (*outcome, error) {
+	if f.connector.outbox {
+		return nil, gap("rows of %s cannot be decoded, because %s", name, why)
+	}
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	o := &outcome{}
+	f.delaySnapshot(name, why, o)
+	return o, nil
+}
+
+// onUnseenXA handles the commit of an XA transaction that was prepared before the source started, whose rows the stream
+// never delivers. It schedules a snapshot of all tables, or records a warning for an outbox.
+func (f *feed) onUnseenXA(name string) patch {
+	if f.connector.outbox {
+		advice := "XA transaction " + name + " was prepared before the source started and committed afterward; its events were not captured"
+		f.xaWarning.Store(&advice)
+		return nil
+	}
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	states := patch{}
+	for name, was := range f.at.Tables {
+		now := *was
+		now.Unread, now.After = true, nil
+		f.setState(name, &now)
+		states[name] = now
+	}
+	f.merger.unfinished = true
+	f.wakeSnapshotter()
+	return patch{"tables": states}
+}
+
+// wakeSnapshotter makes the snapshotter check for unread tables.
+func (f *feed) wakeSnapshotter() {
+	select {
+	case f.snapshotWake <- struct{}{}:
+	default:
+	}
+}
+
+// resnapshotIfOlder schedules a snapshot of a table whose last one finished before the given time.
+func (f *feed) resnapshotIfOlder(ctx context.Context, name string, before time.Time) error {
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	was := f.at.Tables[name]
+	if was == nil || was.Unread || !time.Unix(was.Read, 0).Before(before) {
+		return nil
+	}
+	now := *was
+	now.Unread, now.After = true, nil
+	f.setState(name, &now)
+	f.wakeSnapshotter()
+	_, err := f.queue.Put(ctx, checkpointBatch(patch{"tables": patch{name: patch{"unread": true, "after": nil}}}), 0)
+	return err
+}

@@ -1,0 +1,130 @@
+package mysql
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/source/cdc"
+)
+
+// savepoint records the number of pending events and emitted parts at a SAVEPOINT.
+type savepoint struct {
+	name         string
+	events, part int
+}
+
+// statement processes a query event, which is transaction control, DDL, or DML logged without its rows.
+func (t *transactions) statement(schema, text string) error {
+	first, rest, _ := strings.Cut(text, " ")
+	switch first = strings.ToUpper(first); {
+	case first == "BEGIN":
+		t.standalone = false
+		return nil
+	case first == "XA":
+		return t.xa.statement(t, rest)
+	case first == "COMMIT":
+		return t.finish()
+	case first == "ROLLBACK" && rest == "":
+		t.undo(0)
+		return t.finish()
+	case first == "ROLLBACK":
+		return t.rollbackTo(strings.TrimPrefix(rest, "TO "))
+	case first == "SAVEPOINT":
+		t.saved = append(t.saved, savepoint{rest, len(t.events), t.partNumber()})
+		return nil
+	}
+	if err := t.define(schema, text); err != nil || !t.standalone {
+		return err
+	}
+	return t.finish()
+}
+
+// rollbackTo drops the events since a savepoint. The binlog contains such rollbacks only if the transaction also wrote
+// to a non-transactional table.
+func (t *transactions) rollbackTo(name string) error {
+	for i := len(t.saved) - 1; i >= 0 && !t.covered; i-- {
+		if s := t.saved[i]; strings.EqualFold(s.name, name) {
+			if s.part != t.partNumber() {
+				return gap("transaction %s rolled back to a savepoint after part of it was captured", t.pos.gtid)
+			}
+			t.saved = t.saved[:i+1]
+			t.undo(s.events)
+			return nil
+		}
+	}
+	return nil
+}
+
+// undo discards all but the given number of buffered events, for a rollback.
+func (t *transactions) undo(events int) {
+	if !t.covered && len(t.events) > events {
+		t.events = t.events[:events]
+		t.splitter.Split(t.events, 0, t.bounds)
+		t.onRollback()
+	}
+}
+
+// loadData processes LOAD DATA, which is logged as a statement that follows the file's contents.
+func (t *transactions) loadData(body []byte) error {
+	s := &scanner{rest: body}
+	s.take(8) // thread and duration
+	schemaLength := s.fixed(1)
+	s.take(2)               // error code
+	s.take(s.fixed(2) + 13) // the file's position in the statement, and status variables
+	schema := s.take(schemaLength)
+	if s.take(1); s.err != nil {
+		return malformed(fmt.Errorf("LOAD DATA: %w", s.err))
+	}
+	return t.define(string(schema), string(s.rest))
+}
+
+// define applies the effects of a statement on the captured tables.
+func (t *transactions) define(schema, text string) error {
+	if t.covered {
+		return nil
+	}
+	if t.pos.notes != nil { // takes effect when the XA transaction commits
+		t.statements[loggedStatement{schema, text}] = true
+		return nil
+	}
+	o, err := t.onStatement(t.pos.gtid, schema, text)
+	if err != nil {
+		return err
+	}
+	return t.apply(o)
+}
+
+// markStale records that the current transaction changed a table in a way that the stream cannot deliver.
+func (t *transactions) markStale(name, why string) error {
+	if t.covered || t.stale[name] != "" {
+		return nil
+	}
+	if t.stale == nil {
+		t.stale = map[string]string{}
+	}
+	if t.stale[name] = why; t.pos.notes != nil { // takes effect when the XA transaction commits
+		return nil
+	}
+	o, err := t.onStale(name, why)
+	if err != nil {
+		return err
+	}
+	return t.apply(o)
+}
+
+// apply adds an outcome to the current transaction.
+func (t *transactions) apply(o *outcome) error {
+	t.tables = append(t.tables, o.tables...)
+	for _, of := range o.emptied {
+		if err := t.truncated(of, t.events, t.add); err != nil {
+			return err
+		}
+		if err := t.add(&cdc.Change{Op: cdc.Truncate, Relation: of}); err != nil {
+			return err
+		}
+	}
+	for section, entries := range o.changes {
+		t.merge(section, entries.(patch))
+	}
+	return nil
+}
