@@ -119,7 +119,11 @@ func (f *logReader) read(ctx, epoch context.Context) error {
 // periodically, because the commit that completes the unit may have no event that wakes it.
 func (f *logReader) next(ctx context.Context, r event.Reader, live bool) (event.Batch, error) {
 	if live && f.withheld > 0 {
-		defer time.AfterFunc(partPollInterval, func() { f.w.post(f.requestProgress) }).Stop()
+		poll := time.AfterFunc(partPollInterval, func() {
+			defer errs.Contain(f.w.supervised)
+			f.w.post(f.requestProgress)
+		})
+		defer poll.Stop()
 	}
 	return r.Next(ctx)
 }
