@@ -109,7 +109,7 @@ func (c *Core) skipInFailingUnit(p HoldKey, revision uint64) bool {
 	return false
 }
 
-// mirrorRemedy returns the end of a blocked mirror's status reason, which tells how to get past the failing unit.
+// mirrorRemedy returns the end of a blocked mirror's status reason, which describes how to get past the failing unit.
 func (c *Core) mirrorRemedy() string {
 	unit := c.failingUnit()
 	if len(unit) == 0 || c.health.last.Fault == FaultSink || c.health.last.Fault == FaultTransient {

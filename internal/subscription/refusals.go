@@ -23,7 +23,7 @@ const (
 	maxRefusalBytes = 64 << 10
 )
 
-// refusalRemedy tells an operator how to resolve a refusal.
+// refusalRemedy describes how to resolve a refusal.
 const refusalRemedy = "fix the cause and change the row again or run `gesta sources resync SOURCE`, or accept the loss with `gesta subscriptions skip`"
 
 // errReplayRefused rejects a replay that would affect only refusals.
