@@ -176,7 +176,7 @@ var plan = map[string]rule{
 	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/kafka", "internal/source", "internal/resource"}},
 	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/mysql", "internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
 	// cdc maps row changes to events for any SQL database.
-	"internal/source/cdc": {layer: layerServers, imports: []string{"internal/source", "internal/resource"}},
+	"internal/source/cdc": {layer: layerServers, imports: []string{"internal/source", "internal/resource", "internal/event"}},
 	// removes secrets from errors
 	"internal/redact": {layer: layerServers},
 	// kafka is shared by the Kafka sink, the Kafka source and Kafka-backed topics.
