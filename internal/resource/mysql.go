@@ -35,8 +35,8 @@ type MySQLSource struct {
 	// source first reads the rows that already exist. Otherwise, it captures only rows that are inserted later.
 	OrderBy string `json:"order_by,omitempty"`
 	// CascadesEvery is the interval between resyncs of tables that a cascading foreign key can change. Before MySQL
-	// 9.6, the binlog omits cascaded changes, so only a resync captures them. On those versions, the source rejects
-	// such tables unless this field is set.
+	// 9.6, the binlog omits cascaded changes, so only a resync captures them. If this field is not set, the source
+	// resyncs such a table shortly after each change that can cascade into it.
 	CascadesEvery Duration `json:"cascades_every,omitempty"`
 	// OnGap is the action to take if the database no longer has changes that the source has not read. `stop` stops the
 	// source. `resync` takes a new snapshot of the tables, which is not possible for an outbox.
