@@ -117,11 +117,19 @@ func (d *mirrorDialect) Naming(*session) mirror.Naming {
 	return mirror.Naming{MaxRunes: maxNameLength, FoldTables: d.server.Load().foldTables, FoldColumns: true}
 }
 
+const (
+	widenHint      = "; alter the target column to a type and character set that can store the source's values"
+	constraintHint = "; drop that constraint in the target, so that the table can follow the source"
+)
+
 // mirrorHints holds the remedies for server errors.
 var mirrorHints = map[uint16]string{
 	1062: "; drop the unique index if the source does not have it, or give its columns a binary collation " +
 		"if it treats different values as equal",
 	1118: "; exclude columns from the source, or create the table yourself with more columns of type text",
+	1264: widenHint, 1366: widenHint, 1406: widenHint,
+	1553: constraintHint, 1829: constraintHint, 1832: constraintHint, 1833: constraintHint, 3780: constraintHint,
+	3959: constraintHint,
 	3750: "; turn off sql_require_primary_key, or give the source table a short primary key",
 }
 
@@ -133,14 +141,9 @@ func (d *mirrorDialect) Failure(err error) error {
 		return &subscription.Failure{Fault: subscription.FaultSize,
 			Message: "a row exceeds the server's max_allowed_packet; increase that setting"}
 	}
-	return withHint(d.dialect.Failure(err), mirrorHints[number])
-}
-
-// withHint appends to the message of a classified error.
-func withHint(err error, hint string) error {
 	var f *subscription.Failure
-	if hint != "" && errors.As(err, &f) {
-		f.Message += hint
+	if err = d.dialect.Failure(err); number != 0 && errors.As(err, &f) {
+		f.Message += mirrorHints[number]
 	}
 	return err
 }

@@ -150,8 +150,8 @@ func (d *mirrorDialect) Describe(ctx context.Context, s *session, name mirror.Na
 	}
 	addIndexes(t, results[2])
 	for _, row := range slices.Concat(results[3:]...) {
-		if at := validJSON.FindStringSubmatch(row[0].String); at != nil {
-			if c := t.Column(at[1]); c != nil && typeOf(c).name == "longtext" {
+		if check := syntax.Scan(row[0].String); len(check) == 4 && check[0].Is("json_valid") {
+			if c := t.Column(check[2].Text); c != nil && typeOf(c).name == "longtext" {
 				c.Type, typeOf(c).checkedJSON = "json", true
 			}
 		}

@@ -10,9 +10,9 @@ import (
 
 // effect describes a superset of the rows of another table that one statement of a trigger inserts or changes.
 type effect struct {
-	trigger string
-	table   *mirror.Table
-	inserts bool
+	trigger, event string
+	table          *mirror.Table
+	inserts        bool
 	// sequence is the AUTO_INCREMENT column that numbers the inserted rows. If it is nil, the rows satisfy all bindings.
 	sequence *mirror.Column
 	bindings []binding

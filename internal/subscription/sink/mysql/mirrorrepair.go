@@ -206,10 +206,26 @@ func (w *rowWriter) oldAndNew(ctx context.Context, c *mirror.Column, rows []lite
 	if i >= 0 && (i < w.keys || w.keys == 0) {
 		return values, nil
 	} else if w.keys == 0 {
-		return nil, w.triggerFailure(w.table, strings.Join(w.triggers.names, ", "), "depends on column "+quote(c.Name)+", which is not captured")
+		return nil, w.uncapturedFailure(strings.Join(w.triggers.names, ", "), c)
 	}
 	r := w.reader(withFormats([]mirror.Field{{Column: c}}))
 	return values, r.lookup(ctx, w.fields[:w.keys], rows, r.collect(func(_ int, row literalRow) { values[string(row.values[0])] = true }))
+}
+
+// checkInsertEffects fails if the rows that an insert trigger changes depend on a column's default.
+func (w *rowWriter) checkInsertEffects() error {
+	for _, e := range w.triggers.effects {
+		for _, b := range e.bindings {
+			if e.event == "insert" && b.source != nil && fieldIndex(w.fields, b.source.Name) < 0 {
+				return w.uncapturedFailure(e.trigger, b.source)
+			}
+		}
+	}
+	return nil
+}
+
+func (w *rowWriter) uncapturedFailure(trigger string, c *mirror.Column) error {
+	return w.triggerFailure(w.table, trigger, "selects rows of another mirrored table by the uncaptured column "+quote(c.Name))
 }
 
 // clearInChunks deletes all rows of a table whose triggers have effects.

@@ -279,7 +279,7 @@ func (a *analysis) addEffect(ctx context.Context, plan *triggerPlan, t *mirror.T
 	case e == nil:
 		problem += " with a statement that cannot be reverted"
 	default:
-		e.trigger = p.name
+		e.trigger, e.event = p.name, p.event
 		plan.effects = append(plan.effects, e)
 		return nil
 	}

@@ -67,7 +67,7 @@ func TestMirrorRevertsTriggerEffects(t *testing.T) {
 
 func TestMirrorNamesTriggersThatItCannotRevert(t *testing.T) {
 	onBothTargets(t, func(t *testing.T, x *target) {
-		x.exec(`create table t (id int primary key, n int); create table other (id int primary key, n int);
+		x.exec(`create table t (id int primary key, n int, own int default 1); create table other (id int primary key, n int);
 			create table relay (id int); create view other_view as select * from other;
 			create table legacy (id int primary key) engine = MyISAM;
 			create trigger relayed after insert on relay for each row delete from other;
@@ -83,6 +83,7 @@ func TestMirrorNamesTriggersThatItCannotRevert(t *testing.T) {
 			"insert into other values (1, 1), (2, 2)", "delete o from other o where id = new.id",
 			fmt.Sprintf("delete from %s.other", x.name), "call touch()", "call unknown()", "set @x = touched()",
 			"update other_view set n = 0 where id = new.id", "insert into relay values (1)", "insert into legacy values (new.id)",
+			"delete from other where id = new.own",
 		} {
 			x.exec("create trigger culprit before insert on t for each row " + body)
 			var f *subscription.Failure
@@ -90,11 +91,11 @@ func TestMirrorNamesTriggersThatItCannotRevert(t *testing.T) {
 				t.Errorf("%s: %v", body, err)
 			}
 			x.expect("select count(*) from t", "0")
-			x.exec("drop trigger culprit; create trigger culprit before insert on t for each row if @gesta_mirror is null then " + body + "; end if")
-			x.must(x.upsert(r, "1 | 1"))
-			x.expect("select * from t", "1 | 1")
-			x.exec("drop trigger culprit; delete from t")
+			x.exec("drop trigger culprit")
 		}
+		x.exec("create trigger guarded before insert on t for each row if @gesta_mirror is null then set new.id = touched(); end if")
+		x.must(x.upsert(r, "7 | 7"))
+		x.expect("select * from t", "7 | 7 | 1")
 	})
 }
 

@@ -81,7 +81,7 @@ func (e *encoder) append(dst []byte, f mirror.Field, v tabledef.Value, row *lite
 	case tabledef.Int, tabledef.Year, tabledef.Decimal:
 		literal, err = appendExact(dst, t.sqlType, value)
 	case tabledef.Float:
-		literal, err = appendFloat(dst, t.sqlType, f.Source, string(value))
+		literal, err = e.appendFloat(dst, t.sqlType, f.Source, string(value))
 	case tabledef.Date, tabledef.Timestamp, tabledef.Duration:
 		literal, err = appendTemporal(dst, t.sqlType, value)
 	case tabledef.Bytes:
@@ -125,7 +125,7 @@ func floatBits(t *sqlType) int {
 }
 
 // appendFloat appends a double literal. For a float column, that is the exact value, so that it is not rounded twice.
-func appendFloat(dst []byte, t *sqlType, source *tabledef.Type, value string) ([]byte, error) {
+func (e *encoder) appendFloat(dst []byte, t *sqlType, source *tabledef.Type, value string) ([]byte, error) {
 	if !sqltext.IsNumber([]byte(value)) {
 		return nil, errUnfit
 	}
@@ -136,6 +136,10 @@ func appendFloat(dst []byte, t *sqlType, source *tabledef.Type, value string) ([
 		f, exact = parsed, err == nil
 	} else {
 		f, exact = sqltext.ExactFloat(value, floatBits(t))
+	}
+	if len(t.sizes) == 2 && e.engine == tabledef.Postgres { // the server rounds to the declared scale
+		_, fraction, _ := sqltext.Fraction(strconv.AppendFloat(nil, f, 'f', -1, floatBits(t)))
+		exact = exact && len(fraction) <= t.size(1)
 	}
 	if !exact {
 		return nil, errUnfit

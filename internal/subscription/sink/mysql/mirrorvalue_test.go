@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
@@ -211,6 +212,7 @@ func TestMirrorRejectsValuesThatWouldChange(t *testing.T) {
 		cases := []unfit{
 			{"double", typed(tabledef.Float, "double precision", `"NaN"`, `"-Infinity"`)},
 			{"float", typed(tabledef.Float, "double precision", "0.123456789", "1e+300")},
+			{"double(9,2)", typed(tabledef.Float, "double precision", "0.125")},
 			{"double", typed(tabledef.Int, "bigint", "9007199254740993")},
 			{"decimal(10,2)", typed(tabledef.Decimal, "numeric", `"NaN"`, "0.125")},
 			{"int", typed(tabledef.Decimal, "numeric", "0.5")},
@@ -297,7 +299,8 @@ func TestMirrorKeepsKeysDistinct(t *testing.T) {
 		x.must(x.delete(r, `"A"`))
 		r.Engine, r.Exact = tabledef.Postgres, false
 		x.must(x.delete(r, `"A"`))
-		if err := x.upsert(r, `"A" | 3`); errorNumber(err) != 1062 {
+		var f *subscription.Failure
+		if err := x.upsert(r, `"A" | 3`); !errors.As(err, &f) || f.Code != "1062" || f.Table != "folding" {
 			t.Errorf("a key that only the target treats as a duplicate: %v", err)
 		}
 		x.expect("select * from folding", "a | 2")

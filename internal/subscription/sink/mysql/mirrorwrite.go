@@ -3,10 +3,12 @@ package mysql
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
@@ -27,11 +29,20 @@ type rowWriter struct {
 // operation writes rows.
 type operation func(w *rowWriter, ctx context.Context, rows []literalRow) error
 
+// writeKind classifies an operation. One that both inserts and updates is inserting.
+type writeKind uint8
+
+const (
+	inserting writeKind = iota
+	updating
+	deleting
+)
+
 // Insert inserts rows.
 func (d *mirrorDialect) Insert(ctx context.Context, s *session, r *mirror.Rows) error {
 	keyed := *r
 	keyed.Keys = leadingKey(r)
-	return d.writeRows(ctx, s, &keyed, (*rowWriter).insert, false)
+	return d.writeRows(ctx, s, &keyed, (*rowWriter).insert, inserting)
 }
 
 // leadingKey returns the number of columns at the start of r that identify a row, or 0.
@@ -55,7 +66,7 @@ func foldsLikeSource(r *mirror.Rows, keys int) bool {
 
 // Update updates the rows that exist.
 func (d *mirrorDialect) Update(ctx context.Context, s *session, r *mirror.Rows) error {
-	return d.writeRows(ctx, s, r, (*rowWriter).update, false)
+	return d.writeRows(ctx, s, r, (*rowWriter).update, updating)
 }
 
 // Upsert inserts or updates rows. It uses one statement for both if the server's notion of a duplicate key is the
@@ -67,7 +78,7 @@ func (d *mirrorDialect) Upsert(ctx context.Context, s *session, r *mirror.Rows) 
 			return w.lookupAndWrite(ctx, rows)
 		}
 		return w.insertAll(ctx, rows, " on duplicate key update "+w.joinFields("%[1]s = values(%[1]s)"))
-	}, false)
+	}, inserting)
 }
 
 // Delete deletes rows by key. It never deletes a row whose key is distinct in the source.
@@ -82,7 +93,7 @@ func (d *mirrorDialect) Delete(ctx context.Context, s *session, r *mirror.Rows) 
 			column.Detail, byKey.Columns[i].Column = &detail, &column
 		}
 	}
-	return d.writeRows(ctx, s, &byKey, (*rowWriter).delete, true)
+	return d.writeRows(ctx, s, &byKey, (*rowWriter).delete, deleting)
 }
 
 // DeleteOne deletes one matching row for each given row.
@@ -91,7 +102,7 @@ func (d *mirrorDialect) DeleteOne(ctx context.Context, s *session, r *mirror.Row
 		return w.runEach(ctx, rows, func(row literalRow) string {
 			return "delete from " + w.name() + " where " + string(appendMatch(nil, w.fields, row)) + " limit 1"
 		})
-	}, true)
+	}, deleting)
 }
 
 // Clear deletes all rows.
@@ -123,16 +134,30 @@ func (d *mirrorDialect) withWriter(ctx context.Context, s *session, t *mirror.Ta
 		defer s.Release()
 	}
 	err = f(&rowWriter{mirrorDialect: d, session: s, table: t, triggers: plan})
-	if errorNumber(err) != 0 && len(plan.names) > 0 {
-		return withHint(d.Failure(err), "; if a trigger ("+strings.Join(plan.names, ", ")+") causes this, "+triggerRemedy)
+	var failure *subscription.Failure
+	if errorNumber(err) == 0 || !errors.As(d.Failure(err), &failure) {
+		return err
 	}
-	return err
+	if failure.Table = t.Name.String(); len(plan.names) > 0 {
+		failure.Message += "; if a trigger (" + strings.Join(plan.names, ", ") + ") causes this, " + triggerRemedy
+	}
+	for _, at := range quoted.FindAllStringSubmatch(failure.Message, -1) {
+		if failure.Fault == subscription.FaultEvent && t.Column(at[1]) != nil {
+			failure.Column = at[1]
+		}
+	}
+	return failure
 }
 
-// writeRows applies an operation to rows. If skipUnfit is set, it omits those that the table cannot hold.
-func (d *mirrorDialect) writeRows(ctx context.Context, s *session, r *mirror.Rows, op operation, skipUnfit bool) error {
+// writeRows applies an operation to rows. A deletion omits those that the table cannot hold.
+func (d *mirrorDialect) writeRows(ctx context.Context, s *session, r *mirror.Rows, op operation, kind writeKind) error {
 	return d.withWriter(ctx, s, r.Table, func(w *rowWriter) error {
 		w.fields, w.keys = withFormats(r.Columns), r.Keys
+		if kind == inserting {
+			if err := w.checkInsertEffects(); err != nil {
+				return err
+			}
+		}
 		e, limit := &encoder{fields: w.fields, engine: r.Engine}, chunkRows
 		if len(w.triggers.effects) > 0 {
 			limit = maxConditions
@@ -142,7 +167,7 @@ func (d *mirrorDialect) writeRows(ctx context.Context, s *session, r *mirror.Row
 			for i, values := range r.Values[start:min(start+limit, len(r.Values))] {
 				if row, err := e.row(values); err == nil {
 					rows = append(rows, row)
-				} else if !skipUnfit {
+				} else if kind != deleting {
 					err.Row = start + i
 					return err
 				}

@@ -185,7 +185,7 @@ func TestMirrorAlterKeepsUserObjects(t *testing.T) {
 	if err := x.alter("T t", mirror.Step{Op: mirror.RetypeColumn, Column: "z", Type: "integer"}); !errors.Is(err, mirror.ErrConversion) {
 		t.Errorf("a conversion that makes keys equal: %v", err)
 	}
-	x.expect(`select id, z, b, quote(c), twice from "T t"`, "1 | 01 | null | '1' | 2; 2 | 1 | null | '2' | 4")
+	x.expect(`select id, z, b, quote(c), twice from "T t" order by id`, "1 | 01 | null | '1' | 2; 2 | 1 | null | '2' | 4")
 	if table := x.describe("T t"); table.ID != id || !slices.Equal(table.Key, []string{"z"}) || len(table.Unique) != 2 {
 		t.Errorf("%+v", table)
 	}
