@@ -21,4 +21,10 @@ func mirrorDatabaseAt(t *testing.T, url string) *mirrortest.Database {
 
 func mirrorDatabase(t *testing.T) *mirrortest.Database { return mirrorDatabaseAt(t, fresh(t).url) }
 
-func TestMirrorConformance(t *testing.T) { mirrortest.Run(t, mirrorDatabase) }
+func TestMirrorConformance(t *testing.T) {
+	db := fresh(t)
+	mirrortest.Run(t, func(t *testing.T) *mirrortest.Database {
+		db.exec("drop schema if exists public, sales cascade; create schema public") // faster than a new database
+		return mirrorDatabaseAt(t, db.url)
+	})
+}

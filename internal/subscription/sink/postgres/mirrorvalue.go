@@ -85,7 +85,7 @@ func (c *codec) encode(v tabledef.Value) ([]byte, error) {
 		return hex.AppendEncode([]byte(`\x`), s), nil
 	case len(s) < len(v)-2 && bytes.IndexByte(s, 0) >= 0: // a NUL is always escaped
 		return nil, errNUL
-	case c.zeroDates && len(bytes.Trim(s, "0-:. T")) == 0:
+	case c.zeroDates && len(bytes.Trim(s, "0-:. TZ")) == 0:
 		return []byte("-infinity"), nil
 	case c.zeroDates && !validDate(s):
 		return nil, errDate
