@@ -24,8 +24,8 @@ type record struct {
 	// Definition is the latest definition, and Defined the position of the event that brought it.
 	Definition *tabledef.Table `json:"definition"`
 	Defined    position        `json:"defined"`
-	// Since is the position at which the table was last emptied or its column IDs were reassigned. Earlier row events
-	// no longer apply.
+	// Since is the position at which the table was created or last emptied, or its column IDs were reassigned. Earlier
+	// row events under other definitions no longer apply.
 	Since position `json:"since,omitzero"`
 	// Applied is the position of the last row event, for a table without a key. Such events are not idempotent.
 	Applied position `json:"applied,omitzero"`

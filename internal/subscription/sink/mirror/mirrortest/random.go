@@ -53,10 +53,8 @@ func testRandomHistory(db *Database, seed uint64) {
 		}
 		h.check()
 	}
-	if !settings.AllowDrop { // otherwise, a dropped table has no record, and its history is applied again
-		h.delivered = r.IntN(2) * int(db.Events[r.IntN(len(db.Events))].Commit-1)
-		h.check()
-	}
+	h.delivered = r.IntN(2) * int(db.Events[r.IntN(len(db.Events))].Commit-1)
+	h.check()
 }
 
 func (h *history) step() {
