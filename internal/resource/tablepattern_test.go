@@ -98,8 +98,7 @@ func TestMirrorValidation(t *testing.T) {
 		field, _, _ := strings.Cut(setting, ":")
 		wantProblem(t, mirror(setting+", ", ""), field)
 	}
-	wantProblem(t, mirror("", "no_create: true, "), "to.sqlite.no_create")
-	wantProblem(t, mirror("", "on_loss: refill, "), "to.sqlite.on_loss")
+	wantProblem(t, mirror("", "no_create: true, on_loss: refill, table: t, "), "to.sqlite.mirror")
 }
 
 func TestLoopsThroughPatternsAndMirrors(t *testing.T) {

@@ -233,10 +233,6 @@ func (t *Table) check(at string, report reportFunc) {
 	switch {
 	case t.Mirror && (t.Table != "" || len(t.Statements) > 0 || mapped):
 		report(at+"mirror", "cannot be combined with table, upsert, columns, delete, version or statements; a mirror takes them from the source")
-	case t.Mirror && t.NoCreate:
-		report(at+"no_create", "cannot be combined with mirror; a mirror uses the tables that exist, and creates the others")
-	case t.Mirror && t.OnLoss == "refill":
-		report(at+"on_loss", "cannot be refill for a mirror; remove it, and restart the subscription from the start after a loss")
 	case t.Mirror:
 	case t.AllowDrop:
 		report(at+"allow_drop", "requires mirror: true")
