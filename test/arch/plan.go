@@ -165,7 +165,8 @@ var plan = map[string]rule{
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/kafka", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// mirror is the sink that keeps copies of captured tables, and mirrortest the conformance suite for its dialects.
-	"internal/subscription/sink/mirror": {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/tabledef"}},
+	"internal/subscription/sink/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/tabledef"}},
+	"internal/subscription/sink/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/tabledef"}},
 	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.
 	"internal/subscription/sink/sqltext": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/tabledef"}},
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
@@ -293,7 +294,7 @@ var restrictedImports = map[string][]string{
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"internal/sim"},
-	"testing":                         {"internal/gateway/gatewaytest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/subscription/sink/sqlsink/sqlsinktest"},
+	"testing":                         {"internal/gateway/gatewaytest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription/sink/mirror/mirrortest"},
 	"pgregory.net/rapid":              {},
 	"github.com/rogpeppe/go-internal": {"internal/testbin"},
 	"go.uber.org/goleak":              {},
