@@ -56,7 +56,7 @@ func (d mirrorDialect) CreateRecords(ctx context.Context, s *session) error {
 // ReadRecords returns the named record, or all records.
 func (mirrorDialect) ReadRecords(ctx context.Context, s *session, name string) (records [][]byte, err error) {
 	if s.reader != nil {
-		if found, err := s.texts(ctx, "select 1 from sqlite_schema where name = 'gesta_tables'"); len(found) == 0 {
+		if found, err := s.queryStrings(ctx, "select 1 from sqlite_schema where name = 'gesta_tables'"); len(found) == 0 {
 			return nil, err
 		}
 	}
@@ -64,7 +64,7 @@ func (mirrorDialect) ReadRecords(ctx context.Context, s *session, name string) (
 	if name == "" {
 		query = "select record from gesta_tables where name <> ?"
 	}
-	found, err := s.texts(ctx, query, name)
+	found, err := s.queryStrings(ctx, query, name)
 	for _, row := range found {
 		records = append(records, []byte(row[0]))
 	}
@@ -139,19 +139,19 @@ func eachRow(ctx context.Context, query *sql.Stmt, args []any, yield func([]any)
 	return found.Err()
 }
 
-// texts returns the result of a query as text. NULL becomes the empty string.
-func (s *session) texts(ctx context.Context, query string, args ...any) (rows [][]string, err error) {
+// queryStrings returns the result of a query as strings. NULL becomes the empty string.
+func (s *session) queryStrings(ctx context.Context, query string, args ...any) (rows [][]string, err error) {
 	statement, err := s.prepare(ctx, query)
 	if err != nil {
 		return nil, err
 	}
 	defer statement.Close()
 	err = eachRow(ctx, statement, args, func(row []any) error {
-		texts := make([]string, len(row))
+		cells := make([]string, len(row))
 		for i, cell := range row {
-			texts[i] = string(textOf(cell))
+			cells[i] = string(textOf(cell))
 		}
-		rows = append(rows, texts)
+		rows = append(rows, cells)
 		return nil
 	})
 	return rows, err

@@ -17,11 +17,11 @@ func (mirrorDialect) SuspendTriggers(ctx context.Context, s *session, _ []*mirro
 		return nil
 	}
 	s.suspended = []string{}
-	triggers, err := s.texts(ctx, "select name, sql, tbl_name from sqlite_schema where type = 'trigger' order by rowid")
+	triggers, err := s.queryStrings(ctx, "select name, sql, tbl_name from sqlite_schema where type = 'trigger' order by rowid")
 	if len(triggers) == 0 {
 		return err
 	}
-	names, err := s.texts(ctx, "select name from gesta_tables")
+	names, err := s.queryStrings(ctx, "select name from gesta_tables")
 	if err != nil {
 		return err
 	}
