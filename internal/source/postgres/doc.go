@@ -12,7 +12,9 @@
 //   - A watermark is a logical message, written after a chunk's query, that marks the chunk's place in the stream. The
 //     fence is a transaction ID: chunk queries wait until all older transactions have ended.
 //   - A note records that a streamed transaction changed a row, so that a chunk does not overwrite it with older data.
-//   - A part is one of the commits into which an oversized transaction is split.
+//   - A part is one of the commits into which a transaction is split, if it is too large or alters a table.
+//   - A layout is a table's columns and key in the catalog. A definition (package tabledef) is that shape in the log.
+//   - A table is polled if it has no replica identity: it is read again when statistics show updates or deletes.
 //   - A lineage follows a table's columns through renames, so that excluded columns stay excluded. An entry is a
 //     column name that is listed in the exclude_columns setting.
 //   - An outbox is a table whose inserted rows are the events themselves.
@@ -44,7 +46,9 @@
 //	a transaction stays open                            it is reported; it delays slot creation; an existing slot is kept
 //	the slot retains too much WAL or catalog data       the slot is dropped, which causes a gap
 //	the source is treated as a synchronous standby      it disconnects
-//	a table has or gets no replica identity             only its inserts are published, so that updates keep working
+//	a table has or gets no replica identity             only its inserts are published, so that updates keep working;
+//	                                                    updates and deletes cause a new snapshot
+//	a table comes to match a pattern                    a new feed takes its snapshot
 //	a table is recreated or published again             a new snapshot; a gap for an outbox
 //	a table is dropped                                  the others are captured; a new snapshot when it returns
 //	a column's values, type or name change              a new snapshot
@@ -61,14 +65,21 @@
 // # Design
 //
 // A feed has a replication session for the change stream and ordinary sessions for the catalog. Start reading at
-// connector.go and feed.go. decode.go parses pgoutput messages, transactions.go assembles them into batches, and
-// package cdc turns row changes into events.
+// connector.go, open.go and feed.go. decode.go parses pgoutput messages, transactions.go assembles them into batches,
+// pipeline.go prepares each change, and package cdc turns it into events.
+//
+// A feed captures a fixed set of tables (tableset.go). When that set changes, the watcher (watch.go and compare.go)
+// ends the feed, and the next one continues from the checkpoint.
 //
 // The stream reports no schema changes. tablestate.go and fingerprint.go compare the catalog with the checkpoint, and
 // request a new snapshot unless a difference is known to leave existing rows alone. statetracker.go keeps those states
 // current, and checks streamed rows against them to find changes that the catalog no longer shows.
 //
-// Existing rows are read concurrently with the stream, in chunks that resume after a crash. chunks.go runs the queries,
-// and watermark.go orders each chunk among the streamed changes. An outbox is instead read in a single snapshot before
-// streaming starts, because each of its rows must become exactly one event.
+// catalog.go holds the tables' layouts, from which all definitions derive. annotate.go applies them to streamed rows,
+// and definitions.go defines the tables that get no rows.
+//
+// Existing rows are read concurrently with the stream (snapshotter.go), in chunks that resume after a crash. chunks.go
+// runs the queries, and watermark.go orders each chunk among the streamed changes. A table without a key is read in one
+// transaction while the stream is paused (keyless.go), and polling.go repeats the snapshots of polled tables. An outbox
+// is read in a single snapshot before streaming starts, because each of its rows must become exactly one event.
 package postgres
