@@ -6,9 +6,39 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/source"
 )
+
+// checkSchema compares the tables with the catalog when that is due. Under a pattern, it looks for new and dropped
+// tables at every call.
+func (w *watcher) checkSchema(ctx context.Context) error {
+	due, candidates := time.Since(w.compared) >= w.connector.tablesInterval, ""
+	if w.connector.hasPatterns() {
+		all, err := w.sql.query(ctx, candidatesDigestSQL)
+		if err != nil {
+			return err
+		}
+		candidates = all[0][0]
+	}
+	if due || candidates != w.candidates {
+		if postponed, err := w.compareSelection(ctx); postponed || err != nil {
+			return err
+		}
+		w.candidates = candidates
+	}
+	if due {
+		w.compared = time.Now()
+		if err := w.compare(ctx); err != nil {
+			return err
+		}
+	}
+	if w.requested.Load() == 0 { // the snapshotter requests the first definitions
+		return nil
+	}
+	return w.requestDefinitions(ctx, w.sql)
+}
 
 // compareSelection returns a restartError if tables have been created or dropped, or have gained or lost their replica
 // identity. Under a pattern, that is routine: the error wraps source.ErrReopen, and the restart is postponed as long as

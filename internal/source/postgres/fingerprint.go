@@ -61,11 +61,12 @@ const fingerprintColumns = `(select json_build_object('file', t.relfilenode::tex
 		'attached', (select string_agg(i.inhrelid || ' ' || i.xmin::text, ' ' order by i.inhrelid)
 			from pg_partition_tree(t.oid) l join pg_inherits i on i.inhrelid = l.relid join pg_type y on y.typrelid = l.relid
 			where t.relkind = 'p' and l.level > 0 and not i.xmin = y.xmin),
-		'publication', (select max(concat_ws(' ', p.xmin, (select string_agg(e.objid || ' ' || s.xmin::text, ' ')
-				from pg_depend e join pg_depend d on (d.classid, d.objid) = (e.classid, e.objid)
-				join pg_depend s on s.classid = 'pg_class'::regclass and s.objid = t.oid and s.refclassid = e.refclassid
+		'publication', (select max(concat_ws(' ', p.xmin, (select string_agg(d.objid || ' ' || s.xmin::text, ' ')
+				from pg_depend d join pg_depend s on s.classid = 'pg_class'::regclass and s.objid = t.oid
+					and s.refclassid = 'pg_namespace'::regclass
 				where r.oid is null and d.refclassid = 'pg_publication'::regclass and d.refobjid = p.oid
-				and e.refclassid = 'pg_namespace'::regclass and e.refobjid = n.oid)))
+				and n.oid = (select max(e.refobjid) filter (where e.refclassid = 'pg_namespace'::regclass) from pg_depend e
+					where (e.classid, e.objid) = (d.classid, d.objid)))))
 			from ` + publicationEntry + `))
 		from pg_attribute a where a.attrelid = t.oid and a.attnum > 0),
 	(with recursive used(oid) as (

@@ -90,9 +90,16 @@ func (s *settings) unmatchedPatterns(names []tableName) (unmatched []string) {
 	return unmatched
 }
 
+// isCandidate is a SQL condition that is true if a pattern can select table t.
+const isCandidate = `t.relkind in ('r', 'p') and t.relpersistence = 'p' and not t.relispartition and t.oid >= 16384`
+
 // candidatesSQL lists the tables that a pattern can select.
 const candidatesSQL = `select n.nspname, t.relname from pg_class t join pg_namespace n on n.oid = t.relnamespace
-	where t.relkind in ('r', 'p') and t.relpersistence = 'p' and not t.relispartition and t.oid >= 16384 order by 1, 2`
+	where ` + isCandidate + ` order by 1, 2`
+
+// candidatesDigestSQL returns a value that changes when one of those tables is created, renamed or dropped.
+const candidatesDigestSQL = `select sha256(textsend(string_agg(concat_ws(' ', t.oid, t.relnamespace, t.relname), ' ' order by t.oid)))
+	from pg_class t where ` + isCandidate
 
 // selectTables finds the tables that the source selects now.
 func (f *feed) selectTables(ctx context.Context, sql session) (set tableSet, err error) {

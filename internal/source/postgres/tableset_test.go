@@ -106,7 +106,7 @@ func TestRandomDatabaseChanges(t *testing.T) {
 		"alter table $t drop constraint $t_pkey", "alter table $t add $a int", "alter table $t add $a int default 7", "alter table $t drop $a",
 		"alter table $t rename $a to $b", "alter table $t alter $a type bigint", "alter table $t alter $a set not null",
 	}, append(writes, append(writes, writes...)...)...)
-	for seed := range uint64(randomSeeds) {
+	for seed := range uint64(2) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			c, rnd := newDatabaseCopy(t, "create table t(id int primary key, a int); create table u(id int, a int)"), rand.New(rand.NewPCG(seed, 2))
 			pick := func(names string) string { return string(names[rnd.IntN(len(names))]) }
@@ -130,5 +130,3 @@ func TestRandomDatabaseChanges(t *testing.T) {
 		})
 	}
 }
-
-const randomSeeds = 2

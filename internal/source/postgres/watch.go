@@ -28,7 +28,8 @@ type watcher struct {
 	sql      session // a separate session, because the feed's is in use
 	compared time.Time
 	// selection holds the warnings from the latest comparison of the selected tables.
-	selection []string
+	selection  []string
+	candidates string // the value of candidatesDigestSQL before that comparison
 }
 
 // watch polls the database until ctx is done or the feed must end.
@@ -70,22 +71,7 @@ func (w *watcher) poll(ctx context.Context) error {
 	}
 	warnings = append(warnings, held...)
 	w.state.Change(func(is *source.FeedStatus) { is.Warnings = warnings })
-	due := time.Since(w.compared) >= w.connector.tablesInterval
-	if due || w.connector.hasPatterns() {
-		if postponed, err := w.compareSelection(ctx); postponed || err != nil {
-			return err
-		}
-	}
-	if due {
-		w.compared = time.Now()
-		if err = w.compare(ctx); err != nil {
-			return err
-		}
-	}
-	if w.requested.Load() == 0 { // the snapshotter requests the first definitions
-		return nil
-	}
-	return w.requestDefinitions(ctx, w.sql)
+	return w.checkSchema(ctx)
 }
 
 // unidentifiedSQL lists the tables in publication $1 whose updates and deletes fail, because they have no replica
