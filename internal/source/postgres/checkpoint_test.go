@@ -169,6 +169,9 @@ func TestAServerCanStop(t *testing.T) {
 	j := newJournal(t, settings{url: url.URL, tables: []tableName{{"public", "items"}}, fromEnd: true})
 	must(t, j.open())
 	j.awaitSlot()
+	run(t, sql, "insert into items values (0)") // a table's first row needs the catalog, which a shutdown closes
+	j.until("I items >0")
+	j.commits = nil
 	run(t, sql, "insert into items values (1); insert into others values (1)")
 	stopped := make(chan time.Duration)
 	go func() {
