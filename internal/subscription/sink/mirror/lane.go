@@ -128,7 +128,7 @@ func (l *lane[C]) lostTables(ctx context.Context, c C, tables []*mirrored) (lost
 	return lost, err
 }
 
-// acceptLoss notes that tables must be created or adopted anew, and commits.
+// acceptLoss notes that tables must be created or adopted again, and commits.
 func (l *lane[C]) acceptLoss(ctx context.Context, c C, lost []*mirrored) error {
 	for _, m := range lost {
 		m.forgetTable()

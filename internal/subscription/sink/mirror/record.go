@@ -96,7 +96,7 @@ func (r *record) tableID() sqlsink.TableID { return sqlsink.TableID{Exists: r.Ex
 // lost reports whether the record's table has been dropped or replaced, given the table that now has its name.
 func (r *record) lost(current sqlsink.TableID) bool { return r.Exists && r.tableID() != current }
 
-// forgetTable makes the next migration create or adopt the table anew.
+// forgetTable makes the next migration create or adopt the table again.
 func (r *record) forgetTable() {
 	r.Exists, r.Mark, r.Columns = false, "", nil
 	r.Incomplete, r.MustClear, r.MustRekey = true, false, false

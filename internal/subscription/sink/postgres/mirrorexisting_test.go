@@ -118,7 +118,7 @@ func BenchmarkMirrorLoad(b *testing.B) {
 		var events []mt.Event
 		for id := n; id < n+rows; id++ {
 			events = append(events, mt.Read(def, fmt.Sprint(id), `"Ada Lovelace"`, "12.50", `"2026-01-31T12:00:00.5Z"`,
-				`"Leave the parcel with the neighbors if nobody is at home"`))
+				`"Leave the parcel at the front desk, on the second floor."`))
 		}
 		batch := new(mt.Log).Append(events...)
 		b.StartTimer()
