@@ -10,8 +10,8 @@ import (
 	"github.com/go-mysql-org/go-mysql/replication"
 )
 
-// MariaDB, and MySQL before 9.6, do not write the changes of cascading foreign keys to the binlog. When the stream shows
-// a change that can cascade, the tables that it can reach get a new snapshot.
+// MariaDB, and MySQL before 9.6, do not write the changes of cascading foreign keys to the binlog. When the stream
+// shows a change that can cascade, the tables that it can reach get a new snapshot.
 
 // affectedBy returns the tables that the changes of a rows event can cascade into. r may be nil.
 func (r *cascadeRules) affectedBy(e *replication.RowsEvent) (tables []string) {
@@ -46,8 +46,8 @@ func mayUpdate(e *replication.RowsEvent, column string) bool {
 	return false
 }
 
-// recheckCascades schedules snapshots of the tables whose cascades may have been missed, because the graph was read from
-// a catalog that is ahead of the stream. changed reports that the graph has changed. The caller holds merger.mu.
+// recheckCascades schedules snapshots of the tables whose cascades may have been missed, because the graph was read
+// from a catalog that is ahead of the stream. changed reports that the graph has changed. The caller holds merger.mu.
 func (s *schemaTracker) recheckCascades(all []effect, changed bool, o *outcome) {
 	if !s.cascades.enabled {
 		return

@@ -216,7 +216,7 @@ func (s *schemaTracker) redefine(e *namedEffect, t *table, types declaredTypes, 
 		now.inherit(was, slices.Collect(maps.Keys(e.renames)))
 		why = cmp.Or(why, e.alter.changesRows(now.Dropped, t), was.changed(now, t))
 	}
-	now.Types, tracked.version = types, s.generation
+	now.Types, tracked.version, tracked.described, tracked.describedAt = types, s.generation, t, time.Now()
 	s.tracked[e.name] = tracked
 	s.inheritKey(e.name, now, len(was.Columns) == 0)
 	switch {
@@ -265,7 +265,7 @@ func (s *schemaTracker) hints(name string, redefined bool) *layoutHints {
 	defer s.merger.mu.Unlock()
 	if tracked := s.tracked[name]; redefined && !s.connector.outbox {
 		s.generation++
-		tracked.version = s.generation
+		tracked.version, tracked.described = s.generation, nil
 		s.tracked[name] = tracked
 	}
 	m := s.at.Tables[name]

@@ -119,7 +119,7 @@ func (s *schemaTracker) dropListed(ctx context.Context, named []namedEffect) (er
 	var b source.Batch
 	for _, e := range named {
 		if tracked := s.tracked[e.name]; e.gone && s.catalog.lists(e.table) {
-			tracked.version = s.generation
+			tracked.version, tracked.described = s.generation, nil
 			s.tracked[e.name], b.Tables = tracked, s.appendDropped(b.Tables, e.name)
 		}
 	}

@@ -97,7 +97,10 @@ func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableS
 		s.deferred.add(name, time.Now())
 	}
 	if tracked, ok := s.tracked[name]; ok {
-		tracked.rows = s.rows
+		if tracked.busy {
+			s.wakeWatcher()
+		}
+		tracked.rows, tracked.busy = s.rows, false
 		s.tracked[name] = tracked
 	}
 	s.state.Table(name, func(p *source.TableProgress) { p.Done = true })

@@ -61,7 +61,7 @@
 // derives the same types from the catalog and from the binlog.
 //
 // Existing rows are read concurrently with the stream, in chunks that resume after a crash. snapshots.go selects the
-// table, chunks.go runs the queries, and watermark.go orders each chunk among the streamed changes. keyless.go stops the
-// stream instead, for a table without a key. foreignkeys.go and cascades.go find the tables that a cascade makes stale,
-// and resnapshots.go schedules their snapshots.
+// table, chunks.go runs the queries, and watermark.go orders each chunk among the streamed changes. keyless.go stops
+// the stream instead, for a table without a key. foreignkeys.go and cascades.go find the tables that a cascade makes
+// stale, and resnapshots.go schedules their snapshots.
 package mysql

@@ -354,7 +354,8 @@ var exclusionScenarios = map[string]func(r *privacyRig){
 		r.exec(swapNames...)
 		r.mustCatchUp()
 	},
-	// A value that a minimal row image omits is read from the table, in which its name now belongs to the excluded column.
+	// A value that a minimal row image omits is read from the table, in which its name now belongs to the excluded
+	// column.
 	"minimal_image": func(r *privacyRig) {
 		r.close()
 		r.exec("set binlog_row_image = MINIMAL", touchRows, "set binlog_row_image = FULL")

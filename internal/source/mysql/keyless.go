@@ -5,17 +5,18 @@ import (
 	"context"
 	"errors"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
-// The rows of a table without a key cannot be matched with streamed changes, so its snapshot must be exact. The table is
-// read in one transaction, and the stream is stopped at that transaction's position until all rows are queued.
+// The rows of a table without a key cannot be matched with streamed changes, so its snapshot must be exact. The table
+// is read in one transaction, and the stream is stopped at that transaction's position until all rows are queued.
 //
-// MariaDB reports the position. For MySQL, it lies between two watermarks, which is exact only if no transaction between
-// them has changed the table. Otherwise, the attempt is repeated.
+// MariaDB reports the position. For MySQL, it lies between two watermarks, which is exact only if no transaction
+// between them has changed the table. Otherwise, the attempt is repeated.
 
 const (
 	// barrierTimeout limits how long a snapshot's transaction waits for the stream.
@@ -108,11 +109,25 @@ func (s *snapshotter) readKeyless(ctx context.Context, name string, m *tableStat
 	}
 	s.merger.mu.Lock()
 	defer s.merger.mu.Unlock()
-	if s.at.Tables[name] == m {
+	if tracked := s.tracked[name]; s.at.Tables[name] == m {
+		tracked.busy = true
+		s.tracked[name] = tracked
 		s.delays.add(name, staleBusy, 0, time.Now())
 		s.wakeWatcher()
 	}
 	return nil
+}
+
+// busyWarnings describes the tables whose snapshots keep failing. Unlike their delays, these warnings last through the
+// attempts.
+func busyWarnings(tracked map[string]trackedTable) (warnings []string) {
+	for name, t := range tracked {
+		if t.busy {
+			warnings = append(warnings, "the snapshot of "+name+" cannot start, because "+staleBusy)
+		}
+	}
+	slices.Sort(warnings)
+	return warnings
 }
 
 var (

@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -109,7 +110,7 @@ func (s *schemaTracker) compare(found map[string]*table) {
 	changes, states := patch{}, map[string]*tableState{}
 	s.tracked = map[string]trackedTable{}
 	for name, t := range found {
-		s.tracked[name] = trackedTable{tableName: t.tableName, rows: t.rows}
+		s.tracked[name] = trackedTable{tableName: t.tableName, rows: t.rows, described: t, describedAt: time.Now()}
 		now, changed := s.compareTable(name, t)
 		if states[name] = now; changed {
 			changes[name] = now

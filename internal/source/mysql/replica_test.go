@@ -20,8 +20,8 @@ import (
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
-// replica runs a real source against an in-memory log, and applies the log to tables as a mirror does. It fails the test
-// if a row does not match the definition that precedes it.
+// replica runs a real source against an in-memory log, and applies the log to tables as a mirror does. It fails the
+// test if a row does not match the definition that precedes it.
 type replica struct {
 	*journal
 	d *database

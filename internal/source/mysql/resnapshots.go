@@ -14,8 +14,9 @@ const (
 )
 
 const (
-	// minDelay is the delay of a table's first snapshot. It doubles with each further one, up to delayPerRow for each of
-	// the table's rows, which limits the average rate of events. That limit is between minDelayLimit and maxDeferral.
+	// minDelay is the delay of a table's first snapshot. It doubles with each further one, up to delayPerRow for each
+	// of the table's rows, which limits the average rate of events. That limit is between minDelayLimit and
+	// maxDeferral.
 	minDelay      = time.Second
 	delayPerRow   = 10 * time.Millisecond
 	minDelayLimit = 4 * time.Second
@@ -58,6 +59,7 @@ func (d delays) warnings() (all []string) {
 		byReason[one.why] = append(byReason[one.why], name)
 	}
 	delete(byReason, "")
+	delete(byReason, staleBusy) // see busyWarnings
 	for why, names := range byReason {
 		warning := slices.Min(names) + " may be out of date until its next snapshot, because " + why
 		if len(names) > 1 {

@@ -121,25 +121,35 @@ func (s *snapshotter) countRows(name string, count int) {
 	s.state.Table(name, func(p *source.TableProgress) { p.Read = s.rows })
 }
 
+// maxDescriptionAge limits how long a snapshot relies on trackedTable.described, which misses unlogged statements.
+const maxDescriptionAge = time.Minute
+
 // queryOf builds the query for a table's current definition. It returns nil if the snapshot must start again, because
 // the table is gone or has another key than its state m.
 func (s *snapshotter) queryOf(ctx context.Context, name string, m *tableState) (*tableQuery, error) {
 	s.merger.mu.Lock()
 	tracked, hasExclusions, current := s.tracked[name], s.at.Lineages[name] != nil, s.at.Tables[name] == m
+	t := tracked.described
+	if tracked.described = nil; current {
+		s.tracked[name] = tracked
+	}
 	s.merger.mu.Unlock()
 	if !current {
 		return nil, nil
 	}
-	found, err := s.awaitTables(ctx, tracked.tableName)
-	if err != nil {
-		return nil, err
+	if t == nil || time.Since(tracked.describedAt) > maxDescriptionAge {
+		found, err := s.awaitTables(ctx, tracked.tableName)
+		if err != nil {
+			return nil, err
+		}
+		t = found[name]
 	}
-	if t := found[name]; t != nil && slices.Equal(t.key, m.Key) {
+	if t != nil && slices.Equal(t.key, m.Key) {
 		q := queryOf(t)
 		q.hasExclusions, q.version = hasExclusions, tracked.version
 		return q, nil
 	}
-	if err = s.catchUp(ctx); err != nil {
+	if err := s.catchUp(ctx); err != nil {
 		return nil, err
 	}
 	s.merger.mu.Lock()

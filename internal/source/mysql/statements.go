@@ -20,7 +20,8 @@ type effect struct {
 	// reason explains why the table needs a new snapshot. It is empty if the text of the statement shows no such need.
 	reason string
 	alter  alteration
-	// renames and newNames are the result of columnRenames. renames is nil unless the statement alters the table in place.
+	// renames and newNames are the result of columnRenames. renames is nil unless the statement alters the table in
+	// place.
 	renames, newNames map[string]string
 	// from is the previous name of a renamed table.
 	from tableName

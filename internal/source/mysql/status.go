@@ -59,7 +59,7 @@ func (f *feed) updateStatus(executed gtids) {
 		}
 	}
 	warnings := slices.Concat(uncapturedWarnings(f.uncaptured), f.renameWarnings(), f.deferred.warnings(), f.delays.warnings())
-	if f.connector.cascadesInterval == 0 {
+	if warnings = append(warnings, busyWarnings(f.tracked)...); f.connector.cascadesInterval == 0 {
 		warnings = append(warnings, f.cascadeWarnings...)
 	}
 	f.merger.mu.Unlock()

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
@@ -173,6 +174,10 @@ type trackedTable struct {
 	rows      uint64 // estimated row count
 	// version changes whenever the stream shows that the table's definition may have changed. It is never reused.
 	version uint64
+	// described is the table as the catalog showed it at describedAt, for this version. The next snapshot consumes it.
+	described   *table
+	describedAt time.Time
+	busy        bool // it has no key, and the attempts to take its snapshot have failed so far
 }
 
 // setState replaces a table's state, which restarts a running snapshot. The caller holds merger.mu.
