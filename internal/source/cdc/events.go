@@ -68,13 +68,14 @@ type Events struct {
 	source *resource.Source
 	db     *Database
 	tables map[*Relation]*Table
-	data   []byte // scratch buffer for the current payload
-	arena  Memory // storage for finished payloads
+	cached map[resource.TableName][]*Relation // the keys of tables, oldest first
+	data   []byte                             // scratch buffer for the current payload
+	arena  Memory                             // storage for finished payloads
 }
 
 // NewEvents returns an Events for one feed.
 func NewEvents(s *resource.Source, db *Database) *Events {
-	return &Events{source: s, db: db, tables: map[*Relation]*Table{}}
+	return &Events{source: s, db: db, tables: map[*Relation]*Table{}, cached: map[resource.TableName][]*Relation{}}
 }
 
 // Append implements Translator. It may modify the change's cells.
@@ -120,17 +121,32 @@ type column struct {
 	excluded bool
 }
 
-// maxRelations limits the size of the table cache when schemas change repeatedly.
-const maxRelations = 10_000
+// The limits of the table cache. Connectors create a new Relation for each schema change, snapshot or chunk.
+const (
+	maxRelations         = 10_000
+	maxRelationsPerTable = 3
+)
+
+// cache adds a relation's Table to the cache, and evicts the oldest relation of the same table if necessary.
+func (r *Events) cache(rel *Relation, t *Table) {
+	if len(r.tables) == maxRelations {
+		clear(r.tables)
+		clear(r.cached)
+	}
+	name := resource.TableName{Schema: rel.Schema, Table: rel.Table}
+	all := r.cached[name]
+	if len(all) == maxRelationsPerTable {
+		delete(r.tables, all[0])
+		all = slices.Delete(all, 0, 1)
+	}
+	r.tables[rel], r.cached[name] = t, append(all, rel)
+}
 
 // Table returns the cached Table for a relation, creating it if necessary.
 func (r *Events) Table(rel *Relation) *Table {
 	t := r.tables[rel]
 	if t != nil {
 		return t
-	}
-	if len(r.tables) == maxRelations {
-		clear(r.tables)
 	}
 	t = &Table{
 		name:   rel.Schema + "." + rel.Table,
@@ -152,7 +168,7 @@ func (r *Events) Table(rel *Relation) *Table {
 		}
 	}
 	t.shape = r.shapeOf(rel, t)
-	r.tables[rel] = t
+	r.cache(rel, t)
 	return t
 }
 
