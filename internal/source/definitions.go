@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"strings"
+	"sync"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/errs"
@@ -13,9 +14,39 @@ import (
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
-// loadDefinitions returns the latest definition of each table in the topics that match a source's topic name. If a
+// definitionCache holds the decoded heads of definition streams, by stream key. A source's feed reopens whenever a
+// table is created or dropped, and must not read the definitions of all former tables again each time.
+type definitionCache struct {
+	mu    sync.Mutex
+	heads map[string]cachedDefinition
+}
+
+type cachedDefinition struct {
+	offset uint64
+	table  *tabledef.Table
+}
+
+// get is like loadDefinition, but reads the log only if the stream has changed.
+func (c *definitionCache) get(ctx context.Context, log streamReader, head event.StreamHead) (*tabledef.Table, error) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if cached, ok := c.heads[string(head.Key)]; ok && cached.offset == head.Offset {
+		return cached.table, nil
+	}
+	t, err := loadDefinition(ctx, log, head)
+	if err != nil {
+		return nil, err
+	}
+	if c.heads == nil {
+		c.heads = map[string]cachedDefinition{}
+	}
+	c.heads[string(head.Key)] = cachedDefinition{head.Offset, t}
+	return t, nil
+}
+
+// load returns the latest definition of each table in the topics that match a source's topic name. If a
 // topic has been deleted, its definitions get an empty Source, so that the source writes them again and recreates it.
-func loadDefinitions(ctx context.Context, log streamReader, s *resource.Source, topics Topics) ([]*tabledef.Table, error) {
+func (c *definitionCache) load(ctx context.Context, log streamReader, s *resource.Source, topics Topics) ([]*tabledef.Table, error) {
 	topic := []byte(event.Tables)
 	prefix, _, hasPlaceholder := strings.Cut(s.Topic, "{")
 	if !hasPlaceholder {
@@ -32,7 +63,7 @@ func loadDefinitions(ctx context.Context, log streamReader, s *resource.Source, 
 			return nil, err
 		}
 		for _, head := range heads {
-			t, err := loadDefinition(ctx, log, head)
+			t, err := c.get(ctx, log, head)
 			if err != nil {
 				return nil, fmt.Errorf("cannot read the table definition %q: %w", head.Key, err)
 			}
@@ -40,7 +71,8 @@ func loadDefinitions(ctx context.Context, log streamReader, s *resource.Source, 
 				continue
 			}
 			if len(topics.Shards(t.Topic)) == 0 {
-				t.Source = ""
+				orphan := *t
+				orphan.Source, t = "", &orphan
 			}
 			all = append(all, t)
 		}

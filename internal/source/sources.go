@@ -246,12 +246,13 @@ func (m *Sources) open(s *source, shard uint32, log Log) (Connector, error) {
 	if factory == nil {
 		return nil, errs.New(errs.Unsupported, "this build does not support source type %q", s.spec.Kind())
 	}
+	definitions := &definitionCache{}
 	return factory(Environment{
 		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.o.Limits, Validate: m.o.Validate, Encode: m.o.Encode, JSON: m.o.JSON, Reading: s.reading,
 		Has:     func(topic, key string) bool { return m.o.Topics.Has(topic, key, shard) },
 		Written: streamLister{log, s.name}, Backing: s.backing,
 		Definitions: func(ctx context.Context) ([]*tabledef.Table, error) {
-			return loadDefinitions(ctx, log, s.spec, m.o.Topics)
+			return definitions.load(ctx, log, s.spec, m.o.Topics)
 		},
 	}, s.spec)
 }
