@@ -28,7 +28,8 @@ type Subscription struct {
 	// each lane has its own checkpoint, order and failures.
 	Lanes int `json:"lanes,omitempty" min:"1" max:"10000" default:"1"`
 	// Order is the ordering guarantee. With `stream`, the events of each stream are delivered in order, and different
-	// streams are delivered in parallel. With `strict`, each lane delivers one event at a time, in log order.
+	// streams are delivered in parallel. With `strict`, each lane delivers one event at a time, in log order; a SQL
+	// sink delivers one commit at a time.
 	Order string `json:"order,omitempty" enum:"stream,strict" default:"stream"`
 	// Concurrency is the maximum number of in-flight deliveries. For a sink, the limit applies to each lane and can be
 	// at most 256. For a consumer group, it limits the total number of unacknowledged events across all consumers and
