@@ -86,7 +86,8 @@ func awaitEqual(t *testing.T, db *sql.DB, want, got string) {
 	}
 }
 
-// TestTutorialWithMySQL checks that the CDC tutorial's files work with MySQL when only the addresses are changed.
+// TestTutorialWithMySQL checks that the CDC tutorial's files work with MySQL when only the addresses and the
+// table pattern are changed.
 func TestTutorialWithMySQL(t *testing.T) {
 	testkit.Chaos(t)
 	page, err := os.ReadFile("../../../docs/getting-started/cdc-replication.md")
@@ -98,13 +99,15 @@ func TestTutorialWithMySQL(t *testing.T) {
 	onMySQL(t, func(w *testbed, db *sql.DB, server *servers.MySQL, kind string) {
 		url := strings.TrimSuffix(server.URL, "/shop")
 		execute(t, db, "use shop; "+files["shop.sql"])
-		w.apply(strings.NewReplacer("postgres://postgres@localhost:5432", url, "postgres:", "mysql:").Replace(files["orders.yaml"]))
-		const shop, report = "select id, customer, total, status from shop.orders order by id", "select id, customer, total, status from reports.orders order by id"
+		w.apply(strings.NewReplacer("postgres://postgres@localhost:5432", url, "postgres:", "mysql:", "public.*", "shop.*").Replace(files["shop.yaml"]))
+		const shop, report = "select * from shop.orders order by id", "select * from reports.orders order by id"
 		for deadline := time.Now().Add(settleTimeout); time.Now().Before(deadline) && content(t, db, "show tables in reports like 'orders'") == ""; {
 			pause(t.Context(), 100*time.Millisecond)
 		}
 		awaitEqual(t, db, shop, report)
 		execute(t, db, "use shop; "+files["busy.sql"])
+		awaitEqual(t, db, shop, report)
+		execute(t, db, "use shop; "+files["migrate.sql"])
 		awaitEqual(t, db, shop, report)
 	})
 }
