@@ -19,7 +19,9 @@ import (
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
+	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // testTimeout bounds operations that are expected to succeed, even on a loaded machine.
@@ -176,6 +178,8 @@ func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, with ...no
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stopNode(t, n) })
+	// Below this level, a command with several events is retried, and so reaches the handler more than once.
+	testkit.Eventually(t, "the feature level is raised", func() bool { return n.Internals().Host.FeatureLevel() >= meta.FeatureResources })
 	return &served{dial(t, <-grpcAt), side, "http://" + <-httpAt}
 }
 
