@@ -53,7 +53,7 @@ func (p *pipeline) catchUp(ctx context.Context) (stalled string, err error) {
 	return strings.Join(reasons, "; "), ctx.Err()
 }
 
-// catchUp waits for as long as the stage is running. It returns "" if the stage has caught up, and otherwise the reason.
+// catchUp waits for as long as the stage is running. It returns the reason if the stage cannot catch up.
 func (s *stage) catchUp(ctx context.Context, r *report) (stalled string) {
 	for {
 		stalled, err := s.waitOnce(ctx, r)
