@@ -31,7 +31,15 @@ func (n *Node) newVerifier(o *options) *verify.Server {
 		Store: n.engine.host.Meta(), Sources: n.sourceServer, Subscriptions: n.consumers, Mine: n.ownsFiles,
 		Logger: n.log.With("part", "verify"),
 		OpenSource: func(ctx context.Context, r *resource.Resource, s *resource.Source) (tabledef.SourceReader, error) {
-			return readSourceTables(ctx, o.sources[s.Kind()], n.sourceEnvironment(r), s)
+			at := n.sourceEnvironment(r)
+			at.Definitions = func(ctx context.Context) ([]*tabledef.Table, error) {
+				shard, err := n.engine.router.Shard(r.Shard)
+				if err != nil {
+					return nil, err
+				}
+				return source.LoadDefinitions(ctx, shard, s, sourceTopics{n.engine.host.Meta()})
+			}
+			return readSourceTables(ctx, o.sources[s.Kind()], at, s)
 		},
 		OpenMirror: func(ctx context.Context, id string, s *resource.Subscription) (tabledef.RowReader, error) {
 			return readMirrorTables(ctx, o.sinks[s.To.Kind()], id, s)

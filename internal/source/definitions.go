@@ -83,6 +83,12 @@ func (c *definitionCache) load(ctx context.Context, log streamReader, s *resourc
 	}
 }
 
+// LoadDefinitions implements Environment.Definitions for a connector that has no worker. log is the source's shard,
+// which this node need not lead.
+func LoadDefinitions(ctx context.Context, log streamReader, s *resource.Source, topics Topics) ([]*tabledef.Table, error) {
+	return new(definitionCache).load(ctx, log, s, topics)
+}
+
 // loadDefinition returns the definition at the head of a stream, or nil if the log no longer has it.
 func loadDefinition(ctx context.Context, log streamReader, head event.StreamHead) (*tabledef.Table, error) {
 	l, err := log.Load(ctx, event.LoadSpec{Topic: []byte(event.Tables), Key: head.Key, After: head.Revision - 1, AtMost: head.Revision, Bytes: 1})
