@@ -35,6 +35,7 @@ type feed struct {
 	deferred        deferrals
 	delays          delays
 	reading         *tableState    // the state of the table whose snapshot started last
+	attempts        uint64         // counts the snapshots that have started
 	completed       map[string]int // counts the completed snapshots of each table
 
 	merger       *merger

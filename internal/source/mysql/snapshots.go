@@ -43,8 +43,9 @@ func (s *snapshotter) run(ctx context.Context) error {
 	}
 }
 
-// unread selects the next table whose snapshot is due, and returns it with its current state. The listed tables come
-// first, in their order, and then the others by name.
+// unread selects the next table whose snapshot is due, and returns it with its current state. The table whose last
+// attempt is oldest comes first, so that repeated snapshots cannot starve the others. Among the tables without an
+// attempt, the listed ones come first, in their order, and then the others by name.
 func (f *feed) unread() (name string, m *tableState) {
 	f.merger.mu.Lock()
 	defer f.merger.mu.Unlock()
@@ -53,18 +54,25 @@ func (f *feed) unread() (name string, m *tableState) {
 		m := f.at.Tables[name]
 		return m != nil && m.Unread && f.deferred.due(name, now) && f.delays.due(name, now)
 	}
-	if i := slices.IndexFunc(f.connector.tables, func(t tableName) bool { return due(t.String()) }); i >= 0 {
-		name = f.connector.tables[i].String()
-	} else {
-		for other := range f.at.Tables {
-			if (name == "" || other < name) && due(other) {
-				name = other
-			}
+	older := func(other string) bool { return name == "" || f.tracked[other].attempt < f.tracked[name].attempt }
+	for other := range f.at.Tables {
+		if (older(other) || f.tracked[other].attempt == f.tracked[name].attempt && other < name) && due(other) {
+			name = other
 		}
 	}
 	if name == "" {
 		return "", nil
 	}
+	for _, t := range f.connector.tables {
+		if listed := t.String(); f.tracked[listed].attempt == f.tracked[name].attempt && due(listed) {
+			name = listed
+			break
+		}
+	}
+	f.attempts++
+	tracked := f.tracked[name]
+	tracked.attempt = f.attempts
+	f.tracked[name] = tracked
 	f.expedite(name)
 	f.reading = f.at.Tables[name]
 	return name, f.reading

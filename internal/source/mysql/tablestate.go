@@ -177,7 +177,8 @@ type trackedTable struct {
 	// described is the table as the catalog showed it at describedAt, for this version. The next snapshot consumes it.
 	described   *table
 	describedAt time.Time
-	busy        bool // it has no key, and the attempts to take its snapshot have failed so far
+	attempt     uint64 // the value of feed.attempts when its latest snapshot started, or 0
+	busy        bool   // it has no key, and the attempts to take its snapshot have failed so far
 }
 
 // setState replaces a table's state, which restarts a running snapshot. The caller holds merger.mu.
