@@ -69,7 +69,8 @@ func (q *tableQuery) afterKey(after []string) string {
 	return name + " >= " + value + " and (" + name + " > " + value + " or " + q.afterKey(after[1:]) + ")"
 }
 
-// literal converts a cell's text into a SQL literal for a comparison.
+// literal converts a cell's text into a SQL literal for a comparison. The text is row data, so it is encoded unless it
+// has the form that the column's type requires.
 func (c *column) literal(text string) string {
 	switch {
 	case c.typ == mysql.MYSQL_TYPE_SET: // SET and ENUM values sort by their numeric value
@@ -90,9 +91,9 @@ func (c *column) literal(text string) string {
 	case c.bits == 32: // the server compares as a double, which the shortest text of a FLOAT does not equal
 		value, _ := strconv.ParseFloat(text, 32) // appendFloat wrote it
 		return strconv.FormatFloat(value, 'e', -1, 64)
-	case c.form == asNumber:
+	case c.form == asNumber && numberLiteral.MatchString(text):
 		return text
-	case c.form == asBytes:
+	case c.form == asBytes && bytesLiteral.MatchString(text):
 		return "x'" + strings.TrimPrefix(text, bytesPrefix) + "'"
 	}
 	return "_utf8mb4 x'" + hex.EncodeToString([]byte(text)) + "'"

@@ -2,7 +2,6 @@ package mysql
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/source"
@@ -152,7 +151,7 @@ func (s *snapshotter) queryOf(ctx context.Context, name string, m *tableState) (
 		}
 		t = found[name]
 	}
-	if t != nil && slices.Equal(t.key, m.Key) {
+	if t != nil && m.hasKeyOf(t) {
 		q := queryOf(t)
 		q.hasExclusions, q.version = hasExclusions, tracked.version
 		return q, nil

@@ -48,7 +48,7 @@ type tableState struct {
 func (cn *Connector) stateOf(t *table, cascades *cascadeGraph) *tableState {
 	m := &tableState{Key: t.key, Unkeyed: len(t.key) == 0, Types: t.types, Cascade: cascades.describe(t.tableName)}
 	for _, c := range t.columns {
-		m.Columns = append(m.Columns, strings.ReplaceAll(c.typ, " ", "_")+" "+c.charset+" "+c.name)
+		m.Columns = append(m.Columns, columnEntry(&c))
 		if c.nullable {
 			m.Nullable = append(m.Nullable, c.name)
 		}
@@ -63,6 +63,25 @@ func (cn *Connector) stateOf(t *table, cascades *cascadeGraph) *tableState {
 		}
 	}
 	return m
+}
+
+// columnEntry returns a column's entry in tableState.Columns.
+func columnEntry(c *catalogColumn) string {
+	return strings.ReplaceAll(c.typ, " ", "_") + " " + c.charset + " " + c.name
+}
+
+// hasKeyOf reports whether a table has the state's key columns, and their values have the same text form. Otherwise, a
+// snapshot cannot continue after a key that it has read.
+func (s *tableState) hasKeyOf(t *table) bool {
+	now := &tableState{Key: t.key}
+	for i := range t.columns {
+		now.Columns = append(now.Columns, columnEntry(&t.columns[i]))
+	}
+	columns := func(m *tableState) []cdc.Column { return keyRelation(&cdc.Relation{}, m.keyColumns()).Columns }
+	was := columns(s)
+	return slices.Equal(t.key, s.Key) && !slices.ContainsFunc(columns(now), func(c cdc.Column) bool {
+		return slices.ContainsFunc(was, func(old cdc.Column) bool { return old.Name == c.Name && old.Type != c.Type })
+	})
 }
 
 // inherit copies the history of a table from its previous state. dropped lists the names that a statement has removed,
