@@ -38,6 +38,8 @@ type fingerprint struct {
 	Former []string `json:"former"`
 	// FormerKeys lists the table's earlier keys, each as entries of tableState.Columns.
 	FormerKeys [][]string `json:"former_keys"`
+	// Unkeyed reports that the table has a key, but had none earlier.
+	Unkeyed bool `json:"unkeyed"`
 	// Added is a WAL position at which all current columns existed.
 	Added LSN `json:"added"`
 

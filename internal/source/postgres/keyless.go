@@ -130,8 +130,11 @@ func (s *snapshotter) tableStream(ctx context.Context, t *table) (*source.Stream
 // truncateKeyless removes the rows that a table had before it got its key. Its snapshot must follow.
 func (s *snapshotter) truncateKeyless(ctx context.Context, t *table, rel *Relation) error {
 	found, err := s.tableStream(ctx, t)
-	if err != nil || found == nil || found.Type == cdc.TypeTruncated || found.Type == cdc.TypeRefused {
+	if err != nil || found == nil || found.Type == cdc.TypeTruncated {
 		return err
+	}
+	if found.Type == cdc.TypeRefused && !s.at.Tables[t.String()].Fingerprint.Unkeyed {
+		return nil // a table with a key uses this stream for the refused rows whose key is unknown
 	}
 	events := s.translator.Append(nil, &Change{Op: opTruncate, Relation: rel}, &changePos{lsn: s.at.At})
 	events[0].Table = nil // the stream may not have reached the key yet

@@ -213,6 +213,7 @@ func (ts *tableState) inherit(was *tableState) {
 	if ts == was || ts.Fingerprint == nil { // the table is absent
 		return
 	}
+	ts.Fingerprint.Unkeyed = ts.Key != "" && (was.Key == "" || was.Fingerprint != nil && was.Fingerprint.Unkeyed)
 	if p := was.Fingerprint; p != nil {
 		ts.Fingerprint.FormerKeys = p.FormerKeys
 		for _, name := range p.Former {
