@@ -139,7 +139,8 @@ func (r *rowSource) overlap(a, b string) bool {
 	return (schemaA == "" || schemaB == "" || !disjoint(schemaA, schemaB)) && !disjoint(tableA, tableB)
 }
 
-// checkExcludedColumns validates exclude_columns. Each entry names one column of one captured table.
+// checkExcludedColumns validates exclude_columns. Each entry names a column of a captured table, or of the tables that
+// match a pattern.
 func (r *rowSource) checkExcludedColumns(report reportFunc) {
 	selector := r.selector("", false)
 	for i, entry := range r.excludedColumns {
@@ -147,7 +148,10 @@ func (r *rowSource) checkExcludedColumns(report reportFunc) {
 		at := strings.LastIndexByte(entry, '.')
 		switch {
 		case at >= 0 && IsPattern(entry[:at]):
-			report(field, "is %.80q, but patterns are not supported here; list %s.column for each table", entry, r.table)
+			// Requiring a pattern in tables also keeps releases away that would take the entry for a table name.
+			if !slices.ContainsFunc(r.tables, func(pattern string) bool { return IsPattern(pattern) && r.overlap(pattern, entry[:at]) }) {
+				report(field, "is %.80q, which matches no pattern in tables; list %s.column for each table", entry, r.table)
+			}
 		case at < 0 || !selector.Selects(r.split(entry[:at])):
 			report(field, "is %.80q; expected %s.column for one of the captured tables", entry, r.table)
 		}

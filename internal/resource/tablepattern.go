@@ -10,6 +10,9 @@ import (
 // IsPattern reports whether an entry of tables or exclude_tables contains a wildcard.
 func IsPattern(entry string) bool { return strings.Contains(entry, "*") }
 
+// MatchesName reports whether the name of a schema or table matches a pattern.
+func MatchesName(pattern, name string) bool { return authz.Matches(pattern, name) }
+
 // TableName is a table's schema, or its MySQL database, and its name. In a pattern, both can contain wildcards.
 type TableName struct{ Schema, Table string }
 

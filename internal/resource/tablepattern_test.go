@@ -74,7 +74,8 @@ func TestTablePatternValidation(t *testing.T) {
 		{"{table}", `tables: [a, "*"], exclude_tables: [public.a]`, "postgres.exclude_tables[0]"},
 		{"{table}", `tables: ["sales.*"], exclude_tables: [secrets]`, "postgres.exclude_tables[0]"},
 		{"{table}", `tables: ["*"], exclude_tables: [""]`, "postgres.exclude_tables[0]"},
-		{"{table}", `tables: ["*"], exclude_columns: ["*.password"]`, "postgres.exclude_columns[0]"},
+		{"{table}", `tables: ["users"], exclude_columns: ["*.password"]`, "postgres.exclude_columns[0]"},
+		{"{table}", `tables: ["a*"], exclude_columns: ["a*.password", "b*.password"]`, "postgres.exclude_columns[1]"},
 		{"{table}", `tables: ["*"], exclude_columns: [sales.users.password]`, "postgres.exclude_columns[0]"},
 	} {
 		wantProblem(t, `{kind: source, name: s, topic: "`+c.topic+`", postgres: {url: {secret: a}, `+c.settings+`}}`, c.field)

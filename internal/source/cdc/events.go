@@ -181,10 +181,21 @@ func (d *Database) Excludes(rel *Relation, column string) bool {
 func (d *Database) refersTo(name string, rel *Relation, column string) bool {
 	at := max(strings.LastIndexByte(name, '.'), 0)
 	schema, table := d.Split(name[:at])
-	return d.same(schema, rel.Schema) && d.same(table, rel.Table) && d.same(name[at+1:], column)
+	return d.matches(schema, rel.Schema) && d.matches(table, rel.Table) && d.same(name[at+1:], column)
 }
 
 func (d *Database) same(a, b string) bool { return a == b || d.Folded && strings.EqualFold(a, b) }
+
+// matches reports whether a schema or table name matches a pattern, which need not contain a wildcard.
+func (d *Database) matches(pattern, name string) bool {
+	if !resource.IsPattern(pattern) {
+		return d.same(pattern, name)
+	}
+	if d.Folded {
+		pattern, name = strings.ToLower(pattern), strings.ToLower(name)
+	}
+	return resource.MatchesName(pattern, name)
+}
 
 func (d *Database) isHome(schema string) bool { return d.Home != "" && d.same(schema, d.Home) }
 
