@@ -116,3 +116,21 @@ func RenameWarning(table, column, entry string) string {
 	return fmt.Sprintf("column %s of %s is excluded because it was renamed from %s; update exclude_columns",
 		column, table, entry)
 }
+
+// CheckNewColumns returns a *source.Stop if a table that a pattern selects would start to capture a column that is named
+// like an excluded column of any table. The table may be a detached partition, a copy, or the excluded column's own
+// table under a new name, which the source cannot always trace. added lists the columns in question, and renamed the
+// names that excluded columns have got by a rename.
+func (d *Database) CheckNewColumns(schema, table string, added, renamed []string) error {
+	rel := &Relation{Schema: schema, Table: table}
+	for _, column := range added {
+		same := func(name string) bool { return d.same(name, column) }
+		listed := func(entry string) bool { return same(entry[strings.LastIndexByte(entry, '.')+1:]) }
+		if (slices.ContainsFunc(d.Excluded, listed) || slices.ContainsFunc(renamed, same)) && !d.Excludes(rel, column) {
+			return &source.Stop{Message: fmt.Sprintf("column %[3]s of %[1]s.%[2]s is new to the source and is named like an "+
+				"excluded column, so it may hold excluded data. Add %[1]s.%[2]s.%[3]s to exclude_columns, or the table to "+
+				"exclude_tables. To capture the column, resume the source with --confirm-exclusions", schema, table, column)}
+		}
+	}
+	return nil
+}

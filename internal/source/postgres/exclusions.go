@@ -54,6 +54,8 @@ func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 	}
 	if before.ConfirmExclusions {
 		f.pending["confirm_exclusions"] = nil
+	} else if err := e.checkNewTables(before); err != nil {
+		return err
 	}
 	changes := patch{}
 	for oid := range before.Lineages {
@@ -70,6 +72,39 @@ func (e *exclusions) open(ctx context.Context, f *feed, before position) error {
 		f.pending["lineages"] = changes
 	}
 	e.updateWarnings()
+	return nil
+}
+
+// checkNewTables stops the source if a table that a pattern newly selects may hold excluded data. A table that replaces
+// another one may capture the same column names. The tables at the source's first start are exempt.
+func (e *exclusions) checkNewTables(before position) error {
+	f := e.feed
+	if before.Slot == "" || f.connector.rows == nil {
+		return nil
+	}
+	var renamed []string
+	for _, l := range e.lineages {
+		for _, a := range l.Columns {
+			if !a.Dropped && a.excluded() && !slices.Contains(renamed, a.Name) {
+				renamed = append(renamed, a.Name)
+			}
+		}
+	}
+	for _, t := range f.tables {
+		was, l := before.Tables[t.String()], e.lineages[t.oid]
+		if !t.matched || was != nil && was.OID == t.oid {
+			continue
+		}
+		var added []string
+		for _, entry := range f.at.Tables[t.String()].Columns {
+			if name := column(entry)[4]; (was == nil || !was.hasColumn(name)) && (l == nil || len(l.excludedBy(name)) == 0) {
+				added = append(added, name)
+			}
+		}
+		if err := f.connector.rows.CheckNewColumns(t.schema, t.name, added, renamed); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
