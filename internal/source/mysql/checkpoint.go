@@ -35,6 +35,8 @@ type position struct {
 	Resume string `json:"resume,omitempty"`
 	// ConfirmExclusions is set by source.ConfirmExclusions, and removed by the next feed.
 	ConfirmExclusions bool `json:"confirm_exclusions,omitempty"`
+	// ConfirmedAt is the server's GTID set at the latest confirmation, which covers the new columns up to there.
+	ConfirmedAt string `json:"confirmed_at,omitempty"`
 }
 
 // The values of Resume; see source.Resync and source.Accept.

@@ -153,6 +153,13 @@ func (s *schemaTracker) applyNamed(named []namedEffect, found map[string]*table,
 	if err := s.followDDL(named, o); err != nil {
 		return err
 	}
+	for _, e := range named {
+		if t := found[e.name]; t != nil && t.problem == nil && s.guardsNewColumns() {
+			if err := s.checkStreamedColumns(e.name, queryOf(t).rel); err != nil {
+				return err
+			}
+		}
+	}
 	types := make([]declaredTypes, len(named)) // determined first, because a statement can swap tables
 	for i, e := range named {
 		types[i] = s.typesAfter(&e, found[e.name])

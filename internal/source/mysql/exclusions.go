@@ -95,14 +95,14 @@ func (f *feed) scheduleSnapshot(name string) {
 
 // finishEdit completes a pending edit if the stream has passed it.
 func (f *feed) finishEdit(l *lineage, passed gtids) {
-	if l.EditedAt != "" && f.passedEdit(l, passed) {
+	if l.EditedAt != "" && f.passed(l.EditedAt, passed) {
 		l.finishEdit()
 	}
 }
 
-// passedEdit reports whether the stream has passed the position of a lineage's pending edit.
-func (f *feed) passedEdit(l *lineage, passed gtids) bool {
-	at, err := readGTIDs(l.EditedAt, f.server.mariadb)
+// passed reports whether the stream has passed a GTID set from the checkpoint.
+func (f *feed) passed(position string, passed gtids) bool {
+	at, err := readGTIDs(position, f.server.mariadb)
 	// After a restart, passed no longer knows the earlier servers of a MariaDB domain, so numbers have to decide.
 	return err == nil && (at.within(passed) || len(at.minus(passed).bySource) == 0)
 }
@@ -119,6 +119,9 @@ func columnNames(of *cdc.Relation) []string {
 // flagExcluded verifies a table's layout at the stream's position and flags its excluded columns. It also returns the
 // lineage if it changed and must be written to the checkpoint. The caller holds merger.mu.
 func (f *feed) flagExcluded(name string, of *cdc.Relation) (flagged *cdc.Relation, changed *lineage, err error) {
+	if err = f.checkStreamedColumns(name, of); err != nil {
+		return nil, nil, err
+	}
 	l := f.at.Lineages[name]
 	if l == nil {
 		return of, nil, nil
@@ -175,7 +178,7 @@ func (s *schemaTracker) followDDL(effects []namedEffect, o *outcome) error {
 // which those columns are not excluded. A confirmation covers only the renames that precede it.
 func (s *schemaTracker) checkTableRename(e *namedEffect) error {
 	from, to := s.at.Lineages[s.catalog.nameOf(e.from)], s.at.Lineages[e.name]
-	if from == nil || from.Confirmed && !s.passedEdit(from, s.merger.emitted) {
+	if from == nil || from.Confirmed && !s.passed(from.EditedAt, s.merger.emitted) {
 		return nil
 	}
 	for _, name := range from.Columns {

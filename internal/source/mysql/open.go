@@ -24,6 +24,7 @@ func (s *schemaTracker) open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	first := s.at.Kind == ""
 	s.accepted = s.at.Resume == resumeAccept
 	if s.at.Kind == "" || s.at.Resume == resumeResync {
 		s.resetCheckpoint(start)
@@ -36,6 +37,9 @@ func (s *schemaTracker) open(ctx context.Context) error {
 	states := s.at.Tables
 	s.compare(found)
 	s.openLineages(found, states, executed)
+	if err = s.openNewColumns(found, states, first, executed); err != nil {
+		return err
+	}
 	read := catalogRead{executed: executed}
 	for _, name := range slices.Sorted(maps.Keys(s.at.Tables)) {
 		s.setState(name, s.at.Tables[name])

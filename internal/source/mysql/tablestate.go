@@ -196,8 +196,9 @@ type trackedTable struct {
 	// described is the table as the catalog showed it at describedAt, for this version. The next snapshot consumes it.
 	described   *table
 	describedAt time.Time
-	attempt     uint64 // the value of feed.attempts when its latest snapshot started, or 0
-	busy        bool   // it has no key, and the attempts to take its snapshot have failed so far
+	attempt     uint64        // the value of feed.attempts when its latest snapshot started, or 0
+	checked     *cdc.Relation // the latest layout that passed checkStreamedColumns
+	busy        bool          // it has no key, and the attempts to take its snapshot have failed so far
 }
 
 // setState replaces a table's state, which restarts a running snapshot. The caller holds merger.mu.
