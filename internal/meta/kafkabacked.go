@@ -25,7 +25,7 @@ func (s *state) checkBacking(t *Topic, kafkaTopic string) error {
 	case t.Used:
 		return errs.New(errs.Conflict, "topic %s already has events and cannot become Kafka-backed; create a new topic, or a subscription that writes to Kafka", t.Name).With("topic", t.Name).With("field", "kafka")
 	}
-	if source := s.writerOf(t.Name); source != "" && kafkaTopic != "" {
+	if source := s.findSource(func(body *resource.Source) bool { return body.MayWrite(t.Name) }); source != "" && kafkaTopic != "" {
 		return errs.New(errs.Conflict, "source %s writes to topic %s, so the topic cannot be Kafka-backed; point the source at another topic", source, t.Name).With("topic", t.Name)
 	}
 	return nil

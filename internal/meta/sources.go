@@ -81,14 +81,20 @@ func errWrongShard(source string, t *Topic, shard uint32) error {
 		With("topic", t.Name).With("field", "topic")
 }
 
-// writerOf returns the name of a source that writes to a topic, or "" if there is none.
+// writerOf returns the name of a source that writes to a topic, or "" if there is none. It does not cover the tables
+// that a pattern selects; see source.CheckTopicDeletion.
 func (s *state) writerOf(topic string) string {
+	return s.findSource(func(body *resource.Source) bool { return slices.Contains(body.Topics(), topic) })
+}
+
+// findSource returns the name of the first source that meets a condition, or "" if there is none.
+func (s *state) findSource(matches func(*resource.Source) bool) string {
 	for _, at := range slices.SortedFunc(maps.Keys(s.Resources), compareRefs) {
 		r := s.Resources[at]
 		if r.Kind != resource.KindSource {
 			continue
 		}
-		if body, err := r.Source(); err == nil && slices.Contains(body.Topics(), topic) {
+		if body, err := r.Source(); err == nil && matches(body) {
 			return r.Name
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/source"
 )
 
 // serveErasures registers the erasure API.
@@ -17,7 +18,7 @@ func (n *Node) serveErasures(work *retention.Retention) {
 	group := n.engine.host.Meta()
 	server := retention.NewErasures(work, retention.ErasureOptions{
 		Topic: n.topicPlacement, Removed: group.Removed, Replicas: n.replicas, Self: n.ID(), ErasedUpTo: n.erasedUpTo, Readers: n.erasureReaders, Limits: &n.config.Limits,
-		TopicEvents: n.topicEvents, UsersOf: group.UsersOf, DropTopic: group.DropTopic,
+		TopicEvents: n.topicEvents, UsersOf: group.UsersOf, DropTopic: n.dropTopic,
 		Allow: func(ctx context.Context) error {
 			return group.Require(ctx, meta.FeatureRemovals, "deleting events")
 		},
@@ -63,6 +64,32 @@ func (n *Node) topicEvents(ctx context.Context, topic string) (uint64, error) {
 		return 0, err
 	}
 	return n.engine.router.TopicEvents(&t)
+}
+
+// dropTopic deletes a topic with its events, unless a source writes to it.
+func (n *Node) dropTopic(ctx context.Context, topic string) error {
+	group := n.engine.host.Meta()
+	t, err := n.engine.router.Existing(ctx, []byte(topic))
+	if err != nil {
+		return err
+	}
+	patterns := map[string]*resource.Source{}
+	declared, _, _ := group.Declared(resource.KindSource)
+	for i := range declared {
+		if s, err := declared[i].Source(); err == nil && s.HasPatterns() && s.MayWrite(topic) {
+			patterns[declared[i].Name] = s
+		}
+	}
+	if len(patterns) > 0 {
+		log, err := n.engine.router.Shard(t.Shard)
+		if err == nil {
+			err = source.CheckTopicDeletion(ctx, log, topic, func(name string) *resource.Source { return patterns[name] })
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return group.DropTopic(ctx, topic)
 }
 
 // replicas returns, for each shard, the IDs of the nodes that host a replica.

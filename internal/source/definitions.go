@@ -90,7 +90,7 @@ func LoadDefinitions(ctx context.Context, log streamReader, s *resource.Source, 
 }
 
 // loadDefinition returns the definition at the head of a stream, or nil if the log no longer has it.
-func loadDefinition(ctx context.Context, log streamReader, head event.StreamHead) (*tabledef.Table, error) {
+func loadDefinition(ctx context.Context, log StreamLoader, head event.StreamHead) (*tabledef.Table, error) {
 	l, err := log.Load(ctx, event.LoadSpec{Topic: []byte(event.Tables), Key: head.Key, After: head.Revision - 1, AtMost: head.Revision, Bytes: 1})
 	if errs.CodeOf(err) == errs.Trimmed { // an older release does not carry definitions forward
 		return nil, nil

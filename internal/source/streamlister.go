@@ -28,11 +28,16 @@ type Stream struct {
 	Type     string
 }
 
-// streamReader reads the streams of a shard.
-type streamReader interface {
+// StreamLoader reads single streams of a shard.
+type StreamLoader interface {
 	Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error)
-	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
+}
+
+// streamReader reads and lists the streams of a shard.
+type streamReader interface {
+	StreamLoader
+	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
 }
 
 // streamLister implements StreamLister for one source.
