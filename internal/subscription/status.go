@@ -243,6 +243,8 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	case s.State == Running && s.Reason == "" && w != nil:
 		if shared, is := w.src.Sink.(*groupSink); is {
 			s.Reason = shared.stallReason(time.Now())
+		} else if r.sub.spec.Mirrors() {
+			s.Reason = w.tables.Load().incompleteReason()
 		}
 	}
 	return s

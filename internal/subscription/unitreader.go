@@ -38,9 +38,11 @@ const (
 
 // newUnitReader returns the unitReader for one epoch of a worker.
 func newUnitReader(w *worker) *unitReader {
+	tables := newTableCatalog(w.log, &w.src)
+	w.tables.Store(tables)
 	return &unitReader{
 		assembler: assembler{maxEvents: maxJoinedEvents, maxBytes: maxJoinedBytes},
-		tables:    newTableCatalog(w.log, &w.src), mirror: w.core.set.Mirror, topics: w.src.topics,
+		tables:    tables, mirror: w.core.set.Mirror, topics: w.src.topics,
 	}
 }
 

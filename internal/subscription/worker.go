@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -72,6 +73,8 @@ type worker struct {
 	pool          deliveryPool
 	trimCheckedAt time.Time // time of the last checkTrimmed
 	checkingTrim  bool
+
+	tables atomic.Pointer[tableCatalog] // the catalog of the latest unitReader, for status reports
 }
 
 // Throttle prioritizes appends over deliveries.

@@ -43,6 +43,8 @@ type Table struct {
 	LastID int `json:"last_id"`
 	// SourceID is the source database's ID of the table, if its columns have a Number. Only the source uses it.
 	SourceID uint32 `json:"source_id,omitempty"`
+	// Incomplete is set if the log may lack rows or changes of the table until the source is resynced.
+	Incomplete bool `json:"incomplete,omitempty"`
 	// Dropped is set if the table no longer exists under this name. The other fields are those of the previous version.
 	Dropped bool `json:"dropped,omitempty"`
 	// Previous is the value of MetadataPrevious while the source writes the definition. It is nil otherwise.

@@ -22,9 +22,10 @@ type Definitions struct {
 	selector *resource.TableSelector
 	bounds   Bounds
 
-	mu     sync.Mutex
-	tables map[tableKey]*defined
-	err    error // once it is set, tables may be ahead of the queue
+	mu         sync.Mutex
+	tables     map[tableKey]*defined
+	incomplete map[resource.TableName]bool // see SetIncomplete
+	err        error                       // once it is set, tables may be ahead of the queue
 }
 
 // tableKey identifies the stream of a table's definitions.
@@ -39,6 +40,7 @@ type defined struct{ table, shape *tabledef.Table }
 // Queue.Describe.
 func LoadDefinitions(ctx context.Context, at source.Environment, engine tabledef.Engine, selector *resource.TableSelector) (*Definitions, error) {
 	d := &Definitions{source: at.Name, engine: engine, selector: selector, bounds: BoundsOf(at), tables: map[tableKey]*defined{}}
+	d.incomplete = map[resource.TableName]bool{}
 	if at.Definitions == nil {
 		return d, nil
 	}
@@ -60,6 +62,30 @@ func (d *Definitions) Latest(shape *tabledef.Table) *tabledef.Table {
 		return e.table
 	}
 	return nil
+}
+
+// SetIncomplete sets tabledef.Table.Incomplete for a table's next definitions. A nil Definitions ignores it.
+func (d *Definitions) SetIncomplete(schema, table string, incomplete bool) {
+	if d == nil {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if name := d.selector.Normalize(schema, table); incomplete {
+		d.incomplete[name] = true
+	} else {
+		delete(d.incomplete, name)
+	}
+}
+
+func (d *Definitions) isIncomplete(shape *tabledef.Table) bool {
+	return len(d.incomplete) > 0 && d.incomplete[d.selector.Normalize(shape.Schema, shape.Name)]
+}
+
+// IncompleteWarning returns the status warning for a table that keeps an earlier release's behavior.
+func IncompleteWarning(table string) string {
+	return "the log may lack rows or changes of " + table + ", because an earlier release started to capture it without " +
+		"a key or replica identity. To capture it completely, resync the source, which writes all existing rows as new events"
 }
 
 // Changed reports whether queuing a shape would write a definition.
@@ -100,7 +126,7 @@ func (d *Definitions) current(e *defined, shape *tabledef.Table) bool {
 	case e == nil:
 		return false
 	}
-	return e.shape == shape ||
+	return e.shape == shape || e.table.Incomplete == d.isIncomplete(shape) &&
 		e.table.Source == d.source && e.table.Engine == d.engine && sameShape(e.table, shape) && !learnsNumbers(e.table, shape)
 }
 
@@ -130,7 +156,7 @@ func (d *Definitions) define(changed []*tabledef.Table, shape *tabledef.Table) (
 		return nil, err
 	}
 	next := nextVersion(previous, shape)
-	next.Source, next.Engine = d.source, d.engine
+	next.Source, next.Engine, next.Incomplete = d.source, d.engine, d.isIncomplete(shape)
 	d.tables[keyOf(shape)] = &defined{next, shape}
 	return append(changed, withPrevious(next, previous)), nil
 }

@@ -225,6 +225,7 @@ func (s *schemaTracker) redefine(e *namedEffect, t *table, types declaredTypes, 
 	}
 	now.Types, tracked.version, tracked.described, tracked.describedAt = types, s.generation, t, time.Now()
 	s.tracked[e.name] = tracked
+	s.definitions.SetIncomplete(tracked.schema, tracked.name, now.Legacy)
 	s.inheritKey(e.name, now, len(was.Columns) == 0)
 	switch {
 	case why != "" && !s.connector.outbox:

@@ -85,6 +85,9 @@ func (m *merger) atBarrier() bool {
 // readKeyless takes a snapshot of a table without a key. If the table is too busy, it schedules another attempt.
 func (s *snapshotter) readKeyless(ctx context.Context, name string, m *tableState, q *tableQuery) error {
 	s.merger.end()
+	if m.Legacy {
+		return s.finishSnapshot(ctx, name, m, nil)
+	}
 	if err := s.catchUp(ctx); err != nil {
 		return err
 	}

@@ -83,7 +83,7 @@ func TestKeylessTables(t *testing.T) {
 	})
 }
 
-// A release captured only the inserts of a table without a key, so the table gets a snapshot after an upgrade.
+// A release captured only the inserts of a table without a key, and an upgrade must not replay its rows.
 func TestKeylessTableAfterUpgrade(t *testing.T) {
 	d := databaseOn(t, kindMariaDB)
 	d.script("create table notes(n int); create table items(id int primary key); insert into notes values (1); insert into items values (1)")
@@ -93,7 +93,17 @@ func TestKeylessTableAfterUpgrade(t *testing.T) {
 	for _, state := range r.cursor["tables"].(map[string]any) {
 		merge(state.(map[string]any), map[string]any{"types": nil, "unkeyed": nil, "explained": nil})
 	}
-	if r.converge(); r.counts["RowRead notes"] != 2 || r.counts["RowRead items"] != 1 {
-		t.Errorf("the events are %v", r.counts)
+	for _, change := range []string{"insert into notes values (2)", "alter table notes add m int default 1"} {
+		d.run(change)
+		must(t, r.tryDrain())
+		if r.counts["RowRead notes"] != 1 || r.counts["RowRead items"] != 1 || !r.latest("notes").Incomplete || r.latest("items").Incomplete {
+			t.Errorf("after %q, the events are %v and the definition is %+v", change, r.counts, r.latest("notes"))
+		}
+		r.awaitWarning(d.name + ".notes")
+		r.close()
+	}
+	r.cursor["resume"] = resumeResync
+	if r.converge(); r.latest("notes").Incomplete {
+		t.Error("the table is still incomplete after a resync")
 	}
 }

@@ -43,6 +43,7 @@ func (s *schemaTracker) open(ctx context.Context) error {
 	read := catalogRead{executed: executed}
 	for _, name := range slices.Sorted(maps.Keys(s.at.Tables)) {
 		s.setState(name, s.at.Tables[name])
+		s.definitions.SetIncomplete(s.tracked[name].schema, s.tracked[name].name, s.at.Tables[name].Legacy)
 		read.tables = append(read.tables, readTable{name: name, table: found[name]})
 	}
 	s.unverified, s.began, s.merger = []catalogRead{read}, s.at.Began, newMerger(s.position)
@@ -145,17 +146,15 @@ func (s *schemaTracker) compareTable(name string, t *table) (now *tableState, ch
 	}
 	if s.resync {
 		now.inherit(was, nil)
-		now.Unread = true
+		now.Unread, now.Legacy = true, false
 		return now, true
 	}
 	if cn.fromEnd && len(was.Key) == 0 && was.Types == nil { // earlier versions did not record a unique key
 		was.Key = now.Key
 	}
 	why := was.changed(now, t)
-	if was.Types == nil && len(now.Key) == 0 && !cn.fromEnd {
-		why = "has no key, so earlier versions captured only its inserts"
-	}
 	now.inherit(was, nil)
+	now.Legacy = now.Legacy || was.Types == nil && len(was.Key) == 0 && len(now.Key) == 0 && !cn.outbox
 	now.Types = was.declaredTypes(t.types)
 	if now.Unread = was.Unread || was.Again || why != "" && !s.accepted && !cn.outbox; why == "" {
 		now.After, now.Again = was.After, was.Again

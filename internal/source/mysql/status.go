@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // watchInterval is how often the source's lag is measured.
@@ -62,6 +63,7 @@ func (f *feed) updateStatus(executed gtids) {
 	if warnings = append(warnings, busyWarnings(f.tracked)...); f.connector.cascadesInterval == 0 {
 		warnings = append(warnings, f.cascadeWarnings...)
 	}
+	warnings = append(warnings, legacyWarnings(f.at.Tables)...)
 	f.merger.mu.Unlock()
 	if keeps := f.server.binlogRetention(); keeps > 0 && lag > keeps/2 {
 		warnings = append(warnings, fmt.Sprintf("source lag is %s and binlog retention is %s; changes will be lost if the lag exceeds the retention",
@@ -85,6 +87,17 @@ func (f *feed) updateStatus(executed gtids) {
 func uncapturedWarnings(problems map[tableName]string) (warnings []string) {
 	for t, problem := range problems {
 		warnings = append(warnings, t.String()+" matches a pattern but is not captured: "+problem+", or add the table to exclude_tables")
+	}
+	slices.Sort(warnings)
+	return warnings
+}
+
+// legacyWarnings describes the tables that are not read until a resync.
+func legacyWarnings(tables map[string]*tableState) (warnings []string) {
+	for name, m := range tables {
+		if m.Legacy {
+			warnings = append(warnings, cdc.IncompleteWarning(name))
+		}
 	}
 	slices.Sort(warnings)
 	return warnings

@@ -25,6 +25,9 @@ type tableState struct {
 	FormerKeys [][]string `json:"former_keys"`
 	// Unkeyed reports that the log may have rows from a time when the table had no key.
 	Unkeyed bool `json:"unkeyed"`
+	// Legacy marks a table without a key that an earlier release has captured. It is not read until a resync, because an
+	// upgrade must not send its rows to the subscriptions again.
+	Legacy bool `json:"legacy"`
 	// Types describes the columns at the stream's position, whereas the other fields can be ahead of it.
 	Types declaredTypes `json:"types"`
 	// Cascade identifies the foreign keys whose cascading changes are missing from the binlog, if there are any.
@@ -92,7 +95,7 @@ func (s *tableState) inherit(was *tableState, dropped []string) {
 	s.Dropped = slices.Concat(was.Dropped, dropped, gone)
 	slices.Sort(s.Dropped)
 	s.Dropped, s.Read = slices.Compact(s.Dropped), was.Read
-	s.FormerKeys, s.Explained = was.FormerKeys, was.Explained
+	s.FormerKeys, s.Explained, s.Legacy = was.FormerKeys, was.Explained, was.Legacy && len(s.Key) == 0
 	s.Unkeyed = s.Unkeyed || was.Unkeyed || len(was.Key) == 0 && len(was.Columns) > 0
 	if key := was.keyColumns(); len(key) > 0 && !slices.Equal(key, s.keyColumns()) {
 		same := func(other []string) bool { return slices.Equal(key, other) }

@@ -26,7 +26,7 @@ func (f *feed) open(ctx context.Context) error {
 	if err := open(ctx); err != nil {
 		return err
 	}
-	f.openSnapshots(f.at.At != 0 && f.at.At == stored.At)
+	f.openSnapshots(stored)
 	if patterns := f.connector.patternsDigest(); patterns != stored.Patterns {
 		f.pending["patterns"] = patterns
 	}

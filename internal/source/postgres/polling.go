@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
 // PostgreSQL publishes only the inserts of a table without a replica identity. Such a table is polled: it gets a new
@@ -28,16 +29,27 @@ type lastSnapshot struct {
 	Until LSN    `json:"until,omitempty"`
 	// Modified is the table's value of modifiedSQL before the snapshot.
 	Modified string `json:"modified,omitempty"`
+	// Legacy marks a table that an earlier release has captured. Until a resync, it is not polled, and not read if it
+	// has no key, because an upgrade must not send its rows to the subscriptions again.
+	Legacy bool `json:"legacy,omitempty"`
 }
 
 // openSnapshots schedules a snapshot for the tables that need a lastSnapshot and have none, and removes the entries
-// that are no longer valid. continues reports whether the stream continues from the stored checkpoint.
-func (f *feed) openSnapshots(continues bool) {
+// that are no longer valid. before is the checkpoint as it was stored.
+func (f *feed) openSnapshots(before position) {
+	continues, resync := f.at.At != 0 && f.at.At == before.At, before.Resume == resumeResync
 	stored, changes := f.at.Snapshots, patch{}
 	f.at.Snapshots = map[string]*lastSnapshot{}
 	for _, t := range f.tables {
-		switch last := stored[t.String()]; {
+		switch last, was := stored[t.String()], before.Tables[t.String()]; {
 		case f.connector.outbox || t.keyed() && t.identified:
+		case !resync && (last != nil && last.Legacy || before.At != 0 && was != nil && was.Fingerprint == nil):
+			f.at.Snapshots[t.String()] = &lastSnapshot{Legacy: true}
+			if last == nil {
+				changes[t.String()] = f.at.Snapshots[t.String()]
+			}
+			f.definitions.SetIncomplete(t.schema, t.name, true)
+			f.warnings = append(f.warnings, cdc.IncompleteWarning(t.String()))
 		case last != nil && continues:
 			f.at.Snapshots[t.String()] = last
 		case last != nil || !f.connector.fromEnd:
@@ -54,10 +66,17 @@ func (f *feed) openSnapshots(continues bool) {
 	}
 }
 
+// legacy returns lastSnapshot.Legacy for a table.
+func (f *feed) legacy(t *table) bool {
+	last := f.at.Snapshots[t.String()]
+	return last != nil && last.Legacy
+}
+
 // polls reports whether a table is polled. One whose existing rows the source skips is not.
 func (f *feed) polls(t *table) bool {
 	m := f.at.Tables[t.String()]
-	return !t.identified && !f.connector.outbox && (!f.connector.fromEnd || f.at.Snapshots[t.String()] != nil || m != nil && m.Unread)
+	return !t.identified && !f.connector.outbox && !f.legacy(t) &&
+		(!f.connector.fromEnd || f.at.Snapshots[t.String()] != nil || m != nil && m.Unread)
 }
 
 // polledTables returns the tables that are polled.

@@ -172,9 +172,12 @@ func (s *snapshotter) readRound(ctx context.Context) (err error) {
 	}
 	for _, t := range r.tables {
 		s.state.Table(t.String(), func(p *source.TableProgress) { p.Started = true })
-		if t.keyed() {
+		switch {
+		case t.keyed():
 			err = s.read(ctx, t)
-		} else {
+		case s.legacy(t):
+			_, err = s.queue.Put(ctx, source.Batch{Due: true, Patch: snapshotDone(t).Bytes()}, 0)
+		default:
 			err = s.readKeyless(ctx, t)
 		}
 		if err != nil {
