@@ -11,7 +11,7 @@ import (
 )
 
 // noteTopics warns if a subscription or derived topic names a topic that does not exist. The name may be misspelled, in
-// which case no event would ever arrive. It also warns about a mirror whose topics no source fills.
+// which case no event would ever arrive. It also warns about a mirror whose topics no source writes to.
 func (s *Server) noteTopics(all []*resource.Declaration, effects []resource.Effect, answer []*gestav1.ResourceEffect) {
 	var known map[string]bool
 	var sources []*resource.Source

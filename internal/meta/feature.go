@@ -23,8 +23,8 @@ const (
 	FeatureKafkaBacked = 4
 	// FeatureRemovals adds retention policies and removal records in shard logs.
 	FeatureRemovals = 5
-	// FeatureMirrors adds mirrors and table patterns. An older member would take a mirror for a sink without a table,
-	// and a pattern for a table name.
+	// FeatureMirrors adds mirrors and table patterns. An older member would misread a mirror as a sink without a table,
+	// and a pattern as a table name.
 	FeatureMirrors = 6
 	// Feature is the highest level that this release supports.
 	Feature = FeatureMirrors

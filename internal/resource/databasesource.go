@@ -148,7 +148,7 @@ func (r *rowSource) checkExcludedColumns(report reportFunc) {
 		at := strings.LastIndexByte(entry, '.')
 		switch {
 		case at >= 0 && IsPattern(entry[:at]):
-			// Requiring a pattern in tables also keeps releases away that would take the entry for a table name.
+			// Requiring a pattern in tables also locks out the releases that would misread the entry as a table name.
 			if !slices.ContainsFunc(r.tables, func(pattern string) bool { return IsPattern(pattern) && r.overlap(pattern, entry[:at]) }) {
 				report(field, "is %.80q, which matches no pattern in tables; list %s.column for each table", entry, r.table)
 			}

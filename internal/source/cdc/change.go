@@ -33,7 +33,7 @@ type Column struct {
 	// SQLType and NotNull go into the table's definition.
 	SQLType tabledef.Type
 	NotNull bool
-	// Number is a nonzero ID that the column keeps for life within the table with this Relation.ID, such as
+	// Number is a stable, nonzero ID of the column within the table with this Relation.ID, such as
 	// PostgreSQL's attnum, or 0 if there is none. It takes precedence over Formerly.
 	Number int
 	// Formerly is the column's name in the table's previous definition, if the column has been renamed since.

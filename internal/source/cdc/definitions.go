@@ -127,7 +127,7 @@ func (d *Definitions) current(e *defined, shape *tabledef.Table) bool {
 		return false
 	}
 	return e.shape == shape || e.table.Incomplete == d.isIncomplete(shape) &&
-		e.table.Source == d.source && e.table.Engine == d.engine && sameShape(e.table, shape) && !learnsNumbers(e.table, shape)
+		e.table.Source == d.source && e.table.Engine == d.engine && sameShape(e.table, shape) && !addsColumnNumbers(e.table, shape)
 }
 
 // define appends the definition for a shape to changed, unless the latest one matches it.

@@ -68,8 +68,8 @@ func sameType(a, b *tabledef.Type) bool {
 	return reflect.DeepEqual(&x, &y) && slices.Equal(a.Labels, b.Labels) && sameType(a.Element, b.Element)
 }
 
-// learnsNumbers reports whether a shape has a column number that an otherwise equal definition lacks.
-func learnsNumbers(previous, shape *tabledef.Table) bool {
+// addsColumnNumbers reports whether a shape has a column number that an otherwise equal definition lacks.
+func addsColumnNumbers(previous, shape *tabledef.Table) bool {
 	for i := range shape.Columns {
 		if shape.Columns[i].Number != 0 && previous.Columns[i].Number == 0 {
 			return true
@@ -94,7 +94,7 @@ func nextVersion(previous, shape *tabledef.Table) *tabledef.Table {
 			byNumber[c.Number] = c
 		}
 	}
-	// Each pass continues the columns that the earlier passes have left.
+	// Each pass matches the remaining columns.
 	pass := func(find func(*tabledef.Column) *tabledef.Column) {
 		for i := range next.Columns {
 			c := &next.Columns[i]

@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
-// This file writes the definitions that no row causes. The catalog can be ahead of the stream, so what it shows applies
+// This file writes the definitions of tables without row events. The catalog can be ahead of the stream, so what it shows applies
 // only once the stream has reached the position at which it was read, and only if the stream had no statement for the
 // table on the way. Otherwise, that statement causes another read.
 

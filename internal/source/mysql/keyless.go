@@ -21,7 +21,7 @@ import (
 const (
 	// barrierTimeout limits how long a snapshot's transaction waits for the stream.
 	barrierTimeout = 10 * time.Second
-	// keylessRound is how long attempts are repeated before other tables get their turn.
+	// keylessRound is how long attempts are repeated before other tables are read.
 	keylessRound = 2 * time.Second
 
 	staleBusy = "it has no key and changes too often for an exact snapshot; add a primary key, or pause its writers briefly"

@@ -48,7 +48,7 @@ func (a *annotator) announce(rel *Relation, modifiers []int32) {
 	a.tables[rel.ID] = &annotated{types: types}
 }
 
-// annotate replaces a change's relation with the annotated one. It reports whether the relation has another key than
+// annotate replaces a change's relation with the annotated one. It reports whether the relation has a different key from
 // the table had when the feed opened.
 func (a *annotator) annotate(ctx context.Context, c *Change, at changePos) (otherKey bool, err error) {
 	f, t := a.feed, a.tables[c.Relation.ID]

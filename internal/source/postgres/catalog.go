@@ -83,7 +83,7 @@ func (c *catalog) record(name tableName, l *layout, seen snapshot) uint64 {
 	return e.version
 }
 
-// invalidate gives a table's layout a new version, because the stream has delivered rows that do not match it.
+// invalidate assigns a new version to a table's layout, because the stream has delivered rows that do not match it.
 func (c *catalog) invalidate(name tableName) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

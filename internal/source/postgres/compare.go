@@ -55,7 +55,7 @@ func (w *watcher) compareSelection(ctx context.Context) (postponed bool, err err
 		return false, nil
 	case !routine:
 		return false, restart(changes, false)
-	case w.defined.Load() == 0 || w.indivisible.Load():
+	case w.defined.Load() == 0 || w.keylessSnapshotRunning.Load():
 		return true, nil
 	}
 	if err = w.publishEarly(ctx, now.tables); sqlState(err) == "55P03" {

@@ -117,7 +117,8 @@ func (s *snapshotter) deleteMissing(ctx context.Context, t *table, rel *Relation
 	if err := s.streams.Flush(ctx); err != nil {
 		return err
 	}
-	// A table that is polled, or that comes and goes under a pattern, is expected to lose rows unseen.
+	// A table that is polled, or that is dropped and recreated under a pattern, is expected to lose rows without
+	// streamed deletions.
 	if !s.currentRound().repeated && (s.at.Guarded || !t.matched && !s.polls(t)) {
 		if err := s.checkMassDeletion(ctx, rel, began); err != nil {
 			return err

@@ -32,9 +32,9 @@ type feed struct {
 	catalog     catalog
 	definitions *cdc.Definitions // nil for an outbox
 	// The catalog's version at the latest watermark for definitions that was emitted, and that has arrived.
-	requested, defined atomic.Uint64
-	indivisible        atomic.Bool        // a snapshot is running that a new feed would have to start over
-	pollNow            chan chan struct{} // asks the snapshotter to check the polled tables, and then to close the channel
+	requested, defined     atomic.Uint64
+	keylessSnapshotRunning atomic.Bool        // a snapshot is running that a new feed would have to start over
+	pollNow                chan chan struct{} // asks the snapshotter to check the polled tables, and then to close the channel
 
 	types    typeCache
 	pending  patch    // checkpoint changes made while opening that are not written yet

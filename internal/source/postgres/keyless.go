@@ -32,8 +32,8 @@ func (s *snapshotter) readKeyless(ctx context.Context, t *table) error {
 // writeKeyless reads a table without a key at its watermark, and queues a truncation followed by its rows. streamed
 // lists the transactions that have changed the table and may not be visible yet.
 func (s *snapshotter) writeKeyless(ctx context.Context, t *table, streamed []uint32) error {
-	s.indivisible.Store(true)
-	defer s.indivisible.Store(false)
+	s.keylessSnapshotRunning.Store(true)
+	defer s.keylessSnapshotRunning.Store(false)
 	sql := s.feed.sql
 	if err := s.awaitVisible(ctx, streamed...); err != nil {
 		return err

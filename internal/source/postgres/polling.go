@@ -13,11 +13,11 @@ import (
 // snapshot when the server's statistics show updates or deletes.
 
 const (
-	// resnapshotInterval is the minimum time between the snapshots of polled tables. They also take no more than one
-	// part in resnapshotShare of the time.
+	// resnapshotInterval is the minimum time between the snapshots of polled tables. They also take no more than
+	// 1/resnapshotShare of the time.
 	resnapshotInterval = 10 * time.Second
 	resnapshotShare    = 10
-	// statisticsDelay is how long an idle session can keep its statistics to itself, with some margin.
+	// statisticsDelay is how long an idle session can delay reporting its statistics, with some margin.
 	statisticsDelay = 11 * time.Second
 )
 

@@ -87,7 +87,7 @@ func (s session) query(ctx context.Context, sql string, params ...string) (rows,
 	return textsOf(result), result.Err
 }
 
-// paramsOf converts texts to query parameters.
+// paramsOf converts strings to query parameters.
 func paramsOf(texts []string) [][]byte {
 	params := make([][]byte, len(texts))
 	for i, text := range texts {

@@ -12,7 +12,7 @@ import (
 
 // tableState records a table's definition as of its snapshot. It is part of the checkpoint. The replication stream does
 // not report when a migration recreates a table, rewrites its rows or detaches a partition, so such changes are
-// detected by comparing states. A difference causes a new snapshot unless it is known to leave existing rows alone.
+// detected by comparing states. A difference causes a new snapshot unless it is known not to change existing rows.
 type tableState struct {
 	OID string `json:"oid"`
 	// Published identifies the publication and the table's entry in it. A different value means that changes were not
