@@ -2,7 +2,6 @@ package cdcoracle
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -16,21 +15,31 @@ import (
 // so that every digit counts. A missing column is equivalent to NULL.
 type row map[string]any
 
-// A target is a copy of the captured tables. To test a sink, implement target and add it in createNode.
-type target interface {
-	fmt.Stringer
-	// rows returns the target's current rows of a table, in any order. drained is true if the source has been drained;
-	// a target that follows the log asynchronously must then catch up first.
-	rows(ctx context.Context, table string, drained bool) ([]row, error)
+// A document is the value of a JSON column. It distinguishes the document null from SQL NULL.
+type document struct{ value any }
+
+func (d document) MarshalJSON() ([]byte, error) { return json.Marshal(d.value) }
+
+func parseDocument(text string) (d document, err error) {
+	err = decodeJSON([]byte(text), &d.value)
+	return d, err
 }
 
-// contents is an upstream table as the database itself reports it.
+// contents is a table as the database itself reports it.
 type contents struct {
-	// columns maps each captured column to its size in bits if it is a binary floating-point number that has no
-	// canonical text, and to 0 otherwise.
-	columns map[string]int
+	columns map[string]columnInfo
+	key     []string // sorted
 	rows    []row
 }
+
+type columnInfo struct {
+	typeName    string // without modifiers
+	native      string // the complete type
+	userDefined bool
+	class       class
+}
+
+func (c *contents) names() []string { return slices.Sorted(maps.Keys(c.columns)) }
 
 func decodeJSON(text []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
@@ -41,10 +50,18 @@ func decodeJSON(text []byte, into any) error {
 // canonical returns the text by which the values of a column are compared.
 func (c *contents) canonical(r row, column string) string {
 	value := r[column]
-	if number, ok := value.(json.Number); ok && c.columns[column] != 0 {
-		if f, err := strconv.ParseFloat(string(number), c.columns[column]); err == nil {
-			return strconv.FormatFloat(f, 'g', -1, c.columns[column])
+	switch v := value.(type) {
+	case nil:
+		return "null"
+	case string:
+		return strconv.Quote(v)
+	case json.Number:
+		if bits := c.columns[column].class.bits(); bits != 0 { // a binary floating-point number has no canonical text
+			if f, err := strconv.ParseFloat(string(v), bits); err == nil {
+				return strconv.FormatFloat(f, 'g', -1, bits)
+			}
 		}
+		return string(v)
 	}
 	text, err := json.Marshal(value)
 	if err != nil {
@@ -57,7 +74,7 @@ func (c *contents) canonical(r row, column string) string {
 // a description of the first few differences, or "". Rows that were written before a column was dropped or renamed
 // still have that column; existed reports whether a column may be one of those.
 func (c *contents) diff(got []row, existed func(column string) bool) string {
-	names := slices.Sorted(maps.Keys(c.columns))
+	names := c.names()
 	render := func(r row, names []string) string {
 		cells := make([]string, len(names))
 		for i, name := range names {
@@ -119,7 +136,7 @@ func TestDiff(t *testing.T) {
 		}
 		return rows
 	}
-	want := contents{columns: map[string]int{"id": 0, "v": 0, "f": 32}, rows: parse(`[{"id":1,"v":1.50,"f":0.10000000149011612},{"id":2}]`)}
+	want := contents{columns: map[string]columnInfo{"id": {}, "v": {}, "f": {class: float32s}}, rows: parse(`[{"id":1,"v":1.50,"f":0.10000000149011612},{"id":2}]`)}
 	for got, equal := range map[string]bool{
 		`[{"id":2,"v":null},{"id":1,"v":1.50,"f":0.1}]`:    true,
 		`[{"id":2,"dropped":1},{"id":1,"v":1.50,"f":0.1}]`: true,

@@ -12,8 +12,9 @@ var knownFaults = []struct {
 	engines, features string // separated by spaces
 	symptom           string
 }{
-	{"mysql mariadb", "small-commits", "the deletions of a snapshot stall the source if they exceed limits.commit_events"},
-	{"mariadb", "uuid inet4 inet6", "streamed values become bytes if the catalog lookup fails, as when another captured table is briefly missing"},
+	{"mysql mariadb", "ambiguous-set", "a MySQL mirror cannot create a SET whose labels are equal under its collation"},
+	{"mysql mariadb", "swap-column-names", "a mirror can wait at a value of the other column's type after two columns swap names"},
+	{"postgres", "json-array", "a SQLite mirror stores an array with the document null as a string instead of a list"},
 }
 
 // excludedFeatures returns the features that the generator must leave out for an engine, and logs the known faults.

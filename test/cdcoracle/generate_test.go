@@ -31,6 +31,8 @@ type dialect struct {
 	insert string
 	// series is the format of a table expression whose column i counts from 1 to the given number.
 	series string
+	// sleep is a statement that takes a moment.
+	sleep string
 	// writes change rows, and migrations change the schema.
 	writes, migrations []choice[operation]
 }
@@ -44,7 +46,7 @@ func featuresOf[T any](choices []choice[T]) (names []string) {
 
 func (d *dialect) features() []string {
 	return slices.Concat(featuresOf(d.types), featuresOf(d.keys), featuresOf(d.layouts), featuresOf(d.writes),
-		featuresOf(d.migrations), featuresOf(startups), featuresOf(disruptions), featuresOf(columnNames))
+		featuresOf(d.migrations), featuresOf(startups), featuresOf(disruptions), featuresOf(columnNames), outlineFeatures())
 }
 
 type columnType struct {
@@ -72,16 +74,24 @@ type column struct {
 // table is the generator's model of a table. Besides columns, each table has the integers id and n, which statements
 // use to select and to change rows. The model does not include the rows.
 type table struct {
-	name        string
+	name        string // quoted if necessary
+	id          string // unique and constant; the names of partitions, constraints and shadow tables contain it
 	columns     []column
 	key         string // the feature name of the key
 	partitioned bool
+	secret      bool   // whether it has an excluded column, which is not in columns
 	linked      bool   // whether a foreign key or a trigger involves the table
 	parent      string // the table that the column parent refers to, if any
 }
 
 // keyHasID reports whether id is part of the primary key.
 func (t *table) keyHasID() bool { return t.key == "integer-key" || t.key == "composite-key" }
+
+// keyless reports whether the table has no key, so that it can have duplicate rows.
+func (t *table) keyless() bool { return t.key == "no-key" || t.appendOnly() }
+
+// appendOnly reports whether a source captures only the table's inserts, so that a script must do nothing else.
+func (t *table) appendOnly() bool { return t.key == "no-replica-identity" }
 
 type generator struct {
 	*rand.Rand
@@ -91,72 +101,14 @@ type generator struct {
 	do       func(step) bool
 	tables   []*table
 	names    int
+	// portable is set if every target engine can store every value.
+	portable bool
+	pattern  string   // empty if the source lists its tables
+	retired  []string // the names of dropped and renamed tables
 }
 
 // maxID bounds the IDs of individually written rows, so that statements often hit existing rows.
 const maxID = 30
-
-// startups apply the source.
-var startups = []choice[[]action]{
-	{"default-limits", 2, "", []action{applySource}},
-	{"small-commits", 1, "", []action{limitCommits, applySource}},
-}
-
-// disruptions make the source fall behind or restart.
-var disruptions = []choice[[]action]{
-	{"undisturbed", 28, "", nil},
-	{"pause", 4, "", []action{pauseSource}},
-	{"kill-node", 3, "", []action{killNode}},
-	{"restart-node", 3, "", []action{killNode, startNode}},
-	{"kill-database", 2, "", []action{killDatabase}},
-}
-
-// generate passes the steps of a seed's script to do, which executes a step and reports whether it succeeded.
-func generate(e engine, seed uint64, excluded []string, do func(step) bool) {
-	if seed%4 != 0 {
-		excluded = slices.Concat(excluded, e.unsupported)
-	}
-	g := &generator{Rand: rand.New(rand.NewPCG(seed, 0)), dialect: e.dialect, engine: e.name, excluded: excluded, do: do}
-	for _, sql := range g.prelude {
-		do(step{sql: sql})
-	}
-	for i := range 2 + g.IntN(2) {
-		t := &table{name: fmt.Sprint("t", i+1)}
-		if g.perform(t, createTable) {
-			g.tables = append(g.tables, t)
-			g.perform(t, insertRows)
-			g.perform(t, insertRows)
-		}
-	}
-	if len(g.tables) == 0 {
-		return
-	}
-	g.some(g.IntN(3), g.migrations, nil)
-	g.some(3, g.writes, nil)
-	for _, a := range choose(g, startups).value {
-		do(step{action: a})
-	}
-	// A later snapshot would repair a wrong copy, so most rounds end with a check. The others overlap with the next.
-	for range 10 {
-		if g.IntN(5) > 0 {
-			do(step{action: checkTargets})
-		}
-		t := oneOf(g, g.tables...)
-		g.some(1+g.IntN(3), g.writes, t)
-		disruptAt, migrations := g.IntN(3), 1+g.IntN(2)
-		for i := range 3 {
-			if i == disruptAt {
-				for _, a := range choose(g, disruptions).value {
-					do(step{action: a})
-				}
-			}
-			if i < migrations {
-				g.some(1, g.migrations, t)
-				g.some(g.IntN(3), g.writes, nil)
-			}
-		}
-	}
-}
 
 // some performs count random operations on t, or on random tables if t is nil.
 func (g *generator) some(count int, operations []choice[operation], t *table) {
@@ -174,7 +126,7 @@ func (g *generator) perform(t *table, op operation) bool {
 	for range 5 {
 		next := *t
 		next.columns = slices.Clone(t.columns)
-		if sql := op(g, &next); sql != "" && g.do(step{sql: sql, table: t.name}) {
+		if sql := op(g, &next); sql != "" && g.do(step{sql: sql, table: t.id}) {
 			*t = next
 			return true
 		}
@@ -206,15 +158,22 @@ func (g *generator) newName(prefix string) string {
 
 // columnNames are the suffixes of column names.
 var columnNames = []choice[string]{
-	{"plain-name", 17, "", ""}, {"quoted-name", 1, "", " Order-By"}, {"quoted-name", 1, "", ".x"}, {"non-latin-name", 1, "", "_名前é"},
+	{"plain-name", 17, "", ""}, {"quoted-name", 1, "", " Order-By"}, {"quoted-name", 1, "", ".x"}, {"quoted-name", 1, "", " `it's\" $1%"},
+	{"non-latin-name", 1, "", "_名前é"},
 }
 
-func (g *generator) newColumnName() string {
-	name := g.newName("c")
-	if suffix := choose(g, columnNames).value; suffix != "" {
-		return g.quote + name + suffix + g.quote
+func (g *generator) newColumnName() string { return g.withSuffix(g.newName("c"), columnNames) }
+
+// withSuffix returns a name with a random suffix, quoted if necessary.
+func (g *generator) withSuffix(name string, suffixes []choice[string]) string {
+	if suffix := choose(g, suffixes).value; suffix != "" {
+		return quoted(g.quote, name+suffix)
 	}
 	return name
+}
+
+func quoted(quote, name string) string {
+	return quote + strings.ReplaceAll(name, quote, quote+quote) + quote
 }
 
 // typeWhere returns a random type that matches. There must be one.
@@ -261,8 +220,10 @@ func onColumn(match func(*column) bool, op func(g *generator, t *table, c *colum
 
 // other returns a random table that precedes t, or nil. Links that only point backwards cannot form a cycle.
 func (g *generator) other(t *table) *table {
-	if i := slices.IndexFunc(g.tables, func(o *table) bool { return o.name == t.name }); i > 0 {
-		return g.tables[g.IntN(i)]
+	if i := slices.IndexFunc(g.tables, func(o *table) bool { return o.id == t.id }); i > 0 {
+		if o := g.tables[g.IntN(i)]; !o.appendOnly() {
+			return o
+		}
 	}
 	return nil
 }

@@ -7,19 +7,25 @@ import (
 	"strings"
 )
 
+const (
+	mysqlIdentity = "serial_key bigint auto_increment primary key"
+	mysqlView     = "through" // the only view that scripts create
+)
+
 var mysqlDialect = &dialect{
 	quote:  "`",
 	insert: "insert ignore into %s %s",
 	series: "(with recursive s (i) as (select 1 union all select i + 1 from s where i < %d) select i from s) series",
+	sleep:  "do sleep(0.05)",
 	types:  mysqlTypes,
 	keys: append(slices.Clone(commonKeys), []choice[operation]{
-		{"identity-key", 2, "", func(*generator, *table) string { return "serial_key bigint auto_increment primary key" }},
+		{"identity-key", 2, "", func(*generator, *table) string { return mysqlIdentity }},
 		{"generated-key", 1, "mysql", func(*generator, *table) string { return "doubled int as (id * 2) stored primary key" }},
 		{"invisible-key", 1, "mysql", func(*generator, *table) string {
 			return "my_row_id bigint unsigned auto_increment invisible primary key"
 		}},
 		{"prefix-key", 1, "", func(g *generator, t *table) string {
-			t.columns = append(t.columns, column{name: "k", columnType: columnType{sql: "text", values: mysqlStrings}, key: true, notNull: true})
+			t.columns = append(t.columns, column{name: "k", columnType: columnType{sql: "text", values: g.storable(mysqlStrings)}, key: true, notNull: true})
 			return "k text not null, primary key (k(4), id)"
 		}},
 	}...),
@@ -59,7 +65,8 @@ var mysqlTypes = slices.Concat(
 	family("binary", "", "binary(4)|varbinary(9)", true, "x'01020000'", "x'00ff5c27'", "''", "x'2f20'"),
 	family("blob", "", "tinyblob|blob|mediumblob|longblob", false, "x'00ff5c27'", "''", "repeat(x'fe', 5000)"),
 	family("enum", "", "enum('a','b','c')|enum('c','b','a')|enum('a','b','c','d')|enum('b','é','it''s') character set latin1", true, "'a'", "'b'", "'c'", "'é'", "'it''s'"),
-	family("set", "", "set('a','b','c')|set('c','a')|set('a','b','c','d','e','f','g','h','é')", true, "'a,c'", "''", "'b'", "'a,é'"),
+	family("set", "", "set('a','b','c')|set('c','a')|set('a','b','c','d','e','f','g','h','ж')", true, "'a,c'", "''", "'b'", "'a,ж'"),
+	family("ambiguous-set", "", "set('a','e','é')", true, "'a,e'", "'é'"),
 	family("date", "", "date", true, "'2026-01-31'", "'9999-12-31'", "'0000-00-00'", "'2024-00-15'"),
 	family("datetime", "", "datetime|datetime(3)|datetime(6)", true, "'2026-01-31 12:00:00.5'", "'1000-01-01 00:00:00.000001'", "'0000-00-00 00:00:00'"),
 	family("timestamp", "", "timestamp|timestamp(2)|timestamp(6)", true, "'2026-01-31 12:00:00.25'", "'1970-01-01 00:00:01'", "'2038-01-19 03:14:07'", "'0000-00-00 00:00:00'"),
@@ -101,14 +108,21 @@ func addMySQLDefault(g *generator, t *table) string {
 }
 
 // hasImplicitDefault reports whether a NOT NULL column without a default gets a valid value.
-func hasImplicitDefault(c *column) bool {
-	return !slices.Contains([]string{"json", "geometry", "vector"}, c.family)
+func (g *generator) hasImplicitDefault(c *column) bool {
+	return !slices.Contains([]string{"json", "geometry", "vector"}, c.family) && !g.avoidsZeroDates(c.columnType)
+}
+
+// avoidsZeroDates reports whether values must not be coerced to a type, because the result can be a zero date.
+func (g *generator) avoidsZeroDates(c columnType) bool {
+	return g.portable && slices.Contains([]string{"date", "datetime", "timestamp"}, c.family)
 }
 
 // retypeMySQL returns an operation that converts a column to a type for which convertible returns true.
 func retypeMySQL(convertible func(from, to columnType) bool) operation {
 	return onColumn(plain, func(g *generator, _ *table, c *column) string {
-		c.columnType = g.typeWhere(func(to columnType) bool { return convertible(c.columnType, to) })
+		c.columnType = g.typeWhere(func(to columnType) bool {
+			return convertible(c.columnType, to) && (to.family == c.family || !g.avoidsZeroDates(to))
+		})
 		return "modify " + c.definition()
 	})
 }
@@ -138,7 +152,7 @@ func shadowChange(g *generator, t *table, shadow string) (copied *table, create,
 
 // ptOnlineSchemaChange keeps the shadow table current with triggers, as pt-online-schema-change does.
 func ptOnlineSchemaChange(g *generator, t *table) string {
-	before, shadow := *t, "_"+t.name+"_new"
+	before, shadow := *t, "_"+t.id+"_new"
 	before.columns = slices.Clone(t.columns)
 	copied, sql, copyRows := shadowChange(g, t, shadow)
 	if sql == "" {
@@ -148,22 +162,22 @@ func ptOnlineSchemaChange(g *generator, t *table) string {
 		copied.list(func(c *column) string { return "new." + c.name }))
 	remove := "delete ignore from " + shadow + " where id <=> old.id" + map[string]string{"composite-key": " and k <=> old.k"}[t.key]
 	for _, trigger := range [][2]string{{"delete", remove}, {"update", replace}, {"insert", replace}} {
-		sql += fmt.Sprintf("create trigger pt_osc_shop_%[1]s_%.3[2]s after %[2]s on %[1]s for each row %[3]s; ", t.name, trigger[0], trigger[1])
+		sql += fmt.Sprintf("create trigger pt_osc_shop_%[4]s_%.3[2]s after %[2]s on %[1]s for each row %[3]s; ", t.name, trigger[0], trigger[1], t.id)
 	}
 	return sql + insertRows(g, &before) + "; " + copyRows + updateRows(g, &before) + "; " +
-		fmt.Sprintf("rename table %[1]s to _%[1]s_old, %[2]s to %[1]s; drop table _%[1]s_old", t.name, shadow)
+		fmt.Sprintf("rename table %[1]s to _%[3]s_old, %[2]s to %[1]s; drop table _%[3]s_old", t.name, shadow, t.id)
 }
 
 // ghost repeats concurrent writes on the shadow table and swaps it in, as gh-ost does.
 func ghost(g *generator, t *table) string {
-	shadow := "_" + t.name + "_gho"
+	shadow := "_" + t.id + "_gho"
 	_, sql, copyRows := shadowChange(g, t, shadow)
 	if sql == "" {
 		return ""
 	}
 	return sql + copyRows + fmt.Sprintf("update %[1]s set n = %[3]d%[4]s; update %[2]s set n = %[3]d%[4]s; "+
-		"rename /* gh-ost */ table `shop`.`%[1]s` to `shop`.`_%[1]s_del`, `shop`.`%[2]s` to `shop`.`%[1]s`; drop table _%[1]s_del",
-		t.name, shadow, g.IntN(1000), g.condition())
+		"rename /* gh-ost */ table `shop`.%[1]s to `shop`.`_%[5]s_del`, `shop`.`%[2]s` to `shop`.%[1]s; drop table _%[5]s_del",
+		t.name, shadow, g.IntN(1000), g.condition(), t.id)
 }
 
 // swapInOtherRows returns an operation that replaces a table by one with different rows. name is that table's temporary
@@ -174,7 +188,7 @@ func swapInOtherRows(name string) operation {
 			return ""
 		}
 		other := *t
-		other.name = strings.ReplaceAll(name, "$t", t.name)
+		other.name = strings.ReplaceAll(name, "$t", t.id)
 		return fmt.Sprintf("drop table if exists %[2]s; create table %[2]s like %[1]s; %[3]s; rename table %[1]s to retired, %[2]s to %[1]s; drop table retired",
 			t.name, other.name, insertRows(g, &other))
 	}
@@ -188,6 +202,7 @@ func withSetting(setting string, op operation) operation {
 const statementLogging = "binlog_format = 'STATEMENT'"
 
 var mysqlWrites = []choice[operation]{
+	{"change-one-duplicate", 20, "", changeOneDuplicate(" where id = %[2]s limit 1")},
 	{"upsert", 4, "", func(g *generator, t *table) string {
 		return fmt.Sprint(insertRows(g, t), " on duplicate key update n = ", g.IntN(1000))
 	}},
@@ -208,7 +223,7 @@ var mysqlMigrations = []choice[operation]{
 	}},
 	{"add-not-null-column", 2, "", altering(func(g *generator, t *table) string {
 		c := g.addColumn(t)
-		c.notNull = hasImplicitDefault(c)
+		c.notNull = g.hasImplicitDefault(c)
 		return "add column " + c.definition()
 	})},
 	{"add-invisible-column", 1, "", altering(func(g *generator, _ *table) string {
@@ -223,7 +238,10 @@ var mysqlMigrations = []choice[operation]{
 		return fmt.Sprintf("modify %s bigint as (id + %d) %s", c.name, g.IntN(100), c.sql)
 	}))},
 	{"set-default", 2, "", altering(onColumn(plain, func(g *generator, _ *table, c *column) string { return "alter " + c.name + " set" + mysqlDefault(g, c) }))},
-	{"set-not-null", 2, "", altering(onColumn(func(c *column) bool { return plain(c) && hasImplicitDefault(c) }, func(_ *generator, _ *table, c *column) string {
+	{"set-not-null", 2, "", altering(onColumn(plain, func(g *generator, _ *table, c *column) string {
+		if !g.hasImplicitDefault(c) {
+			return ""
+		}
 		c.notNull = true
 		return "modify " + c.definition()
 	}))},
@@ -256,6 +274,8 @@ var mysqlMigrations = []choice[operation]{
 	})},
 	{"functional-index", 1, "mysql", altering(func(*generator, *table) string { return "add index ((id + n))" })},
 	{"change-key", 1, "", changeKey(func(*table) string { return "drop primary key" })},
+	{"add-key", 3, "", addKey(mysqlIdentity)},
+	{"drop-key", 1, "", dropKey(func(*table) string { return "drop primary key" })},
 	{"pt-online-schema-change", 4, "", ptOnlineSchemaChange},
 	{"gh-ost", 4, "", ghost},
 	{"swap-table", 1, "", swapInOtherRows("staging")},
@@ -276,7 +296,7 @@ var mysqlMigrations = []choice[operation]{
 	}},
 	{"statement-logging", 2, "", withSetting(statementLogging, updateRows)},
 	{"statement-through-view", 1, "", withSetting(statementLogging, func(g *generator, t *table) string {
-		return fmt.Sprintf("create or replace view through as select id, n from %s; update through set n = %d%s", t.name, g.IntN(1000), g.condition())
+		return fmt.Sprintf("create or replace view %[1]s as select id, n from %s; update %[1]s set n = %[3]d%s", mysqlView, t.name, g.IntN(1000), g.condition())
 	})},
 	{"statement-through-trigger", 1, "", withSetting(statementLogging, func(g *generator, t *table) string {
 		return fmt.Sprintf("create table %[1]s (id int primary key); create trigger %[1]s after insert on %[1]s for each row update %[2]s set n = new.id%[3]s; "+

@@ -9,8 +9,11 @@ import (
 // This file has the operations that all engines share.
 
 func createTable(g *generator, t *table) string {
-	*t = table{name: t.name}
+	*t = table{name: t.name, id: t.id, secret: t.secret}
 	definition := "id int not null, n int"
+	if t.secret {
+		definition += ", " + secretColumn + " varchar(9) default 'hidden'"
+	}
 	for range 3 + g.IntN(6) {
 		c := g.addColumn(t)
 		definition += c.fragment(", " + c.name + " " + c.sql)
@@ -29,13 +32,17 @@ var commonKeys = []choice[operation]{
 		return g.addKeyColumn(t) + oneOf(g, ", primary key (k, id)", ", primary key (id, k)")
 	}},
 	{"natural-key", 2, "", func(g *generator, t *table) string { return g.addKeyColumn(t) + ", primary key (k)" }},
-	{"unique-key", 3, "", func(_ *generator, t *table) string { return "constraint " + t.name + "_key unique (id)" }},
+	{"unique-key", 3, "", func(_ *generator, t *table) string { return "constraint " + t.id + "_key unique (id)" }},
+	{"no-key", 5, "", func(*generator, *table) string { return "" }},
 }
 
 func insertRows(g *generator, t *table) string {
 	rows := make([]string, 1+g.IntN(4))
 	for i := range rows {
 		rows[i] = fmt.Sprintf("(%d, 0%s)", g.id(), t.list(g.value))
+	}
+	if t.keyless() && g.IntN(2) == 0 {
+		rows = append(rows, rows[0])
 	}
 	return fmt.Sprintf(g.insert, t.name, "(id, n"+t.list(columnName)+") values "+strings.Join(rows, ", "))
 }
@@ -64,14 +71,23 @@ func (g *generator) assignments(t *table) string {
 }
 
 func updateRows(g *generator, t *table) string {
+	if t.appendOnly() {
+		return insertRows(g, t)
+	}
 	return "update " + t.name + g.assignments(t) + g.condition()
 }
 
 func deleteRows(g *generator, t *table) string {
+	if t.appendOnly() {
+		return insertRows(g, t)
+	}
 	return fmt.Sprintf("delete from %s where id %% 7 = %d", t.name, g.IntN(7))
 }
 
 func updateKeys(g *generator, t *table) string {
+	if t.appendOnly() {
+		return ""
+	}
 	if k := g.columnWhere(t, func(c *column) bool { return c.key && !c.generated }); k != nil && g.IntN(2) == 0 {
 		return fmt.Sprintf("update %s set %s = %s%s", t.name, k.name, g.value(k), g.condition())
 	}
@@ -88,6 +104,26 @@ func transaction(g *generator, t *table) string {
 	return sql + oneOf(g, "commit", "commit", "commit", "rollback")
 }
 
+// concurrentTransaction keeps a transaction open while the following steps run.
+func concurrentTransaction(g *generator, t *table) string {
+	write := func(t *table) string {
+		return oneOf(g, insertRows, updateRows, deleteRows)(g, t) + "; " + g.sleep + "; "
+	}
+	return inBackground + "begin; " + write(t) + write(oneOf(g, g.tables...)) + oneOf(g, "commit", "commit", "commit", "rollback")
+}
+
+// changeOneDuplicate returns an operation that updates or deletes one of the equal rows in a table without a key.
+// limit is the format of a WHERE clause that selects one row, given the table and a query for the row's id.
+func changeOneDuplicate(limit string) operation {
+	return func(g *generator, t *table) string {
+		if t.key != "no-key" {
+			return ""
+		}
+		id := "(select id from (select id from " + t.name + " group by id, n order by count(*) desc, id limit 1) duplicates)"
+		return oneOf(g, "delete from "+t.name, "update "+t.name+g.assignments(t)) + fmt.Sprintf(limit, t.name, id)
+	}
+}
+
 var commonWrites = []choice[operation]{
 	{"insert", 36, "", insertRows},
 	{"insert-many", 3, "", insertMany},
@@ -95,6 +131,7 @@ var commonWrites = []choice[operation]{
 	{"update-key", 7, "", updateKeys},
 	{"delete", 10, "", deleteRows},
 	{"transaction", 14, "", transaction},
+	{"concurrent-transaction", 8, "", concurrentTransaction},
 }
 
 // altering turns an operation that returns a clause of ALTER TABLE into one that returns the statement.
@@ -151,13 +188,18 @@ var recreateColumn = onColumn(plain, func(g *generator, t *table, c *column) str
 	return "drop column " + c.name + oneOf(g, ", ", "; alter table "+t.name+" ") + "add column " + c.name + " " + c.sql
 })
 
-func truncate(_ *generator, t *table) string { return "truncate table " + t.name }
+func truncate(_ *generator, t *table) string {
+	if t.appendOnly() {
+		return ""
+	}
+	return "truncate table " + t.name
+}
 
 // addForeignKey returns an operation that adds a foreign key with one of the given referential actions.
 func addForeignKey(referentialActions ...string) operation {
 	return func(g *generator, t *table) string {
 		parent := g.other(t)
-		if parent == nil || parent.key != "integer-key" || t.parent != "" || t.partitioned || parent.partitioned {
+		if parent == nil || parent.key != "integer-key" || t.parent != "" || t.partitioned || parent.partitioned || t.appendOnly() {
 			return ""
 		}
 		t.parent, t.linked, parent.linked = parent.name, true, true
@@ -178,6 +220,9 @@ func recreateTable(g *generator, t *table) string {
 
 // renameAndBack writes to a table while it has another name.
 func renameAndBack(g *generator, t *table) string {
+	if t.appendOnly() {
+		return ""
+	}
 	return fmt.Sprintf("alter table %[1]s rename to away; update away set n = %d%s; alter table away rename to %[1]s", t.name, g.IntN(1000), g.condition())
 }
 
@@ -191,6 +236,28 @@ func changeKey(drop func(*table) string) operation {
 		t.columns = append(t.columns, column{name: "k", columnType: columnType{sql: "int", values: []string{"1", "2"}}, key: true, notNull: true})
 		return "alter table " + t.name + " add column k int not null default 1, " + drop(t) + ", add primary key (k, id)"
 	}
+}
+
+// addKey returns an operation that gives a key to a table without one. column defines an identity column.
+func addKey(column string) operation {
+	return altering(func(_ *generator, t *table) string {
+		if !t.keyless() {
+			return ""
+		}
+		t.key = "identity-key"
+		return "add column " + column
+	})
+}
+
+// dropKey returns an operation that removes a table's primary key with the given clause.
+func dropKey(clause func(*table) string) operation {
+	return altering(func(_ *generator, t *table) string {
+		if t.key != "integer-key" || t.linked || t.partitioned {
+			return ""
+		}
+		t.key = "no-key"
+		return clause(t)
+	})
 }
 
 // shadowColumns applies a schema change to t, and returns its clause and the columns that are copied from the old table.

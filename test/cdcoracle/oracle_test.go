@@ -1,13 +1,15 @@
 package cdcoracle
 
 import (
+	"errors"
 	"flag"
 	"fmt"
-	"maps"
 	"math/rand/v2"
 	"os"
+	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -19,12 +21,14 @@ var (
 	engineNames  = flag.String("engine", "postgres,mysql,mariadb", "comma-separated engines to test")
 	firstSeed    = flag.Uint64("seed", 0, "the first seed (default: 1, or a random one with -soak)")
 	seedCount    = flag.Uint64("seeds", 2, "how many seeds to run per engine")
+	workers      = flag.Int("workers", 3, "how many scripts to run concurrently")
+	saveDir      = flag.String("save", "", "the directory to which failing scripts are written (default: print them)")
 	soak         = flag.Duration("soak", 0, "run seeds for this long instead of a fixed number")
 	withFaults   = flag.Bool("known-faults", false, "also generate the features that are listed in knownFaults")
 	without      = flag.String("without", "", "comma-separated features that the generator leaves out")
-	shrinkTime   = flag.Duration("shrink", 3*time.Minute, "how long to shrink each failing script")
+	shrinkTime   = flag.Duration("shrink", 3*time.Minute, "how long to shrink each failing script; 0 skips shrinking")
 	stallTimeout = flag.Duration("stall", testkit.Timeout, "how long a source may take to catch up or stop")
-	grace        = flag.Duration("grace", 30*time.Second, "how long a source that has caught up may take to repair a difference")
+	grace        = flag.Duration("grace", 30*time.Second, "how long a source that has caught up may take to repair a difference, and a mirror to recover")
 	scriptFile   = flag.String("script", "", "the file with the script that TestReplay runs")
 	trace        = flag.Bool("trace", false, "log every script, and every statement that the database rejects")
 	program      = flag.String("gesta", "", "the binary to test (default: built from the working tree)")
@@ -32,24 +36,36 @@ var (
 
 type engine struct {
 	name    string
-	start   func(t *testing.T, name string) upstream
 	dialect *dialect
 	// unsupported lists the features for which a source is expected to stop. Only every fourth seed has them.
 	unsupported []string
 }
 
 var engines = []engine{
-	{"postgres", startPostgres, postgresDialect, []string{"generated-key"}},
-	{"mysql", startMySQL, mysqlDialect, nil},
-	{"mariadb", startMySQL, mysqlDialect, []string{"compressed-column", "cascading-foreign-key"}},
+	{"postgres", postgresDialect, []string{"generated-key"}},
+	{"mysql", mysqlDialect, nil},
+	{"mariadb", mysqlDialect, []string{"compressed-column"}},
 }
 
-// A testbed runs scripts against one database server, one at a time.
+// A testbed runs scripts whose upstream has the given engine.
 type testbed struct {
-	t *testing.T
-	engine
-	program  string
-	upstream upstream
+	t       *testing.T
+	engine  string
+	program string
+	servers *serverPool
+}
+
+func newTestbed(t *testing.T) testbed {
+	testkit.Slow(t, "starts database servers")
+	return testbed{t: t, program: gestaBinary(t), servers: newServerPool(t)}
+}
+
+// subtest runs test as a subtest with the given engine. Several goroutines may call it at once.
+func (b testbed) subtest(name, engine string, test func(testbed)) {
+	b.t.Run(name, func(t *testing.T) {
+		b.t, b.engine = t, engine
+		test(b)
+	})
 }
 
 func gestaBinary(t *testing.T) string {
@@ -59,31 +75,28 @@ func gestaBinary(t *testing.T) string {
 	return testbin.Gesta(t)
 }
 
-// forEachEngine runs test in parallel for the engines that -engine selects.
-func forEachEngine(t *testing.T, test func(*testbed)) {
-	testkit.Slow(t, "starts database servers")
+// selectedEngines returns the engines that -engine selects.
+func selectedEngines(t *testing.T) (selected []engine) {
 	for name := range strings.SplitSeq(*engineNames, ",") {
 		i := slices.IndexFunc(engines, func(e engine) bool { return e.name == name })
 		if i < 0 {
 			t.Fatalf("unknown engine %q; use postgres, mysql or mariadb", name)
 		}
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			test(&testbed{t: t, engine: engines[i], upstream: engines[i].start(t, name), program: gestaBinary(t)})
-		})
+		selected = append(selected, engines[i])
 	}
+	return selected
 }
 
 // run executes the steps that produce passes to it, and then the final check.
-func (b *testbed) run(produce func(*run)) *run {
-	r := newRun(b.t, b.program, b.upstream)
+func (b testbed) run(produce func(*run)) *run {
+	r := newRun(b)
 	defer r.close()
 	produce(r)
 	r.finish()
 	return r
 }
 
-func (b *testbed) replay(s script, grace time.Duration) *run {
+func (b testbed) replay(s script, grace time.Duration) *run {
 	return b.run(func(r *run) {
 		r.grace = grace
 		for _, step := range s {
@@ -94,7 +107,7 @@ func (b *testbed) replay(s script, grace time.Duration) *run {
 
 // shrink returns the smallest run that it finds, within the time limit, that has the same verdict as r. The search
 // uses a short grace period, so the result is confirmed with the full one.
-func (b *testbed) shrink(r *run) *run {
+func (b testbed) shrink(r *run) *run {
 	deadline := time.Now().Add(*shrinkTime)
 	small := shrink(r.script, r.outcome.table, func(s script) bool {
 		return time.Now().Before(deadline) && slices.Contains(s, step{action: applySource}) &&
@@ -114,38 +127,63 @@ func TestRandomScripts(t *testing.T) {
 	if *firstSeed == 0 && *soak > 0 {
 		first = uint64(rand.Uint32())
 	}
-	forEachEngine(t, func(b *testbed) {
-		excluded := excludedFeatures(b.t, b.name)
-		verdicts := map[verdict]int{}
-		var seeds, statements, rejected, values int
-		for start := time.Now(); time.Since(start) < *soak || *soak == 0 && uint64(seeds) < *seedCount; seeds++ {
-			seed, began := first+uint64(seeds), time.Now()
-			r := b.run(func(r *run) { generate(b.engine, seed, excluded, r.do) })
-			verdicts[r.outcome.verdict]++
-			statements += len(r.script.without(func(s step) bool { return s.action != "" }))
-			rejected += len(r.script.without(func(s step) bool { return !s.rejected }))
-			values += r.values
-			b.t.Logf("seed %d: %s after %d steps in %s %s", seed, r.outcome.verdict, len(r.script), time.Since(began).Round(time.Second/10), r.outcome.detail)
-			if *trace {
-				b.t.Logf("script:\n%s", r.script)
-			}
-			if r.outcome.failed() {
-				r = b.shrink(r)
-				b.t.Errorf("%s, seed %d: %s: %s\n\n%s\nTo repeat: go test ./test/cdcoracle -run TestRandomScripts %s\n"+
-					"To replay the script: go test ./test/cdcoracle -run TestReplay -engine %[1]s -script FILE",
-					b.name, seed, r.outcome.verdict, r.outcome.detail, r.script, repeatFlags(b.name, seed))
-			}
+	b, selected := newTestbed(t), selectedEngines(t)
+	summaries, excluded := map[string]*summary{}, map[string][]string{}
+	for _, e := range selected {
+		summaries[e.name], excluded[e.name] = newSummary(), excludedFeatures(t, e.name)
+	}
+	var mu sync.Mutex
+	var running sync.WaitGroup
+	slots := make(chan struct{}, max(*workers, 1))
+	for start, seed := time.Now(), first; time.Since(start) < *soak || *soak == 0 && seed-first < *seedCount; seed++ {
+		for _, e := range selected {
+			slots <- struct{}{}
+			running.Go(func() {
+				defer func() { <-slots }()
+				b.subtest(fmt.Sprint(e.name, "-", seed), e.name, func(b testbed) {
+					r := b.run(func(r *run) { generate(e, seed, excluded[e.name], r.do) })
+					mu.Lock()
+					summaries[e.name].add(seed, r)
+					mu.Unlock()
+					b.report(r, seed)
+				})
+			})
 		}
-		var counts []string
-		for _, v := range slices.Sorted(maps.Keys(verdicts)) {
-			counts = append(counts, fmt.Sprint(verdicts[v], " ", v))
+	}
+	running.Wait()
+	for _, e := range selected {
+		if t.Logf("%s: %s", e.name, summaries[e.name]); !summaries[e.name].sufficient() {
+			t.Error("too little was compared: at most half of the sources and of the mirrors may stop, and at most a third of the statements may be rejected")
 		}
-		b.t.Logf("%d seeds: %s; %d of %d statements rejected; %d values compared", seeds, strings.Join(counts, ", "), rejected, statements, values)
-		// A single seed may end in a legitimate stop, but a run that compares little proves nothing.
-		if seeds > 1 && (2*(verdicts[stopped]+verdicts[refused]) > seeds || 3*rejected > statements || values == 0) {
-			b.t.Error("too little was compared: at most half of the sources may stop or be refused, and at most a third of the statements may be rejected")
+	}
+}
+
+// report logs the outcome of a seed. If it is a failure, report shrinks the script and prints or saves it.
+func (b testbed) report(r *run, seed uint64) {
+	b.t.Logf("%s, seed %d: %s after %d steps %s", b.engine, seed, r.outcome.verdict, len(r.script), r.outcome.detail)
+	if *trace {
+		b.t.Logf("script:\n%s", r.script)
+	}
+	if !r.outcome.failed() {
+		return
+	}
+	b.fail(r, fmt.Sprint(b.engine, "-", seed))
+	b.t.Logf("To repeat: go test ./test/cdcoracle -run TestRandomScripts %s", repeatFlags(b.engine, seed))
+}
+
+// fail fails the test with the shrunk script of r. With -save, it writes the script to the file name.sql instead.
+func (b testbed) fail(r *run, name string) {
+	r = b.shrink(r)
+	text, file := r.script.String(), "FILE"
+	if *saveDir != "" {
+		file = filepath.Join(*saveDir, name+".sql")
+		if err := errors.Join(os.MkdirAll(*saveDir, 0o755), os.WriteFile(file, []byte(text), 0o644)); err != nil {
+			b.t.Error(err)
+		} else {
+			text = ""
 		}
-	})
+	}
+	b.t.Errorf("%s: %s\n%sTo replay the script: go test ./test/cdcoracle -run TestReplay -engine %s -script %s", r.outcome.verdict, r.outcome.detail, text, b.engine, file)
 }
 
 // repeatFlags returns the flags that generate the same script again.
@@ -173,31 +211,60 @@ func TestReplay(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	forEachEngine(t, func(b *testbed) {
-		r := b.replay(s, *grace)
-		b.t.Logf("%s after %d steps, %d values compared %s", r.outcome.verdict, len(r.script), r.values, r.outcome.detail)
-		if r.outcome.failed() || r.captured == nil && !r.ended() {
-			b.t.Error("the script failed or applied no source")
-		}
-	})
+	b := newTestbed(t)
+	for _, e := range selectedEngines(t) {
+		b.subtest(e.name, e.name, func(b testbed) {
+			r := b.replay(s, *grace)
+			b.t.Logf("%s after %d steps, %d values compared %s", r.outcome.verdict, len(r.script), r.values, r.outcome.detail)
+			if r.outcome.failed() {
+				b.fail(r, strings.TrimSuffix(filepath.Base(*scriptFile), ".sql")+"-replayed")
+			} else if r.capture == nil && !r.ended() {
+				b.t.Error("the script applied no source")
+			}
+		})
+	}
 }
 
-// TestUnloggedWriteDiverges checks the test itself with a change that no source can capture.
-func TestUnloggedWriteDiverges(t *testing.T) {
-	b := &testbed{t: t, upstream: startMySQL(t, "mariadb"), program: gestaBinary(t)}
-	s := script{
-		{sql: "create table t1 (id int primary key, n int); insert into t1 values (1, 0)"},
-		{action: applySource},
-		{action: checkTargets},
-		{sql: "set sql_log_bin = 0; update t1 set n = 1"},
+// TestFaultsAreDetected checks the test itself, with faults that it injects.
+func TestFaultsAreDetected(t *testing.T) {
+	b := newTestbed(t)
+	for name, fault := range map[string]struct {
+		want   verdict
+		inject func(*run)
+	}{
+		"unlogged write": {diverged, func(r *run) { r.do(step{sql: "set sql_log_bin = 0; update t1 set n = 1"}) }},
+		"wrong value":    {diverged, inTarget("update t1 set n = 1")},
+		"wrong type":     {diverged, inTarget("alter table t1 modify n bigint")},
+		"wrong key":      {diverged, inTarget("alter table t1 drop primary key")},
+		"partial transaction": {torn, func(r *run) {
+			r.do(step{sql: "insert into " + debitTable + " values (1, 1)"})
+			testkit.Eventually(r.t, "a reader sees the row", func() bool { return r.ledger.violation.Load() != nil })
+		}},
+	} {
+		b.subtest(name, "mariadb", func(b testbed) {
+			r := b.run(func(r *run) {
+				for _, s := range []step{
+					{sql: "create table t1 (id int primary key, n int); insert into t1 values (1, 0); " + createLedger},
+					{action: applySource}, {action: mirrorInto, argument: "mariadb"}, {action: checkTargets},
+				} {
+					if !r.do(s) {
+						b.t.Fatalf("%+v: %+v", s, r.outcome)
+					}
+				}
+				fault.inject(r)
+				r.grace = 0
+			})
+			if r.outcome.verdict != fault.want {
+				b.t.Errorf("got %+v, want the verdict %s", r.outcome, fault.want)
+			}
+		})
 	}
-	r := b.run(func(r *run) {
-		for _, step := range s {
-			r.do(step)
-		}
-		r.grace = 0
-	})
-	if r.outcome.verdict != diverged || r.values == 0 {
-		t.Errorf("got %+v after %d equal values, want a divergence at the final check", r.outcome, r.values)
+}
+
+// inTarget returns a function that executes a statement in the target of the first mirror.
+func inTarget(statement string) func(*run) {
+	return func(r *run) {
+		_, err := r.mirrors[0].db.queries().ExecContext(r.t.Context(), statement)
+		r.must(err)
 	}
 }

@@ -3,10 +3,10 @@ package cdcoracle
 import (
 	"context"
 	"database/sql"
+	"database/sql/driver"
 	"errors"
 	"fmt"
 	"strings"
-	"testing"
 	"time"
 
 	"github.com/jackc/pgx/v5"
@@ -24,20 +24,33 @@ type postgres struct {
 }
 
 // startPostgres starts a server whose default output formats differ from those of change events.
-func startPostgres(t *testing.T, _ string) upstream {
-	server, err := servers.StartPostgres("wal_level=logical", "fsync=off",
+func startPostgres(string) (server, error) {
+	s, err := servers.StartPostgres("wal_level=logical", "fsync=off", "full_page_writes=off", "shared_buffers=32MB", "jit=off", "deadlock_timeout=100ms",
 		"timezone=Asia/Kolkata", "datestyle=SQL,DMY", "intervalstyle=iso_8601", "bytea_output=escape", "extra_float_digits=0")
-	servers.Need(t, err)
-	t.Cleanup(server.Stop)
-	config, err := pgx.ParseConfig(server.URL + "&timezone=UTC&datestyle=ISO&intervalstyle=postgres&bytea_output=hex&extra_float_digits=1")
 	if err != nil {
-		t.Fatal(err)
+		return nil, err
 	}
-	p := &postgres{server: server, db: stdlib.OpenDB(*config)}
-	p.db.SetMaxIdleConns(0)
-	t.Cleanup(func() { _ = p.db.Close() })
-	return p
+	config, err := pgx.ParseConfig(s.URL + "&application_name=test&default_query_exec_mode=exec" +
+		"&timezone=UTC&datestyle=ISO&intervalstyle=postgres&bytea_output=hex&extra_float_digits=1")
+	if err != nil {
+		s.Stop()
+		return nil, err
+	}
+	// Scripts change no settings, so a session can be reused unless a failed step has left it in a transaction.
+	return &postgres{server: s, db: stdlib.OpenDB(*config, stdlib.OptionResetSession(func(_ context.Context, c *pgx.Conn) error {
+		if c.PgConn().TxStatus() != 'I' {
+			return driver.ErrBadConn
+		}
+		return nil
+	}))}, nil
 }
+
+func (p *postgres) stop() {
+	_ = p.db.Close() // no query is in flight
+	p.server.Stop()
+}
+
+func (p *postgres) queries() *sql.DB { return p.db }
 
 func (p *postgres) sessions() *sql.DB { return p.db }
 
@@ -50,7 +63,7 @@ func (p *postgres) reset(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, testkit.Timeout)
 	defer cancel()
 	for { // the previous node's sessions may still hold a slot or a lock
-		_, err := p.db.ExecContext(ctx, `select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and pid <> pg_backend_pid();
+		_, err := p.db.ExecContext(ctx, `select pg_terminate_backend(pid) from pg_stat_activity where datname = current_database() and application_name <> 'test';
 			select pg_drop_replication_slot(slot_name) from pg_replication_slots;
 			do $$ declare name text; begin
 				for name in select pubname from pg_publication loop execute format('drop publication %I', name); end loop;
@@ -64,47 +77,96 @@ func (p *postgres) reset(ctx context.Context) error {
 
 func (p *postgres) crash() error {
 	p.server.Kill()
+	defer closeIdle(p.db)
 	return p.server.Start()
 }
 
-func (p *postgres) connector(tables []string) string {
-	return fmt.Sprintf("postgres: {url: %q, tables: [public.%s]}", p.server.URL, strings.Join(tables, ", public."))
-}
+func (p *postgres) connector() (name, url, schema string) { return "postgres", p.server.URL, "public" }
 
-func (p *postgres) tables(ctx context.Context) ([]string, error) {
-	return queryNames(ctx, p.db, "select tablename from pg_tables where schemaname = 'public' and tablename ~ '^t[1-9]$' order by 1")
+func (p *postgres) sink() (name, location string) {
+	return "postgres", fmt.Sprintf("url: %q", p.server.URL)
 }
 
 // read has the server convert each value to JSON. Generated columns are left out, because PostgreSQL does not publish
 // them.
-func (p *postgres) read(ctx context.Context, table string) (*contents, error) {
-	columns, err := queryText(ctx, p.db, `select attname, quote_ident(attname), format_type(atttypid, null) from pg_attribute
-		where attrelid = '`+table+`'::regclass and attnum > 0 and not attisdropped and attgenerated = ''`)
+func (p *postgres) read(ctx context.Context, withRows func(string) bool) (map[string]*contents, error) {
+	columns, err := queryText(ctx, p.db, `select relname, attname, format_type(atttypid, null), format_type(atttypid, atttypmod), atttypid >= 16384,
+			(select attnum = any ((indkey::int2[])[0:indnkeyatts - 1]) from pg_index
+			where indrelid = c.oid and (indisprimary or indisreplident) order by indisreplident desc limit 1)
+		from pg_class c join pg_attribute on attrelid = c.oid
+		where relnamespace = 'public'::regnamespace and relkind in ('r', 'p') and not relispartition and attnum > 0 and not attisdropped and attgenerated = ''`)
 	if err != nil {
 		return nil, err
 	}
-	c := &contents{columns: map[string]int{}}
-	var selected []string
-	for _, column := range columns {
-		c.columns[column[0].String] = 0
-		selected = append(selected, strings.ReplaceAll(postgresJSON(column[2].String), "?", column[1].String)+" as "+column[1].String)
+	tables := map[string]*contents{}
+	for _, c := range columns {
+		info := columnInfo{typeName: c[2].String, native: c[3].String, userDefined: c[4].String == "true", class: postgresClass(c[2].String)}
+		addColumn(tables, c[0].String, c[1].String, info, c[5].String == "true")
 	}
-	all, err := queryNames(ctx, p.db, "select to_json(r) from (select "+strings.Join(selected, ", ")+" from "+table+") r")
-	if err != nil {
-		return nil, err
+	for table, c := range tables {
+		if withRows(table) {
+			if err := p.readRows(ctx, table, c); err != nil {
+				return nil, err
+			}
+		}
 	}
-	return c, decodeJSON([]byte("["+strings.Join(all, ",")+"]"), &c.rows)
+	return tables, nil
 }
 
-// postgresJSON returns the expression that converts the column ? to its documented JSON form.
+func (p *postgres) readRows(ctx context.Context, table string, c *contents) error {
+	var selected []string
+	for name, info := range c.columns {
+		selected = append(selected, strings.ReplaceAll(postgresJSON(info.typeName), "?", quoted(`"`, name))+" as "+quoted(`"`, name))
+	}
+	var text []byte
+	err := p.db.QueryRowContext(ctx, "select coalesce(json_agg(r), '[]') from (select "+strings.Join(selected, ", ")+" from "+quoted(`"`, table)+") r").Scan(&text)
+	if err == nil {
+		err = decodeJSON(text, &c.rows)
+	}
+	for name, info := range c.columns {
+		for _, r := range c.rows {
+			if err == nil && strings.HasPrefix(info.typeName, "json") {
+				r[name], err = parseDocuments(r[name])
+			}
+		}
+	}
+	return err
+}
+
+// parseDocuments parses a string, or each string in an array, as a document.
+func parseDocuments(value any) (_ any, err error) {
+	switch v := value.(type) {
+	case string:
+		return parseDocument(v)
+	case []any:
+		for i := 0; i < len(v) && err == nil; i++ {
+			v[i], err = parseDocuments(v[i])
+		}
+	}
+	return value, err
+}
+
+func postgresClass(typeName string) class {
+	if strings.HasSuffix(typeName, "[]") {
+		return documents
+	}
+	return map[string]class{
+		"boolean": exact, "smallint": exact, "integer": exact, "bigint": exact, "oid": exact, "numeric": exact, "price": exact,
+		"real": float32s, "double precision": float64s, "character": padded, "json": documents, "jsonb": documents,
+		"time without time zone": temporal, "timestamp without time zone": temporal, "timestamp with time zone": temporal,
+	}[typeName]
+}
+
+// postgresJSON returns the expression that converts the column ? to its documented JSON form. It leaves
+// documents as text.
 func postgresJSON(typeName string) string {
 	const rfc3339 = `replace(to_json(?)::text, '+00:00"', 'Z"')::json`
 	switch {
 	case typeName == "oid":
 		return "?::bigint"
-	case typeName == "address":
+	case typeName == "address", typeName == "json", typeName == "jsonb":
 		return "?::text"
-	case typeName == "address[]":
+	case typeName == "address[]", typeName == "json[]", typeName == "jsonb[]":
 		return "?::text[]"
 	case strings.HasPrefix(typeName, "timestamp") && strings.HasSuffix(typeName, "[]"):
 		return rfc3339

@@ -10,17 +10,33 @@ import (
 // An action is a step that the test performs itself instead of sending it to the database.
 type action string
 
+// These actions configure the source, and must precede applySource. Some take an argument.
 const (
-	applySource  action = "apply"         // capture all tables named t1 to t9 that exist at this point
-	limitCommits action = "limit commits" // before apply: lower the node's commit size, so that transactions are split
+	limitCommits   action = "limit commits"   // lower the node's commit size, so that transactions are split
+	matchTables    action = "match tables"    // PATTERN; by default, the source lists the existing tables that match t*
+	excludeTables  action = "exclude tables"  // PATTERN
+	excludeColumn  action = "exclude column"  // TABLE.COLUMN
+	resyncCascades action = "resync cascades" // DURATION; sets cascades_every
+)
+
+const (
+	applySource  action = "apply"         // start the node and apply the source
+	mirrorInto   action = "mirror into"   // ENGINE, optionally followed by withAllowDrop; apply a mirror
 	checkTargets action = "check"         // restart and resume the source if necessary, and compare all targets
 	pauseSource  action = "pause"         // let the source fall behind until the next check
 	killNode     action = "kill node"     // the node stays down until it is started or until the next check
 	startNode    action = "start node"    // has no effect if the node is running
-	killDatabase action = "kill database" // the database restarts immediately
+	killDatabase action = "kill database" // the upstream restarts immediately
+	killTarget   action = "kill target"   // ENGINE; the target restarts immediately
 )
 
-var actions = []action{applySource, limitCommits, checkTargets, pauseSource, killNode, startNode, killDatabase}
+const withAllowDrop = " with allow_drop"
+
+var actions = []action{limitCommits, matchTables, excludeTables, excludeColumn, resyncCascades,
+	applySource, mirrorInto, checkTargets, pauseSource, killNode, startNode, killDatabase, killTarget}
+
+// inBackground starts the SQL of a step that runs concurrently with the following steps, at most until the next check.
+const inBackground = "/* background */ "
 
 // actionPrefix starts an action in a printed script. It makes the line an SQL comment.
 const actionPrefix = "-- gesta: "
@@ -28,14 +44,25 @@ const actionPrefix = "-- gesta: "
 // A step is either an action or SQL statements that run in a session of their own. The database may reject the
 // statements, so every subsequence of a script is a valid script.
 type step struct {
-	action action
-	sql    string // may contain optional fragments
-	table  string // the table that the statements are about, if any
+	action   action
+	argument string
+	sql      string // may contain optional fragments
+	table    string // the table that the statements are about, if any
 	// rejected is set if the database returned an error.
 	rejected bool
 }
 
 type script []step
+
+// arguments returns the argument of each step with the given action.
+func (s script) arguments(a action) (all []string) {
+	for _, step := range s {
+		if step.action == a {
+			all = append(all, step.argument)
+		}
+	}
+	return all
+}
 
 // optional marks a fragment of a statement that the shrinker may remove together with the column that it mentions.
 func optional(column, fragment string) string { return "\x01" + column + "\x02" + fragment + "\x03" }
@@ -50,7 +77,7 @@ func (s script) String() string {
 	var b strings.Builder
 	for _, step := range s {
 		if step.action != "" {
-			b.WriteString(actionPrefix + string(step.action) + "\n")
+			b.WriteString(strings.TrimSpace(actionPrefix+string(step.action)+" "+step.argument) + "\n")
 		} else {
 			b.WriteString(step.statements() + ";\n")
 		}
@@ -64,10 +91,11 @@ func parseScript(text string) (s script, err error) {
 	for line := range strings.Lines(text) {
 		line = strings.TrimSpace(line)
 		if name, ok := strings.CutPrefix(line, actionPrefix); ok {
-			if !slices.Contains(actions, action(name)) {
+			i := slices.IndexFunc(actions, func(a action) bool { return strings.HasPrefix(name+" ", string(a)+" ") })
+			if i < 0 {
 				return nil, fmt.Errorf("unknown action %q; use one of %q", name, actions)
 			}
-			s = append(s, step{action: action(name)})
+			s = append(s, step{action: actions[i], argument: strings.TrimSpace(name[len(actions[i]):])})
 		} else if last, ok := strings.CutSuffix(line, ";"); ok {
 			s, pending = append(s, step{sql: pending + last}), ""
 		} else if line != "" {

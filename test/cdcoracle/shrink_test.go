@@ -10,7 +10,7 @@ import (
 func shrink(s script, table string, fails func(script) bool) script {
 	for _, irrelevant := range []func(step) bool{
 		func(s step) bool { return s.rejected || table != "" && s.table != "" && s.table != table },
-		func(s step) bool { return s.action == killDatabase },
+		func(s step) bool { return s.action == killDatabase || s.action == killTarget },
 		func(s step) bool { return s.action == killNode || s.action == startNode || s.action == pauseSource },
 	} {
 		if smaller := s.without(irrelevant); len(smaller) < len(s) && fails(smaller) {
