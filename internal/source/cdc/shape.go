@@ -23,7 +23,8 @@ func (r *Events) Dropped(schema, table string) *tabledef.Table {
 
 // shapeOf builds the result of Shape.
 func (r *Events) shapeOf(rel *Relation, t *Table) *tabledef.Table {
-	untyped := len(rel.Columns) > 0 && !slices.ContainsFunc(rel.Columns, func(c Column) bool { return c.SQLType.Kind != "" })
+	// A relation without columns only names its table, unless it has an ID: PostgreSQL allows such tables.
+	untyped := (len(rel.Columns) > 0 || rel.ID == 0) && !slices.ContainsFunc(rel.Columns, func(c Column) bool { return c.SQLType.Kind != "" })
 	if t.refused != "" || untyped {
 		return nil
 	}
