@@ -3,6 +3,7 @@ package mirror
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
@@ -140,16 +141,21 @@ func (m *migration[C]) alterColumns() error {
 }
 
 // retype converts a column. If that is not possible, it discards the values, which the source's snapshot restores.
+// If no snapshot may follow, it never discards values, and it keeps a type that an operator has chosen.
 func (m *migration[C]) retype(l *link, c *tabledef.Column, to string) error {
 	target, inSource := m.table.Column(l.Target), !sameType(&l.Source.Type, &c.Type)
 	if l.Type == to || target.Type == to || target.Generated || l.Adopted && !inSource {
+		return nil
+	}
+	snapshotFollows := inSource && !lengthened(&l.Source.Type, &c.Type)
+	if !snapshotFollows && typeName(target.Type) != typeName(l.Type) {
 		return nil
 	}
 	err := m.step(Step{Op: RetypeColumn, Column: l.Target, Type: to})
 	switch {
 	case !errors.Is(err, ErrConversion):
 		return err
-	case !inSource: // no snapshot follows
+	case !snapshotFollows:
 		return blocked(m.Name.String(), l.Target, "column %s of table %s cannot be converted to %s; convert it in the target",
 			l.Target, m.Name, to)
 	case slices.Contains(m.Definition.Key, c.Name) || slices.Contains(m.table.Key, l.Target):
@@ -163,4 +169,24 @@ func (m *migration[C]) retype(l *link, c *tabledef.Column, to string) error {
 		return err
 	}
 	return m.step(Step{Op: ResetColumn, Column: l.Target, Type: to})
+}
+
+// lengthened reports whether a type is a varchar or varbinary that differs from its predecessor only by a greater length.
+func lengthened(was, now *tabledef.Type) bool {
+	withoutLength := func(t *tabledef.Type) string {
+		name, rest, _ := strings.Cut(t.Native, "(")
+		_, options, _ := strings.Cut(rest, ")")
+		return name + options
+	}
+	name, _, _ := strings.Cut(was.Native, "(")
+	return slices.Contains([]string{"varchar", "varbinary", "character varying"}, name) &&
+		was.Length > 0 && was.Length < now.Length && withoutLength(was) == withoutLength(now)
+}
+
+// typeName returns the first word of a SQL type, in lowercase.
+func typeName(sqlType string) string {
+	if i := strings.IndexAny(sqlType, "( "); i >= 0 {
+		sqlType = sqlType[:i]
+	}
+	return strings.ToLower(sqlType)
 }
