@@ -110,7 +110,7 @@ func definitionOf(e *subscription.Event) (*tabledef.Table, error) {
 // longer apply to the table.
 func (b *batch) tableFor(m *mirrored, def *tabledef.Table, e *subscription.Event) *tableBatch {
 	if m == nil || m.Definition.Dropped && !(def.Dropped && e.Removes()) || // erasure also applies to a kept table
-		!m.has(def) && (positionOf(e).before(m.Since) || def.StreamKey() != m.Definition.StreamKey()) {
+		m.obsolete(def, e) {
 		return nil
 	}
 	if i := slices.IndexFunc(b.tables, func(t *tableBatch) bool { return t.mirrored == m }); i >= 0 {

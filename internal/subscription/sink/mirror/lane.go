@@ -166,7 +166,7 @@ func (l *lane[C]) define(ctx context.Context, def *tabledef.Table, e *subscripti
 			if def.Dropped {
 				return nil
 			}
-			m.record = &record{Name: name, Owner: by, Since: positionOf(e)}
+			m.record = &record{Name: name, Owner: by, Since: positionOf(e), FirstVersion: def.Version}
 			m.advance(def, positionOf(e))
 			return m.run()
 		}

@@ -159,7 +159,8 @@ func (m *migration[C]) retype(l *link, c *tabledef.Column, to string) error {
 		return blocked(m.Name.String(), l.Target, "column %s of table %s cannot be converted to %s; convert it in the target",
 			l.Target, m.Name, to)
 	case slices.Contains(m.Definition.Key, c.Name) || slices.Contains(m.table.Key, l.Target):
-		m.MustClear, m.Since = true, m.Defined
+		m.MustClear = true
+		m.discardBefore(m.Defined)
 		err = m.clear()
 	default:
 		l.AwaitsNotNull = l.AwaitsNotNull || target.NotNull

@@ -27,6 +27,9 @@ type record struct {
 	// Since is the position at which the table was created or last emptied, or its column IDs were reassigned. Earlier
 	// row events under other definitions no longer apply.
 	Since position `json:"since,omitzero"`
+	// FirstVersion is the version of the definition that the record was created with, or 0 once Since has moved. The
+	// rows of that version apply even before Since: they can precede their definition after an upgrade or retention.
+	FirstVersion uint64 `json:"first_version,omitempty"`
 	// Applied is the position of the last row event, for a table without a key. Such events are not idempotent.
 	Applied position `json:"applied,omitzero"`
 	// FormerKeys is set if the key has ever changed, so that deletions may have keys in another format.
@@ -147,7 +150,7 @@ func (r *record) advance(def *tabledef.Table, at position) {
 				l.Source.ID = 0
 			}
 		}
-		r.Since = at
+		r.discardBefore(at)
 	}
 	sameColumns, sameValues := len(old.Key) == len(def.Key), true
 	for _, name := range old.Key {
@@ -163,8 +166,18 @@ func (r *record) advance(def *tabledef.Table, at position) {
 		r.MustRekey, r.FormerKeys = true, true
 	}
 	if old.Dropped || !sameColumns || !sameValues { // the source takes a snapshot in each of these cases
-		r.MustClear, r.Since = true, at
+		r.MustClear = true
+		r.discardBefore(at)
 	}
+}
+
+// discardBefore makes the row events before a position obsolete.
+func (r *record) discardBefore(at position) { r.Since, r.FirstVersion = at, 0 }
+
+// obsolete reports whether the row events under def, of which e is the first, no longer apply to the table.
+func (r *record) obsolete(def *tabledef.Table, e *subscription.Event) bool {
+	return !r.has(def) &&
+		(positionOf(e).before(r.Since) && def.Version != r.FirstVersion || def.StreamKey() != r.Definition.StreamKey())
 }
 
 func columnByID(def *tabledef.Table, id int) *tabledef.Column {
