@@ -33,6 +33,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"Collisions", testCollisions},
 		{"Fencing", testFencing},
 		{"LostTable", testLostTable},
+		{"ExistingTableWithoutKey", testExistingTableWithoutKey},
 		{"RefillRowsBeforeDefinition", testRefillRowsBeforeDefinition},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(fresh(t)) })
