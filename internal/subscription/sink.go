@@ -104,6 +104,9 @@ type Mirror interface {
 	// ReadTables connects to the target in order to compare its tables with the source's. The reader takes the source's
 	// current definitions, and returns the values in the source's format.
 	ReadTables(ctx context.Context, subscription string) (tabledef.RowReader, error)
+	// Postponed returns the schema changes of a lane that have failed and will be retried, ordered by table. It does not
+	// block, and may be called concurrently with the other methods.
+	Postponed(lane Lane) []PostponedChange
 }
 
 // Fault classifies a failure by its cause.

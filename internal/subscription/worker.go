@@ -73,6 +73,7 @@ type worker struct {
 	pool          deliveryPool
 	trimCheckedAt time.Time // time of the last checkTrimmed
 	checkingTrim  bool
+	postponed     []PostponedChange // as of the last checkPostponed
 
 	tables atomic.Pointer[tableCatalog] // the catalog of the latest unitReader, for status reports
 }
@@ -154,6 +155,7 @@ func (w *worker) run(ctx context.Context) {
 func (w *worker) step(ctx context.Context) time.Time {
 	w.processCommands()
 	w.count()
+	w.checkPostponed()
 	for {
 		k := w.core.Next(time.Now())
 		w.read(ctx)
@@ -367,7 +369,11 @@ func (w *worker) status(ctx context.Context, head uint64) Status {
 func (w *worker) answerStatus() {
 	w.count()
 	for _, got := range w.statusWaiters {
-		got <- w.core.Status(time.Now())
+		s := w.core.Status(time.Now())
+		if s.State == Running && s.Reason == "" {
+			s.Reason = postponedReason(w.postponed)
+		}
+		got <- s
 	}
 	w.statusWaiters = nil
 }

@@ -34,8 +34,9 @@ type mirrored struct {
 	layout *layout
 	// nullRows holds, by column name, the key of a row that was last seen to prevent a NOT NULL constraint.
 	nullRows map[string]tabledef.Row
-	// retryAt is when finish may try again after a failure.
+	// retryAt is when finish may try again, and failure is why its last attempt failed.
 	retryAt time.Time
+	failure error
 	// replayChecked is set once resetIfEmpty has examined the table.
 	replayChecked bool
 }
@@ -237,7 +238,7 @@ func (l *lane[C]) alterOwn(ctx context.Context, t *mirrored, f func(*migration[C
 const finishRetry = time.Minute
 
 // finish completes interrupted migrations and adds the constraints that have become possible, and then caches the lane.
-// No batch depends on this work, so a failure only postpones it. A batch that needs the table reports the cause.
+// No batch depends on this work, so a failure only postpones it. Postponed reports the cause.
 func (l *lane[C]) finish(ctx context.Context) {
 	l.events = 0
 	for _, m := range slices.Collect(maps.Keys(l.due)) {
@@ -255,10 +256,28 @@ func (l *lane[C]) finish(ctx context.Context) {
 		case errors.Is(err, subscription.ErrMoved) || ctx.Err() != nil:
 			return
 		case err != nil:
-			m.layout, m.retryAt = nil, time.Now().Add(finishRetry)
+			m.layout, m.retryAt, m.failure = nil, time.Now().Add(finishRetry), err
 		default:
+			m.failure = nil
 			delete(l.due, m)
 		}
 	}
+	l.publishFailures()
 	l.idle.Store(l.id, l)
+}
+
+// publishFailures updates the result of Postponed.
+func (l *lane[C]) publishFailures() {
+	var failed []subscription.PostponedChange
+	for m := range l.due {
+		if m.failure != nil {
+			failed = append(failed, subscription.PostponedChange{Table: m.Name.String(), Cause: m.failure})
+		}
+	}
+	if len(failed) == 0 {
+		l.postponed.Delete(l.id)
+		return
+	}
+	slices.SortFunc(failed, func(a, b subscription.PostponedChange) int { return strings.Compare(a.Table, b.Table) })
+	l.postponed.Store(l.id, failed)
 }

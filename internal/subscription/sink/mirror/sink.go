@@ -20,6 +20,8 @@ type Sink[C sqlsink.Conn] struct {
 	// idle maps each subscription.Lane to its *lane between calls. A call takes it out, and puts it back only if it
 	// succeeds, so that everything is read again after an error.
 	idle sync.Map
+	// postponed maps a subscription.Lane to the result of Postponed.
+	postponed sync.Map
 }
 
 var _ subscription.Mirror = (*Sink[sqlsink.Conn])(nil)
@@ -33,6 +35,13 @@ func New[C sqlsink.Conn](settings *resource.Table, dialect Dialect[C]) *Sink[C] 
 // Reach validates the subscription against the database. It leaves nothing behind.
 func (s *Sink[C]) Reach(ctx context.Context) error {
 	return s.WithConn(ctx, func(c C) error { return s.dialect.CheckMirror(ctx, c) })
+}
+
+// Postponed returns the schema changes of a lane that have failed and will be retried, ordered by table.
+func (s *Sink[C]) Postponed(id subscription.Lane) []subscription.PostponedChange {
+	stored, _ := s.postponed.Load(id)
+	changes, _ := stored.([]subscription.PostponedChange)
+	return changes
 }
 
 // Load returns the lane's row, after waiting for any transaction that has locked it. If a table has been dropped or

@@ -125,3 +125,21 @@ func testCrashAtEveryStep(db *Database) {
 		w.Expect(t, `1, "a", "b", null`, `2, "A", "B", 3`)
 	}
 }
+
+func testPostponedConstraint(db *Database) {
+	w, t := db.Mirror(defaults), notes()
+	w.Write(Defined(t))
+	w.rejectNotNull = true
+	t = Next(t, func(t *tabledef.Table) { t.Columns[1].NotNull = true })
+	w.Write(Defined(t))
+	w.Write(Inserted(t, "1", `"a"`))
+	if got := w.Sink.Postponed(w.Lane); len(got) != 1 || got[0].Cause == nil {
+		db.T.Fatalf("the postponed changes are %v, want one", got)
+	}
+	w.rejectNotNull = false
+	w.must(w.Load())
+	w.ExpectColumns(t, "id!, body!")
+	if got := w.Sink.Postponed(w.Lane); len(got) != 0 {
+		db.T.Fatalf("the postponed changes are %v, want none", got)
+	}
+}

@@ -54,6 +54,8 @@ type Worker struct {
 	describe func(*tabledef.Table) (*mirror.Table, error)
 	// crashIn counts down the points at which a crash is possible. The mirror crashes when it reaches 0.
 	crashIn int
+	// rejectNotNull makes the target reject new NOT NULL constraints.
+	rejectNotNull bool
 }
 
 // Mirror returns a worker of the subscription named copy that has loaded its checkpoint.
@@ -203,6 +205,9 @@ func (d *crashing[C]) around(write func() error) error {
 }
 
 func (d *crashing[C]) Alter(ctx context.Context, c C, t *mirror.Table, step mirror.Step) error {
+	if d.worker.rejectNotNull && step.Op == mirror.SetNotNull {
+		return &subscription.Failure{Fault: subscription.FaultSink, Message: "permission denied"}
+	}
 	err := d.around(func() error { return d.Dialect.Alter(ctx, c, t, step) })
 	if err != nil && !subscription.Classified(err) {
 		return fmt.Errorf("%+v: %w", step, err)
