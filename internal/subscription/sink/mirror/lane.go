@@ -23,6 +23,8 @@ type lane[C sqlsink.Conn] struct {
 	naming Naming
 	// tables holds the lane's tables by the names of their records. It is nil until they have been read.
 	tables map[string]*mirrored
+	// foreign holds the names of the records that belonged to other lanes when tables was read.
+	foreign map[string]bool
 	// due holds the tables that finish must examine.
 	due map[*mirrored]bool
 }
@@ -79,6 +81,7 @@ func (l *lane[C]) readRecords(ctx context.Context, c C) error {
 		return err
 	}
 	l.naming, l.tables, l.due = l.dialect.Naming(c), map[string]*mirrored{}, map[*mirrored]bool{}
+	l.foreign = map[string]bool{}
 	for _, data := range all {
 		r, err := decodeRecord(data)
 		if err != nil {
@@ -86,6 +89,8 @@ func (l *lane[C]) readRecords(ctx context.Context, c C) error {
 		}
 		if r.Owner.ID == l.id.Subscription && r.Owner.Shard == l.id.Shard {
 			l.remember(r)
+		} else {
+			l.foreign[l.naming.recordName(r.Name)] = true
 		}
 	}
 	return nil
@@ -149,6 +154,9 @@ func (l *lane[C]) save(ctx context.Context, c C, r *record) error {
 func (l *lane[C]) define(ctx context.Context, def *tabledef.Table, e *subscription.Event) (*mirrored, error) {
 	name := l.naming.target(def)
 	key := l.naming.recordName(name)
+	if def.Dropped && l.tables[key] == nil && !l.foreign[key] {
+		return nil, nil // there is no copy to drop or to take over
+	}
 	by := owner{Subscription: l.id.Name, ID: l.id.Subscription, Cluster: e.Cluster, Shard: l.id.Shard}
 	// A table that was kept after a drop may be gone by now, which only follow finds out.
 	if m := l.tables[key]; m != nil && !m.Incomplete && !(def.Dropped && e.Removes()) {

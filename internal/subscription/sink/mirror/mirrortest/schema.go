@@ -143,3 +143,16 @@ func testPostponedConstraint(db *Database) {
 		db.T.Fatalf("the postponed changes are %v, want none", got)
 	}
 }
+
+func testDroppedTableWithoutCopy(db *Database) {
+	t := notes()
+	db.Mirror(defaults).Write(Defined(t))
+	drop := func(t *tabledef.Table) { t.Dropped = true }
+	w := db.mirrorAs("copy", "copy_2", resource.Table{AllowDrop: true}) // deleted and applied again
+	w.Write(Defined(Next(Define("staging", 1, Column("id", Integer)), drop)))
+	if w.schemaLocks != 0 {
+		db.T.Fatalf("the schema was locked %d times for a table without a copy", w.schemaLocks)
+	}
+	w.Write(Defined(Next(t, drop)))
+	w.ExpectColumns(t, "")
+}

@@ -33,6 +33,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"Collisions", testCollisions},
 		{"Fencing", testFencing},
 		{"LostTable", testLostTable},
+		{"DroppedTableWithoutCopy", testDroppedTableWithoutCopy},
 		{"PostponedConstraint", testPostponedConstraint},
 		{"ExistingTableWithoutKey", testExistingTableWithoutKey},
 		{"RefillRowsBeforeDefinition", testRefillRowsBeforeDefinition},

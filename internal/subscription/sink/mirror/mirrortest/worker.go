@@ -56,6 +56,8 @@ type Worker struct {
 	crashIn int
 	// rejectNotNull makes the target reject new NOT NULL constraints.
 	rejectNotNull bool
+	// schemaLocks counts the transactions that have taken the schema lock.
+	schemaLocks int
 }
 
 // Mirror returns a worker of the subscription named copy that has loaded its checkpoint.
@@ -213,6 +215,11 @@ func (d *crashing[C]) Alter(ctx context.Context, c C, t *mirror.Table, step mirr
 		return fmt.Errorf("%+v: %w", step, err)
 	}
 	return err
+}
+
+func (d *crashing[C]) LockSchema(ctx context.Context, c C) error {
+	d.worker.schemaLocks++
+	return d.Dialect.LockSchema(ctx, c)
 }
 
 func (d *crashing[C]) CreateTable(ctx context.Context, c C, t *mirror.Table) error {
