@@ -191,10 +191,28 @@ func (f *logReader) postEvents(events []Event, size int, live bool) {
 	}
 }
 
-// hasRoom reports whether the memory budget permits reading more events. An incomplete unit may exceed the budget once
-// it is all that the lane holds, because nothing else would free memory.
-func (f *logReader) hasRoom() bool {
-	return f.w.account.free() > 0 || f.w.account.bytes.Load() <= int64(f.withheld)
+// overdraw obtains permission to exceed the memory budget. If that requires waiting and a reader is open, it returns
+// errReaderIdle instead.
+func (f *logReader) overdraw(ctx context.Context, readerOpen bool) error {
+	if f.w.account.tryOverdraft() {
+		return nil
+	}
+	err := errReaderIdle
+	if !readerOpen {
+		err = f.w.account.awaitOverdraft(ctx)
+	}
+	if err != nil {
+		f.signalRoom() // for the next attempt, since the worker may be idle
+	}
+	return err
+}
+
+// signalRoom permits the log reader to read more events, as far as the node's memory budget allows.
+func (f *logReader) signalRoom() {
+	select {
+	case f.room <- struct{}{}:
+	default:
+	}
 }
 
 // shouldYield returns a function that reports whether a blocked reader should be closed, either because it has waited
@@ -215,8 +233,11 @@ func (f *logReader) waitForRoom(ctx context.Context, shouldYield func() bool) er
 	for {
 		select {
 		case <-f.room:
-			if f.hasRoom() {
+			if f.w.account.free() > 0 {
 				return nil
+			}
+			if f.w.account.bytes.Load() <= int64(f.withheld) { // an incomplete unit, so no delivery will free memory
+				return f.overdraw(ctx, shouldYield != nil)
 			}
 		case <-ctx.Done():
 			return ctx.Err()

@@ -17,6 +17,8 @@ type memory struct {
 	// reading is a semaphore for lanes that read segment files, since each reader uses memory too.
 	reading chan struct{}
 	waiting atomic.Int64 // number of lanes blocked on reading
+	// overdrafts is a semaphore for lanes that exceed the budget. The first lane that waits for it holds overdraftQueue.
+	overdrafts, overdraftQueue chan struct{}
 }
 
 const (
@@ -33,7 +35,10 @@ func newMemory(total int64) *memory {
 	if total == 0 {
 		total = defaultMemory
 	}
-	return &memory{total: total, reading: make(chan struct{}, maxReaders)}
+	return &memory{
+		total: total, reading: make(chan struct{}, maxReaders),
+		overdrafts: make(chan struct{}, maxOverdrafts), overdraftQueue: make(chan struct{}, 1),
+	}
 }
 
 // share returns the number of bytes that each lane may buffer even when memory is scarce. The shares add up to half of
@@ -69,13 +74,18 @@ type memoryAccount struct {
 	limit  int // the lane's maximum
 	bytes  atomic.Int64
 	known  int // the part of bytes that is in the core's window
+	// overdraft is the state of the lane's permission to exceed the budget; see overdraft.go.
+	overdraft atomic.Int32
 }
 
 // begin attaches the account to the node's budget. limit is the most that the lane may buffer.
 func (h *memoryAccount) begin(all *memory, limit int) { h.budget, h.limit = all, limit }
 
 // end returns the window's memory to the budget when the worker stops.
-func (h *memoryAccount) end() { h.count(0) }
+func (h *memoryAccount) end() {
+	h.count(0)
+	h.setOverdraft(noOverdraft)
+}
 
 // add charges bytes to the lane and to the budget. A negative number releases them.
 func (h *memoryAccount) add(bytes int) {
@@ -83,8 +93,12 @@ func (h *memoryAccount) add(bytes int) {
 	h.budget.held.Add(int64(bytes))
 }
 
-// count updates the account with the current size of the core's window.
+// count updates the account with the current size of the core's window. It ends an overdraft when the window has
+// drained, or when the lane holds nothing.
 func (h *memoryAccount) count(bytes int) {
+	if bytes == 0 && h.overdraft.Load() >= overdraftGranted && (h.known > 0 || h.bytes.Load() == 0) {
+		h.setOverdraft(noOverdraft)
+	}
 	if bytes != h.known {
 		h.add(bytes - h.known)
 		h.known = bytes

@@ -318,10 +318,7 @@ func (w *worker) read(ctx context.Context) {
 		}
 	}
 	if ok && w.core.Wants() {
-		select {
-		case w.reader.room <- struct{}{}: // the log reader checks the node's memory budget itself
-		default:
-		}
+		w.reader.signalRoom()
 	}
 }
 
@@ -370,7 +367,11 @@ func (w *worker) answerStatus() {
 	w.count()
 	for _, got := range w.statusWaiters {
 		s := w.core.Status(time.Now())
-		if s.State == Running && s.Reason == "" {
+		switch {
+		case s.State != Running:
+		case w.account.overdraft.Load() == overdraftAwaited:
+			s.Reason = overdraftReason
+		case s.Reason == "":
 			s.Reason = postponedReason(w.postponed)
 		}
 		got <- s
