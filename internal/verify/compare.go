@@ -40,6 +40,8 @@ type comparison struct {
 	report *report
 	// sources holds the reader of each source, by name.
 	sources map[string]tabledef.SourceReader
+	// uncaptured holds the tables that their source did not capture when the comparison began.
+	uncaptured map[*tabledef.Table]bool
 	// openTarget is called after the first catchUp, because a new mirror may not have created its database before.
 	openTarget func(ctx context.Context) (tabledef.RowReader, error)
 	// catchUp waits until the target has every change that the sources committed before the call. If that is not
@@ -65,7 +67,7 @@ func (c *comparison) run(ctx context.Context, defs []*tabledef.Table) error {
 	var jobs []*job
 	c.report.update(func() {
 		for _, def := range defs {
-			e := &entry{status: &gestav1.TableVerification{Source: def.Source, Table: def.QualifiedName(), State: Pending}}
+			e := &entry{status: &gestav1.TableVerification{Source: def.Source, Table: displayName(def), State: Pending}}
 			jobs, c.report.entries = append(jobs, &job{e, def}), append(c.report.entries, e)
 		}
 	})
@@ -94,6 +96,9 @@ func (c *comparison) attempt(ctx context.Context, jobs []*job) error {
 		for _, j := range jobs {
 			j.attempt = newTable(j.def, c.sources[j.def.Source], target)
 			j.attempt.stalled, j.attempt.err = stalled, cmp.Or(err, j.attempt.err)
+			if c.uncaptured[j.def] {
+				j.attempt.err = errUncaptured // conclude finds the reason
+			}
 		}
 	})
 	for jobs = slices.Clone(jobs); ; {
@@ -132,7 +137,10 @@ func (c *comparison) sweep(ctx context.Context, jobs []*job) error {
 	return nil
 }
 
-var errSchemaChanged = errors.New("the table's definition changed during every attempt to compare it")
+var (
+	errSchemaChanged = errors.New("the table's definition changed during every attempt to compare it")
+	errUncaptured    = errors.New("the source does not capture the table")
+)
 
 // conclude publishes the results of an attempt, and returns the jobs that need another one. Differences count only if
 // the table's definition has not changed meanwhile. A table that no longer exists is removed from the report.
@@ -146,7 +154,9 @@ func (c *comparison) conclude(ctx context.Context, jobs []*job, last bool) (agai
 			}
 			switch now := catalogs[j.def.Source]; {
 			case now.err != nil:
-				t, final = &table{def: j.def, err: now.err}, last
+				t, final = &table{def: j.def, err: errs.New(errs.Unavailable, "cannot read the source: %w", now.err)}, last
+			case now.uncaptured[nameOf(j.def)] != nil:
+				t, final = &table{def: j.def, err: now.uncaptured[nameOf(j.def)]}, true
 			case now.tables[nameOf(j.def)] == nil:
 				c.report.update(func() {
 					c.report.entries = slices.DeleteFunc(c.report.entries, func(e *entry) bool { return e == j.entry })
@@ -163,24 +173,4 @@ func (c *comparison) conclude(ctx context.Context, jobs []*job, last bool) (agai
 		c.report.update(func() { j.attempt, j.status = nil, t.result() })
 	}
 	return again
-}
-
-// catalog holds the current definitions of a source's tables.
-type catalog struct {
-	tables map[[2]string]*tabledef.Table
-	err    error
-}
-
-func nameOf(t *tabledef.Table) [2]string { return [2]string{t.Schema, t.Name} }
-
-func readCatalog(ctx context.Context, source tabledef.SourceReader) catalog {
-	c := catalog{tables: map[[2]string]*tabledef.Table{}}
-	defs, err := source.Tables(ctx)
-	if err != nil {
-		c.err = errs.New(errs.Unavailable, "cannot read the source: %w", err)
-	}
-	for _, def := range defs {
-		c.tables[nameOf(def)] = def
-	}
-	return c
 }

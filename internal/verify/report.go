@@ -68,8 +68,11 @@ func (r *report) tables() (all []*gestav1.TableVerification) {
 	return all
 }
 
-// verdict returns the state of a run whose tables are finished.
+// verdict returns the state of a run whose tables are finished. A run that has compared nothing proves nothing.
 func verdict(tables []*gestav1.TableVerification) string {
+	if len(tables) == 0 {
+		return Unverified
+	}
 	state := Equal
 	for _, t := range tables {
 		if t.GetState() == Different {
@@ -82,10 +85,13 @@ func verdict(tables []*gestav1.TableVerification) string {
 	return state
 }
 
+// displayName returns a table's qualified name as valid UTF-8, which the name of an uncaptured table may not be.
+func displayName(t *tabledef.Table) string { return strings.ToValidUTF8(t.QualifiedName(), "\uFFFD") }
+
 // result returns the status of a finished attempt.
 func (t *table) result() *gestav1.TableVerification {
 	s := &gestav1.TableVerification{
-		Source: t.def.Source, Table: t.def.QualifiedName(), State: Unverified, Rows: t.sample,
+		Source: t.def.Source, Table: displayName(t.def), State: Unverified, Rows: t.sample,
 		SourceRows: t.sides[sourceSide].rows.Load(), TargetRows: t.sides[targetSide].rows.Load(),
 		Missing: t.missing, Extra: t.extra, Different: t.different, Unverified: t.unverified,
 	}

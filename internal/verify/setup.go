@@ -43,6 +43,7 @@ func (s *Server) compare(ctx context.Context, m *mirror, names []string, r *repo
 	p := &pipeline{report: r}
 	c := &comparison{
 		limits: defaultLimits, report: r, sources: map[string]tabledef.SourceReader{}, catchUp: p.catchUp,
+		uncaptured: map[*tabledef.Table]bool{},
 		openTarget: func(ctx context.Context) (tabledef.RowReader, error) { return s.o.OpenMirror(ctx, m.ID, m.spec) },
 	}
 	defer func() {
@@ -76,8 +77,8 @@ func (s *Server) compare(ctx context.Context, m *mirror, names []string, r *repo
 	return c.run(ctx, defs)
 }
 
-// mirroredTables returns the tables of a source that the mirror copies, and adds the source's reader to c. It does not
-// connect to a source that cannot write to the mirror's topics.
+// mirroredTables returns the tables of a source that the mirror should copy, and adds the source's reader to c. It does
+// not connect to a source that cannot write to the mirror's topics.
 func (s *Server) mirroredTables(
 	ctx context.Context, c *comparison, m *mirror, source *resource.Resource,
 ) ([]*tabledef.Table, error) {
@@ -90,8 +91,14 @@ func (s *Server) mirroredTables(
 		return nil, err
 	}
 	c.sources[source.Name] = reader
-	defs, err := reader.Tables(ctx)
-	return slices.DeleteFunc(defs, func(t *tabledef.Table) bool { return !m.spec.Reads(t.Topic) }), err
+	var defs []*tabledef.Table
+	selected := readCatalog(ctx, reader)
+	for name, def := range selected.tables {
+		if m.spec.Reads(def.Topic) {
+			defs, c.uncaptured[def] = append(defs, def), selected.uncaptured[name] != nil
+		}
+	}
+	return defs, selected.err
 }
 
 // mayRead reports whether a subscription may read a topic whose name is given by a source's template. It considers only

@@ -61,7 +61,7 @@ func (f *feed) checkPublishable(ctx context.Context) error {
 		return err
 	}
 	if len(f.tables) == 0 && len(f.skipped) > 0 && (!p.userManaged || all[0][1] == "t") {
-		return stop("none of the matching tables can be captured: %s", f.skipped[0])
+		return stop("none of the matching tables can be captured: %s", f.skipped[0].why)
 	}
 	if p.userManaged {
 		if all[0][1] != "t" {

@@ -20,6 +20,8 @@ import (
 type tableReader struct {
 	*feed
 	events *cdc.Events
+	// uncaptured is the result of Uncaptured.
+	uncaptured map[*tabledef.Table]string
 }
 
 // ReadTables implements source.TableReader.
@@ -59,6 +61,17 @@ func (r *tableReader) Tables(ctx context.Context) ([]*tabledef.Table, error) {
 	return all, r.connector.classify(err)
 }
 
+// Uncaptured returns the selected tables that the last call of Tables omitted, each with the reason. The definitions
+// have no columns.
+func (r *tableReader) Uncaptured() map[*tabledef.Table]string { return r.uncaptured }
+
+// omit adds a table to the result of Uncaptured.
+func (r *tableReader) omit(name tableName, why string) {
+	c := r.connector
+	topic := cdc.TopicOf(c.source, &Relation{Schema: name[0], Table: name[1]})
+	r.uncaptured[&tabledef.Table{Source: c.environment.Name, Schema: name[0], Name: name[1], Topic: topic}] = why
+}
+
 func (r *tableReader) describe(ctx context.Context) (all []*tabledef.Table, err error) {
 	if err = r.ready(ctx); err != nil {
 		return nil, err
@@ -76,15 +89,25 @@ func (r *tableReader) describe(ctx context.Context) (all []*tabledef.Table, err 
 	if err != nil {
 		return nil, err
 	}
+	r.uncaptured = map[*tabledef.Table]string{}
+	for _, t := range r.skipped {
+		r.omit(t.name, t.why)
+	}
+	for _, name := range r.absent {
+		r.omit(name, "it does not exist; create it, or remove it from the source")
+	}
 	for _, t := range r.tables {
 		l := layouts[t.tableName()]
 		if l == nil {
+			r.omit(t.tableName(), "its columns are not in the catalog")
 			continue
 		}
 		if shape := r.events.Shape(r.markExcluded(l.rel)); shape != nil {
 			def := *shape
 			def.Source, def.Engine = r.connector.environment.Name, tabledef.Postgres
 			all = append(all, &def)
+		} else {
+			r.omit(t.tableName(), "its rows cannot be written as events; see `gesta sources describe`")
 		}
 	}
 	return all, r.ready(ctx)

@@ -18,9 +18,15 @@ type tableSet struct {
 	byName map[tableName]*table
 	absent []tableName // listed tables that do not exist
 	// skipped explains, for each matching table that cannot be captured, why not.
-	skipped []string
+	skipped []skippedTable
 	// unmatched lists the patterns that select no table.
 	unmatched []string
+}
+
+// skippedTable is a selected table that is not captured.
+type skippedTable struct {
+	name tableName
+	why  string
 }
 
 // names returns the names of the tables, including those that are absent.
@@ -64,8 +70,8 @@ func (s *tableSet) selectionWarnings() (warnings []string) {
 	for _, pattern := range s.unmatched {
 		warnings = append(warnings, "pattern "+pattern+" matches no table; tables that are created later will be captured")
 	}
-	for _, why := range s.skipped {
-		warnings = append(warnings, "a table that matches a pattern is not captured: "+why+". To dismiss this warning, add the table to exclude_tables")
+	for _, t := range s.skipped {
+		warnings = append(warnings, "a table that matches a pattern is not captured: "+t.why+". To dismiss this warning, add the table to exclude_tables")
 	}
 	return warnings
 }
@@ -113,7 +119,8 @@ func (f *feed) selectTables(ctx context.Context, sql session) (set tableSet, err
 			switch name := (tableName{row[0], row[1]}); {
 			case !f.connector.matches(name):
 			case !utf8.ValidString(name.String()):
-				set.skipped = append(set.skipped, "the name of "+storedName(name.String())+" is not valid UTF-8; rename it")
+				why := "the name of " + storedName(name.String()) + " is not valid UTF-8; rename it"
+				set.skipped = append(set.skipped, skippedTable{name, why})
 			default:
 				matching = append(matching, name)
 			}
@@ -177,7 +184,7 @@ func (f *feed) addNewTables(ctx context.Context, sql session, set *tableSet, add
 				"owner, or configure the source with an existing publication", t)
 		}
 		if why != nil {
-			set.skipped = append(set.skipped, why.Error())
+			set.skipped = append(set.skipped, skippedTable{t.tableName(), why.Error()})
 			continue
 		}
 		set.add(t)
