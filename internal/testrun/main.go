@@ -1,5 +1,6 @@
 // Command testrun runs "go test" with the given arguments and summarizes the result: the output of failed tests, the
-// slowest packages and tests, and the outcome of quarantined tests.
+// slowest packages and tests, and the outcome of quarantined tests. For a package that crashes, times out or is
+// interrupted, it prints the remaining output and the names of the tests that were running.
 //
 // It never reruns a test. A test that is listed in the quarantine file still runs and is reported, but its failure does
 // not fail the run.
@@ -10,6 +11,8 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"os/signal"
+	"syscall"
 )
 
 // quarantineFile is relative to the module's root, where make runs this command.
@@ -40,9 +43,22 @@ func run(args []string) error {
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+	forwardSignals(cmd.Process)
 	r := newReport(os.Stdout, quarantine)
 	if err := r.read(events); err != nil {
 		return errors.Join(err, cmd.Process.Kill(), cmd.Wait())
 	}
 	return r.finish(cmd.Wait())
+}
+
+// forwardSignals passes the first termination signal on to the go command, so that this process survives it and can
+// report what was running. A second signal ends this process.
+func forwardSignals(to *os.Process) {
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGQUIT, syscall.SIGTERM)
+	go func() {
+		received := <-signals
+		signal.Stop(signals)
+		_ = to.Signal(received) // it may have exited already
+	}()
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -30,6 +31,8 @@ type timing struct {
 type packageRun struct {
 	output      strings.Builder             // output that belongs to no test
 	unfinished  map[string]*strings.Builder // output of the top-level tests that have not finished
+	active      map[string]bool             // unfinished tests and subtests, except those that wait in t.Parallel
+	reported    string                      // the test that has printed PASS or SKIP and awaits its final event
 	failed      bool                        // a test failed that is not quarantined
 	quarantined bool                        // a quarantined test failed
 	crashed     bool                        // the test binary panicked, so later tests did not run
@@ -71,19 +74,21 @@ func (r *report) add(e event) {
 	}
 	p := r.running[e.Package]
 	if p == nil {
-		p = &packageRun{unfinished: map[string]*strings.Builder{}}
+		p = &packageRun{unfinished: map[string]*strings.Builder{}, active: map[string]bool{}}
 		r.running[e.Package] = p
 	}
 	p.crashed = p.crashed || strings.HasPrefix(e.Output, "panic: ") || strings.HasPrefix(e.Output, "fatal error: ")
+	p.track(e)
 	top, _, isSubtest := strings.Cut(e.Test, "/")
 	finished := e.Action == "pass" || e.Action == "fail" || e.Action == "skip"
 	switch {
 	case e.Test == "" && finished:
 		r.finishPackage(p, e)
-	case e.Test == "":
-		p.output.WriteString(e.Output)
 	case finished && !isSubtest:
 		r.finishTest(p, e)
+	case e.Test == "" || e.Test == p.reported:
+		// go test attributes everything after a result line to that test, even the stack dump of a killed process.
+		p.output.WriteString(e.Output)
 	default:
 		if p.unfinished[top] == nil {
 			p.unfinished[top] = &strings.Builder{}
@@ -91,6 +96,19 @@ func (r *report) add(e event) {
 		if !strings.HasPrefix(e.Output, "=== ") && !strings.HasPrefix(strings.TrimSpace(e.Output), "--- PASS") {
 			p.unfinished[top].WriteString(e.Output)
 		}
+		if strings.HasPrefix(e.Output, "--- PASS: "+top+" ") || strings.HasPrefix(e.Output, "--- SKIP: "+top+" ") {
+			p.reported = top
+		}
+	}
+}
+
+// track updates the set of active tests.
+func (p *packageRun) track(e event) {
+	switch e.Action {
+	case "run", "cont":
+		p.active[e.Test] = true
+	case "pause", "pass", "fail", "skip":
+		delete(p.active, e.Test)
 	}
 }
 
@@ -105,6 +123,7 @@ func (r *report) finishTest(p *packageRun, e event) {
 		fmt.Fprint(r.out, output)
 	}
 	delete(p.unfinished, e.Test)
+	p.reported = ""
 	r.tests = append(r.tests, timing{name, e.Elapsed})
 	switch {
 	case e.Action == "pass":
@@ -131,18 +150,31 @@ func (r *report) finishPackage(p *packageRun, e event) {
 		r.quarantinedPackageFails++
 		fmt.Fprintf(r.out, "ok  \t%s\t%.3fs (except quarantined tests)\n", e.Package, e.Elapsed)
 	default:
-		for _, output := range p.unfinished {
-			fmt.Fprint(r.out, output)
+		r.failPackage(p, name)
+	}
+}
+
+// failPackage prints the remaining output of a package that failed or was interrupted, and records its active tests.
+func (r *report) failPackage(p *packageRun, name string) {
+	for _, test := range slices.Sorted(maps.Keys(p.unfinished)) {
+		if output := p.unfinished[test]; output.Len() > 0 {
+			fmt.Fprintf(r.out, "--- UNFINISHED: %s\n%s", test, output)
 		}
-		fmt.Fprint(r.out, p.output.String())
-		if !p.failed {
-			r.failures = append(r.failures, name+" (build failure, crash or timeout)")
-		}
+	}
+	fmt.Fprint(r.out, p.output.String())
+	if len(p.active) > 0 {
+		tests := strings.Join(slices.Sorted(maps.Keys(p.active)), ", ")
+		r.failures = append(r.failures, name+" (crash, timeout or interrupt while running "+tests+")")
+	} else if !p.failed {
+		r.failures = append(r.failures, name+" (build failure, crash, timeout or interrupt)")
 	}
 }
 
 // finish prints the summary and returns the verdict. exit is the result of the go command.
 func (r *report) finish(exit error) error {
+	for _, pkg := range slices.Sorted(maps.Keys(r.running)) { // the go command ended before these packages
+		r.failPackage(r.running[pkg], strings.TrimPrefix(pkg, modulePrefix))
+	}
 	r.printSlowest("packages", r.packages)
 	r.printSlowest("tests", r.tests)
 	r.printList("Quarantined tests", r.quarantineOutcomes)
@@ -151,7 +183,7 @@ func (r *report) finish(exit error) error {
 	switch {
 	case len(r.failures) > 0:
 		return errors.New("tests failed")
-	case exit != nil && (r.quarantinedPackageFails == 0 || len(r.running) > 0):
+	case exit != nil && r.quarantinedPackageFails == 0:
 		return fmt.Errorf("go test: %w", exit)
 	}
 	return nil
