@@ -15,7 +15,8 @@ PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
 # Every tier builds with the flags of the binary, so that they all share one set of compiled packages.
 export CGO_ENABLED := 0
-TEST = go run -trimpath ./internal/testrun -trimpath -vet=off -count=1 -timeout 30m
+PACKAGE_TIMEOUT = 30m
+TEST = go run -trimpath ./internal/testrun -trimpath -vet=off -count=1 -timeout $(PACKAGE_TIMEOUT)
 
 # Packages that kill, freeze and partition real processes. They depend on timing, so they run one at a time.
 CHAOS := /test/chaos
@@ -56,6 +57,7 @@ demo: build ## start a node, import a sample history and query it (ARGS=--exit s
 	@bin/gesta demo $(ARGS)
 
 # The quick tests mostly wait for timers, so more packages run at once than there are cores.
+test: PACKAGE_TIMEOUT = 10m
 test: format-check ## run the quick tests: a few minutes, no root, no external servers
 	go vet -trimpath ./...
 	$(TEST) -short -p 4 ./...
