@@ -63,6 +63,7 @@ func TestDrainDuringCapturedWrites(t *testing.T) {
 func TestDrainWaitsForRepeatedSnapshot(t *testing.T) {
 	f := &feed{connector: &Connector{}, merger: newMerger(gtids{}), queue: cdc.NewQueue()}
 	f.connector.tables = []tableName{{"shop", "items"}}
+	f.tracked = map[string]trackedTable{}
 	f.at.Tables = map[string]*tableState{"shop.items": {Unread: true}}
 	var targets map[string]int
 	for i, want := range []bool{true, false} {
