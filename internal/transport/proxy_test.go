@@ -61,13 +61,25 @@ func (p *proxy) accept() {
 			_ = in.Close()
 			continue
 		}
-		p.mu.Lock()
-		p.conns[in], p.conns[out] = true, true
-		p.mu.Unlock()
+		if !p.track(in, out) {
+			_, _ = in.Close(), out.Close()
+			return
+		}
 		p.wg.Add(2)
 		go p.carry(found, in, out)
 		go p.carry(back, out, in)
 	}
+}
+
+// track registers a pair of connections for cut. It returns false if the proxy has stopped, because nothing would close
+// them any more.
+func (p *proxy) track(in, out net.Conn) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.over {
+		p.conns[in], p.conns[out] = true, true
+	}
+	return !p.over
 }
 
 func (p *proxy) carry(direction int, from, to net.Conn) {

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -225,10 +226,11 @@ func TestAPeerThatDoesNotRead(t *testing.T) {
 		o.Listener = &Listener{Dropped: func(_ uint64, class Class, _ int) { dropped <- class }}
 	})
 	b := start(t, known, 2, "")
-	stuck := make(chan struct{})
+	stuck, resume := context.WithCancel(t.Context()) // also ends if the test fails, so that the node can stop
+	defer resume()
 	b.h.deliver = func(_ uint32, ms []*raftpb.Message) {
 		if classOf(ms[0]) == Log {
-			<-stuck
+			<-stuck.Done()
 		}
 	}
 	a.connectTo(t, 2)
@@ -251,7 +253,7 @@ func TestAPeerThatDoesNotRead(t *testing.T) {
 	if lost < many/2 || lost >= many {
 		t.Errorf("%d of %d were dropped", lost, many)
 	}
-	close(stuck)
+	resume()
 	testkit.Eventually(t, "the rest", func() bool { return b.count(1) == many-lost })
 	b.h.mu.Lock()
 	defer b.h.mu.Unlock()
