@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/limits"
 )
@@ -92,11 +93,13 @@ func TestLargeAnswersToCommands(t *testing.T) {
 // An undelivered command was not executed. A delivered command without a reply may have been.
 func TestCommandErrorsDistinguishUnknownOutcome(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t)
+	now := clock.NewManual(time.Now())
+	a, b := pair(t, func(o *Options) { o.Clock = now })
 	wantCode(t, receive(t, a.execute(9, time.Time{}, "unknown peer")).err, errs.Unavailable)
 	held := b.holdCommands()
-	late := a.execute(2, time.Now().Add(20*time.Millisecond), "late")
+	late := a.execute(2, now.Now().Add(time.Second), "late")
 	receive(t, held)
+	now.Advance(time.Second + 2*heartbeatInterval)
 	wantCode(t, receive(t, late).err, errs.UnknownOutcome)
 	lost := a.execute(2, time.Time{}, "lost")
 	receive(t, held)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/limits"
@@ -239,11 +240,13 @@ func TestNoLeaderErrorNamesLeader(t *testing.T) {
 // A call to an unresponsive leader fails soon after its deadline.
 func TestDeadlineExpiresWithoutReply(t *testing.T) {
 	t.Parallel()
-	a, b := pair(t)
-	b.h.submit = func(Peer, uint32, []*event.Call) {}
+	now := clock.NewManual(time.Now())
+	a, b := pair(t, func(o *Options) { o.Clock = now })
+	b.h.shard.Hold()
 	list, done := calls(commitOf("1", event.Expect{}, 1))
-	list[0].Deadline = time.Now().Add(20 * time.Millisecond)
 	a.Submit(2, 1, list)
+	testkit.Eventually(t, "the peer has received the commit", func() bool { return b.h.shard.Held() == 1 })
+	now.Set(list[0].Deadline.Add(2 * heartbeatInterval))
 	wantCode(t, receive(t, done).Err, errs.UnknownOutcome)
 	b.kill(t) // it never responds
 }
