@@ -8,11 +8,11 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func nameOf(names chan<- string) func(context.Context, Peer, string, []byte) ([]byte, error) {
@@ -116,9 +116,7 @@ func TestCallsByAddressNeedNoCluster(t *testing.T) {
 	if got, err = a.CallAddr(within(t), b.addr, "probe", nil); err != nil || string(got) != "c!" {
 		t.Fatalf("%q %v", got, err)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
-	defer cancel()
-	_, err = a.CallAddr(ctx, "127.0.0.1:1", "probe", nil)
+	_, err = a.CallAddr(within(t), testkit.FreeAddr(t), "probe", nil) // no server listens there
 	wantCode(t, err, errs.Unavailable)
 }
 

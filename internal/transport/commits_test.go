@@ -328,8 +328,7 @@ func TestAStoppingNodeWaitsForItsCommits(t *testing.T) {
 func TestEveryCallIsDoneOnce(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	wire := startProxy(t, b.addr)
-	a.book.set(2, wire.addr())
+	wire := startProxy(t, b)
 	const callers, each = 8, 100
 	var wg sync.WaitGroup
 	var mu sync.Mutex

@@ -32,7 +32,7 @@ const (
 
 // dialer opens the outbound gRPC connections. It is immutable.
 type dialer struct {
-	opts     *Options // for Dial, TLS, Plain and Prove
+	opts     *Options // for Dial, TLS, Plain, Prove and extraTimeout
 	maxFrame int      // size limit of a received frame
 }
 
@@ -53,9 +53,11 @@ func (d *dialer) dial(addr string, class Class) (*grpc.ClientConn, error) {
 		grpc.WithIdleTimeout(0),
 		grpc.WithConnectParams(grpc.ConnectParams{
 			Backoff:           backoff.Config{BaseDelay: minBackoff, Multiplier: 2, Jitter: 0.2, MaxDelay: maxBackoff},
-			MinConnectTimeout: connectTimeout,
+			MinConnectTimeout: connectTimeout + d.opts.extraTimeout,
 		}),
-		grpc.WithKeepaliveParams(keepalive.ClientParameters{Time: pingAfter, Timeout: pingWait, PermitWithoutStream: true}),
+		grpc.WithKeepaliveParams(keepalive.ClientParameters{
+			Time: pingAfter, Timeout: pingWait + d.opts.extraTimeout, PermitWithoutStream: true,
+		}),
 		grpc.WithStaticStreamWindowSize(streamWindow),
 		grpc.WithStaticConnWindowSize(connectionWindow),
 		experimental.WithBufferPool(pool),

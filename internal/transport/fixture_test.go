@@ -24,7 +24,7 @@ import (
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // testTimeout is how long a test waits for an expected result.
-const testTimeout = 15 * time.Second
+const testTimeout = testkit.Timeout
 
 // host is a Handler with an in-memory shard.
 type host struct {
@@ -195,8 +195,10 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 	return bytes.NewReader(f.data).ReadAt(p, offset)
 }
 
-// addressBook maps incarnations to addresses.
+// addressBook maps incarnations to addresses on a network.
 type addressBook struct {
+	network
+
 	mu   sync.Mutex
 	addr map[uint64]string
 }
@@ -256,7 +258,10 @@ func start(t testing.TB, b *addressBook, id uint64, addr string, change ...func(
 	n := &node{h: newHost(), book: b, logs: new(logBuffer), served: make(chan error, 1)}
 	o := Options{
 		Self: Self{Cluster: "c", Node: fmt.Sprint("n", id), Incarnation: id, Feature: 3, Version: "v"}, Resolver: b.resolve, Handler: n.h, Limits: &l,
-		Logger: slog.New(slog.NewTextHandler(n.logs, nil)),
+		Logger: slog.New(slog.NewTextHandler(n.logs, nil)), extraTimeout: testTimeout,
+	}
+	if memory, ok := b.network.(*memoryNetwork); ok {
+		o.Dial, o.extraTimeout = memory.dial, 0
 	}
 	for _, c := range change {
 		c(&o)
@@ -265,14 +270,8 @@ func start(t testing.TB, b *addressBook, id uint64, addr string, change ...func(
 	if n.Transport, err = New(o); err != nil {
 		t.Fatal(err)
 	}
-	if addr == "" {
-		addr = "127.0.0.1:0"
-	}
-	listener, err := net.Listen("tcp", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
-	n.addr = listener.Addr().String()
+	var listener net.Listener
+	listener, n.addr = b.listen(t, addr)
 	b.set(o.Self.Incarnation, n.addr)
 	go func() { n.served <- n.Serve(listener) }()
 	t.Cleanup(func() { n.stop(t) })
@@ -309,7 +308,9 @@ func (n *node) lossReports(group uint32, to uint64, snap bool) int {
 	return n.h.lossReports(group, to, snap)
 }
 
-func newAddressBook() *addressBook { return &addressBook{addr: map[uint64]string{}} }
+func newAddressBook() *addressBook {
+	return &addressBook{network: loopback{}, addr: map[uint64]string{}}
+}
 
 // pair returns two nodes that know each other's addresses.
 func pair(t testing.TB, change ...func(*Options)) (a, b *node) {
@@ -325,7 +326,7 @@ func receive[T any](t testing.TB, c <-chan T) (v T) {
 	select {
 	case v = <-c:
 	case <-time.After(testTimeout):
-		t.Fatal("nothing came")
+		t.Fatal("timed out waiting for a value")
 	}
 	return v
 }

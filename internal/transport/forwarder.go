@@ -175,7 +175,7 @@ func (f *forwarder) forward() error {
 	}
 	ctx, cancel := context.WithCancelCause(f.link.ctx)
 	defer cancel(errClosed)
-	late := time.AfterFunc(handshakeTimeout, func() { cancel(errNoAnswer) })
+	late := time.AfterFunc(handshakeTimeout+f.link.t.opts.extraTimeout, func() { cancel(errNoAnswer) })
 	stream, err := f.link.open(ctx, conn, peerv1.Peer_Forward_FullMethodName, nil)
 	if !late.Stop() && err == nil {
 		err = errNoAnswer

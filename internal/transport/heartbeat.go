@@ -39,7 +39,7 @@ func (n *lane) heartbeat(now time.Time, paused time.Duration, number uint64, hea
 	if n.class == Log {
 		limit = logPingTimeout
 	}
-	silent = !n.pingPendingSince.IsZero() && now.Sub(n.pingPendingSince) > limit
+	silent = !n.pingPendingSince.IsZero() && now.Sub(n.pingPendingSince) > limit+n.link.t.opts.extraTimeout
 	if n.pingPendingSince.IsZero() {
 		n.pingPendingSince = now
 	}

@@ -141,7 +141,7 @@ func (n *lane) connectAndSend() (accepted bool, err error) {
 	defer func() { _ = conn.Close() }()
 	ctx, cancel := context.WithCancelCause(n.link.ctx)
 	defer cancel(errClosed)
-	handshakeTimer := time.AfterFunc(handshakeTimeout, func() { cancel(errNoAnswer) })
+	handshakeTimer := time.AfterFunc(handshakeTimeout+n.link.t.opts.extraTimeout, func() { cancel(errNoAnswer) })
 	defer handshakeTimer.Stop()
 	stream, err := n.link.open(ctx, conn, peerv1.Peer_Exchange_FullMethodName, nil)
 	if err != nil {

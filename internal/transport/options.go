@@ -65,6 +65,10 @@ type Options struct {
 	Where func(text string) (event.Predicate, error)
 	// Latest returns the migrator for reads that request the latest schema version. If nil, such reads are rejected.
 	Latest func() (event.Migrator, error)
+
+	// extraTimeout extends the connect, handshake and ping timeouts. Tests set it so that a stalled machine does not
+	// break their connections.
+	extraTimeout time.Duration
 }
 
 // Class is a traffic class. Each class has its own connection, so traffic in one never waits for another.

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"net"
 	"sync"
 	"testing"
@@ -9,6 +10,7 @@ import (
 // proxy sits between two nodes. It can stall either direction, to simulate a frozen process or a partition, or close
 // its connections.
 type proxy struct {
+	network  network
 	listener net.Listener
 	target   string
 	wg       sync.WaitGroup
@@ -25,13 +27,12 @@ const (
 	back  = 1
 )
 
-func startProxy(t testing.TB, target string) *proxy {
+// startProxy starts a proxy in front of a node, and makes it the node's address.
+func startProxy(t testing.TB, to *node) *proxy {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &proxy{listener: l, target: target, conns: map[net.Conn]bool{}}
+	l, addr := to.book.listen(t, "")
+	to.book.set(to.opts.Self.Incarnation, addr)
+	p := &proxy{network: to.book.network, listener: l, target: to.addr, conns: map[net.Conn]bool{}}
 	p.cond = sync.NewCond(&p.mu)
 	p.wg.Add(1)
 	go p.accept()
@@ -47,8 +48,6 @@ func startProxy(t testing.TB, target string) *proxy {
 	return p
 }
 
-func (p *proxy) addr() string { return p.listener.Addr().String() }
-
 func (p *proxy) accept() {
 	defer p.wg.Done()
 	for {
@@ -56,7 +55,7 @@ func (p *proxy) accept() {
 		if err != nil {
 			return
 		}
-		out, err := net.Dial("tcp", p.target)
+		out, err := p.network.dial(context.Background(), p.target)
 		if err != nil {
 			_ = in.Close()
 			continue

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -193,26 +194,28 @@ func TestMisdirectedMessagesAreDropped(t *testing.T) {
 func TestSilentPeersAreNoticed(t *testing.T) {
 	for _, directions := range [][]int{{found}, {back}, {found, back}} {
 		t.Run(fmt.Sprint(directions), func(t *testing.T) {
-			t.Parallel()
-			a, b := pair(t)
-			wire := startProxy(t, b.addr)
-			a.book.set(2, wire.addr())
-			a.connectTo(t, 2)
-			a.Send(1, []*raftpb.Message{app(1, 2, 1, 1)})
-			testkit.Eventually(t, "the message", func() bool { return b.count(1) == 1 })
-			wire.hold(directions...)
-			began := time.Now()
-			testkit.Eventually(t, "noticed", func() bool { return !a.peer(2).Connected && a.lossReports(1, 2, false) > 0 })
-			if took := time.Since(began); took > 5*time.Second {
-				t.Errorf("it took %v", took)
-			}
-			if r := a.peer(2).Reason; r == "" {
-				t.Error("the status has no reason")
-			}
-			wire.resume()
-			testkit.Eventually(t, "connected again", func() bool { return a.peer(2).Connected })
-			a.Send(1, []*raftpb.Message{app(1, 2, 2, 1)})
-			testkit.Eventually(t, "the next message", func() bool { return b.count(1) == 2 })
+			synctest.Test(t, func(t *testing.T) {
+				known := newAddressBook()
+				known.network = new(memoryNetwork)
+				a, b := start(t, known, 1, ""), start(t, known, 2, "")
+				wire := startProxy(t, b)
+				a.connectTo(t, 2)
+				a.Send(1, []*raftpb.Message{app(1, 2, 1, 1)})
+				testkit.Eventually(t, "the message", func() bool { return b.count(1) == 1 })
+				wire.hold(directions...)
+				began := time.Now()
+				testkit.Eventually(t, "noticed", func() bool { return !a.peer(2).Connected && a.lossReports(1, 2, false) > 0 })
+				if took := time.Since(began); took > 5*time.Second {
+					t.Errorf("it took %v", took)
+				}
+				if r := a.peer(2).Reason; r == "" {
+					t.Error("the status has no reason")
+				}
+				wire.resume()
+				testkit.Eventually(t, "connected again", func() bool { return a.peer(2).Connected })
+				a.Send(1, []*raftpb.Message{app(1, 2, 2, 1)})
+				testkit.Eventually(t, "the next message", func() bool { return b.count(1) == 2 })
+			})
 		})
 	}
 }
@@ -274,8 +277,7 @@ func TestMessagesForUnknownPeersAreDropped(t *testing.T) {
 func TestOrderOverReconnections(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	wire := startProxy(t, b.addr)
-	a.book.set(2, wire.addr())
+	wire := startProxy(t, b)
 	a.connectTo(t, 2)
 	number := uint64(0)
 	for range 5 {

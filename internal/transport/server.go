@@ -22,13 +22,13 @@ type server struct {
 func (t *Transport) newServer() *grpc.Server {
 	settings := rpc.Settings{
 		Pool: pool, MaxRecvSize: t.maxFrameSize(), Buffer: bulkBuffer, Streams: streamsPerConnection,
-		PingAfter: time.Second, PingWait: pingWait, MinPingInterval: pingAfter / 2,
+		PingAfter: time.Second, PingWait: pingWait + t.opts.extraTimeout, MinPingInterval: pingAfter / 2,
 	}
 	settings.Credentials = t.acceptCredentials()
 	s := grpc.NewServer(append(settings.Options(),
 		grpc.StaticStreamWindowSize(streamWindow),
 		grpc.StaticConnWindowSize(connectionWindow),
-		grpc.ConnectionTimeout(handshakeTimeout),
+		grpc.ConnectionTimeout(handshakeTimeout+t.opts.extraTimeout),
 		grpc.UnaryInterceptor(t.interceptUnary),
 		grpc.StreamInterceptor(t.interceptStream),
 	)...)

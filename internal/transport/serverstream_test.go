@@ -237,8 +237,7 @@ func TestFilesAreFetched(t *testing.T) {
 func TestFetchesResume(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
-	wire := startProxy(t, b.addr)
-	a.book.set(2, wire.addr())
+	wire := startProxy(t, b)
 	src := b.file("4/x", 40*chunkBytes)
 	f, err := a.Fetch(within(t), 2, 4, "x", Resume{})
 	if err != nil {
