@@ -5,6 +5,8 @@ import (
 	"errors"
 	"io"
 	"log"
+	"maps"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -13,6 +15,7 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -24,6 +27,7 @@ type member struct {
 	store  *raft.MemoryStorage
 	in     chan []*raftpb.Message
 	ask    chan []byte
+	tick   chan struct{}
 	stop   chan struct{}
 	wg     sync.WaitGroup
 	once   sync.Once
@@ -34,7 +38,7 @@ type member struct {
 
 func startMember(t *testing.T, known *addressBook, id uint64, peers []uint64) *member {
 	t.Helper()
-	m := &member{id: id, store: raft.NewMemoryStorage(), in: make(chan []*raftpb.Message, 1024), ask: make(chan []byte, 64), stop: make(chan struct{})}
+	m := &member{id: id, store: raft.NewMemoryStorage(), in: make(chan []*raftpb.Message, 1024), ask: make(chan []byte, 64), tick: make(chan struct{}), stop: make(chan struct{})}
 	if err := m.store.ApplySnapshot(&raftpb.Snapshot{Metadata: &raftpb.SnapshotMetadata{ConfState: &raftpb.ConfState{Voters: peers}, Index: new(uint64(1)), Term: new(uint64(1))}}); err != nil {
 		t.Fatal(err)
 	}
@@ -62,14 +66,12 @@ func (m *member) shutdown() {
 }
 
 func (m *member) run() {
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	notify := map[uint64]int{}
 	for {
 		select {
 		case <-m.stop:
 			return
-		case <-tick.C:
+		case <-m.tick:
 			m.raft.Tick()
 			for _, to := range []uint64{1, 2, 3} { // losses that the transport has reported since the last pass
 				if n := m.lossReports(1, to, false); n > notify[to] {
@@ -109,6 +111,25 @@ func (m *member) ready() {
 	}
 }
 
+// startTicks advances the members' Raft clocks in lockstep. Each tick first waits for a round trip between two idle
+// nodes, so a stalled machine slows the clocks down, whereas heartbeats that queue behind bulk traffic cause an election.
+func startTicks(t *testing.T, members []*member) {
+	idle, _ := pair(t)
+	var wg sync.WaitGroup
+	t.Cleanup(wg.Wait)
+	wg.Go(func() {
+		for retry.Sleep(t.Context(), 50*time.Millisecond) == nil {
+			_, _ = idle.Call(t.Context(), 2, "probe", nil) // the peer responds that the method is unknown
+			for _, m := range members {
+				select {
+				case m.tick <- struct{}{}:
+				case <-m.stop:
+				}
+			}
+		}
+	})
+}
+
 // A group keeps its leader and term while a file is fetched from the leader at full speed and large entries are
 // proposed. When the leader stops, the group elects another and continues.
 func TestRaftGroupStableDuringBulkTransfer(t *testing.T) {
@@ -119,6 +140,7 @@ func TestRaftGroupStableDuringBulkTransfer(t *testing.T) {
 	for _, id := range ids {
 		members[id] = startMember(t, known, id, ids)
 	}
+	startTicks(t, slices.Collect(maps.Values(members)))
 	leader := func() (l *member) {
 		testkit.Eventually(t, "a leader", func() bool {
 			for _, m := range members {
