@@ -94,11 +94,37 @@ func (e *encoder) append(dst []byte, f mirror.Field, v tabledef.Value, row *lite
 		row.lenient = row.lenient || t.checkedJSON && (len(value) == 0 || nesting(value) >= mariaDBMaxNesting)
 		literal, err = e.appendCharacters(dst, t.sqlType, f.Source, value)
 	}
+	if err == nil && isText(f.Source) && !keepsText(t.sqlType, value) {
+		err = errUnfit
+	}
 	if errors.Is(err, errUnfit) {
 		return nil, fmt.Errorf("type %.80s cannot store the value %.40q exactly; alter the target column to a larger type, "+
 			"or to a text type such as varchar(100)", f.Type, value)
 	}
 	return literal, err
+}
+
+// isText reports whether the values of a type are strings that must be copied character by character.
+func isText(t *tabledef.Type) bool {
+	return t.Kind == tabledef.Text || t.Kind == tabledef.Enum || t.Kind == tabledef.Set
+}
+
+// keepsText reports whether a column that accepts a string also returns it in the same form, unlike an int column for
+// the string 007.
+func keepsText(t *sqlType, value []byte) bool {
+	switch t.kind() {
+	case tabledef.Int, tabledef.Year, tabledef.Decimal:
+		_, fraction, _ := bytes.Cut(value, []byte("."))
+		negativeZero := bytes.HasPrefix(value, []byte("-")) && sqltext.Significant(string(value)) == ""
+		return sqltext.IsNumber(value) && sqltext.IsDecimal(value) && len(fraction) == t.size(1) && !negativeZero
+	case tabledef.Float:
+		f, err := strconv.ParseFloat(string(value), floatBits(t))
+		return err == nil && strconv.FormatFloat(f, 'f', -1, floatBits(t)) == string(value)
+	case tabledef.Timestamp, tabledef.Duration:
+		_, fraction, _ := bytes.Cut(value, []byte("."))
+		return bytes.Contains(value, []byte(":")) && len(fraction) == t.size(0)
+	}
+	return true
 }
 
 func appendExact(dst []byte, t *sqlType, value []byte) ([]byte, error) {

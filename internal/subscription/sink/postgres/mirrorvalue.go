@@ -93,7 +93,8 @@ func (c *codec) encode(v tabledef.Value) ([]byte, error) {
 		return nil, fmt.Errorf("the value has more than %d characters; widen the column in the target", c.maxLength)
 	case c.maxFraction >= 0 && fractionDigits(s) > c.maxFraction:
 		return nil, fmt.Errorf("the value has more than %d fractional digits; widen the column in the target", c.maxFraction)
-	case c.Base == "date" && kind != tabledef.Date && bytes.ContainsAny(s, ":") && !bytes.Contains(s, []byte("00:00:00")):
+	case c.Base == "date" && kind != tabledef.Date && bytes.ContainsAny(s, ":") &&
+		(!bytes.Contains(s, []byte("00:00:00")) || fractionDigits(s) > 0):
 		return nil, errors.New("the value has a time of day; change the column in the target to timestamp")
 	}
 	return s, nil

@@ -101,11 +101,8 @@ func diagnose(ctx context.Context, s *session, r *mirror.Rows, err error) error 
 		return addHint(addHint(err, "23505", staleRowHint), "23P01", staleRowHint)
 	}
 	s.Rollback()
-	for i, f := range r.Columns {
-		column := &mirror.Rows{Engine: r.Engine, Columns: []mirror.Field{f}}
-		for _, row := range r.Values {
-			column.Values = append(column.Values, row[i:i+1])
-		}
+	for i := range r.Columns {
+		column := columnOf(r, i)
 		var cause *pgconn.PgError
 		all := column.Values
 		fails := func(last int) bool {
@@ -141,6 +138,9 @@ func insertStatement(r *mirror.Rows, from string) string {
 
 // Insert implements mirror.Data.
 func (*mirrorDialect) Insert(ctx context.Context, s *session, r *mirror.Rows) error {
+	if err := checkExact(ctx, s, r); err != nil {
+		return err
+	}
 	if len(r.Values) < minCopyRows {
 		return execRows(ctx, s, r, func(from string) string { return insertStatement(r, from) })
 	}
@@ -184,6 +184,9 @@ func copyRows(ctx context.Context, s *session, r *mirror.Rows) error {
 
 // Upsert uses COPY if the rows turn out to be new, as in an initial load.
 func (*mirrorDialect) Upsert(ctx context.Context, s *session, r *mirror.Rows) error {
+	if err := checkExact(ctx, s, r); err != nil {
+		return err
+	}
 	if r.New && len(r.Values) >= minCopyRows {
 		if done, err := copyIfNew(ctx, s, r); done || err != nil {
 			return diagnose(ctx, s, r, err)
@@ -228,6 +231,9 @@ func copyIfNew(ctx context.Context, s *session, r *mirror.Rows) (done bool, err 
 
 // Update implements mirror.Data.
 func (*mirrorDialect) Update(ctx context.Context, s *session, r *mirror.Rows) error {
+	if err := checkExact(ctx, s, r); err != nil {
+		return err
+	}
 	return execRows(ctx, s, r, func(from string) string {
 		return fmt.Sprintf("update %s t set %s from %s where %s", only(r.Table),
 			expandFrom(r.Columns, r.Keys, "{name} = {value}", ", "), from, sameKey(r))
