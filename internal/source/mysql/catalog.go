@@ -27,6 +27,7 @@ type table struct {
 	primary     bool  // the table has a PRIMARY KEY
 	problem     error // why the table cannot be captured, if so
 	ignored     bool  // it is a view or a sequence, which patterns do not select
+	partial     bool  // the source's user cannot read some of its columns, which are then missing from columns
 	mariadb     bool
 	types       declaredTypes
 	foreignKeys []foreignKey
@@ -128,6 +129,9 @@ func (c *catalog) find(ctx context.Context, names ...tableName) (map[string]*tab
 		if t.problem == nil && !listed {
 			t.problem = t.checkColumns()
 		}
+		if t.problem == nil && !listed && (denied || t.partial) { // denied also covers invisible columns
+			t.problem = errPartial(t)
+		}
 		if visible || denied && !listed {
 			found[key] = t
 		}
@@ -147,10 +151,10 @@ func (c *catalog) findOne(ctx context.Context, name tableName) (*table, error) {
 	return found[c.nameOf(name)], nil
 }
 
-// inspect sets a table's declared types and foreign keys, and reports whether the user lacks the privilege to see its
-// complete definition. It uses SHOW CREATE TABLE, because MariaDB's information_schema hides constraints from a user
-// who has only the SELECT privilege. That statement also waits for a DDL statement that is committing, so the server's
-// GTID set afterwards includes every statement that the catalog has shown.
+// inspect sets a table's declared types, foreign keys and partial flag, and reports whether the user lacks the
+// privilege to see its complete definition. It uses SHOW CREATE TABLE, because MariaDB's information_schema hides
+// constraints from a user who has only the SELECT privilege. That statement also waits for a DDL statement that is
+// committing, so the server's GTID set afterwards includes every statement that the catalog has shown.
 func (c *catalog) inspect(ctx context.Context, t *table) (denied bool, err error) {
 	all, err := queryRows(ctx, c.sql, "show create table "+quoted(t.schema, t.name))
 	n := errorNumber(err)
@@ -160,7 +164,7 @@ func (c *catalog) inspect(ctx context.Context, t *table) (denied bool, err error
 	if err != nil && !tableChanged(err) {
 		return false, err
 	}
-	types := map[string]string{}
+	types, incomplete := map[string]string{}, denied
 	for _, column := range t.columns {
 		types[column.name] = declaredAs(column.typ)
 	}
@@ -173,13 +177,19 @@ func (c *catalog) inspect(ctx context.Context, t *table) (denied bool, err error
 		}
 		t.foreignKeys = append(t.foreignKeys, s.foreignKeys()...)
 		for _, d := range s.declarations() {
-			if i := t.column(d.name); i >= 0 && d.typ == declaredJSON {
+			if i := t.column(d.name); i < 0 {
+				incomplete = true
+			} else if d.typ == declaredJSON {
 				types[t.columns[i].name] = d.typ
 			}
 		}
 	}
 	t.types = newDeclaredTypes(types)
-	return denied, nil
+	if !incomplete || len(t.columns) == 0 {
+		return denied, nil
+	}
+	t.partial, err = c.denies(ctx, t.tableName)
+	return denied, err
 }
 
 // foreignKeysSQL returns each foreign key of a table in the form of SHOW CREATE TABLE.

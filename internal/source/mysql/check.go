@@ -82,9 +82,15 @@ func (f checker) checkTables(ctx context.Context) (all []*cdc.Relation, notes []
 		of := queryOf(t).rel
 		if err = t.checkColumns(); err == nil && f.connector.outbox {
 			err = f.checkOutbox(t, of)
+		} else if err == nil && !f.connector.fromEnd {
+			err = f.connector.checkReadable(t)
 		}
 		if err != nil {
 			return nil, nil, err
+		}
+		if t.partial {
+			notes = append(notes, "the source's user cannot read some columns of "+name+"; snapshots omit them, but the "+
+				"change stream includes those that exclude_columns does not list")
 		}
 		if all = append(all, of); cascades.describe(t.tableName) != "" {
 			cascading = append(cascading, name)

@@ -48,6 +48,7 @@ const (
 	errNoDatabase          = 1049
 	errNoColumn            = 1054
 	errTableDenied         = 1142
+	errColumnDenied        = 1143
 	errNoTable             = 1146
 	errTableDefChanged     = 1412 // the table was created or altered after the snapshot was taken
 	errQueryTimeout        = 3024 // MySQL's query timeout

@@ -44,6 +44,9 @@ func (r tableReader) Tables(ctx context.Context) (all []*tabledef.Table, err err
 	events := cdc.NewEvents(cn.resource, cn.rows)
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		t := found[name]
+		if t.problem == nil && t.partial {
+			t.problem = errPartial(t)
+		}
 		if t.problem != nil {
 			return nil, stop("%v, or add the table to exclude_tables", t.problem)
 		}

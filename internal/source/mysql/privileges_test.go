@@ -1,0 +1,61 @@
+package mysql
+
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+)
+
+// replicateAs returns a replica whose source connects as the user restricted.
+func (d *database) replicateAs(m resource.MySQLSource) *replica {
+	r := d.replicate(m)
+	r.origin.address.User, r.origin.address.Password = "restricted", "restricted"
+	return r
+}
+
+// restrict recreates the user restricted with the replication privileges and the given ones.
+func (d *database) restrict(privileges ...string) {
+	const user = "restricted@'127.0.0.1'"
+	d.run("drop user if exists "+user, "create user "+user+" identified by 'restricted'")
+	for _, p := range append(privileges, "replication slave, replication client on *.*") {
+		d.run("grant " + p + " to " + user)
+	}
+}
+
+func TestSnapshotNeverOmitsUnreadableColumns(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		d.script("create table items(id int primary key, n int, secret int); insert into items values (1, 1, 1)")
+		listed := resource.MySQLSource{Tables: []string{"items"}}
+		// The second set of privileges permits SHOW CREATE TABLE.
+		for _, privileges := range []string{"select (id, n)", "select (id, n), delete"} {
+			d.restrict(privileges + " on items")
+			r := d.replicateAs(listed)
+			if _, err := r.origin.Check(t.Context()); errs.CodeOf(err) != errs.Invalid {
+				t.Errorf("%s: the check returned %v", privileges, err)
+			}
+			if err := r.tryDrain(); !errors.As(err, new(*source.Stop)) || r.counts["RowRead items"] > 0 {
+				t.Errorf("%s: got %v and the events %v, want a stop", privileges, err, r.counts)
+			}
+			r.close()
+
+			r = d.replicateAs(resource.MySQLSource{})
+			if notes, err := r.origin.Check(t.Context()); err != nil || !strings.Contains(strings.Join(notes, ""), d.name+".items") {
+				t.Errorf("%s: got the notes %q and the error %v", privileges, notes, err)
+			}
+			if must(t, r.tryDrain()); r.latest("items") != nil {
+				t.Errorf("%s: the pattern captured the table", privileges)
+			}
+			r.close()
+		}
+
+		listed.ExcludeColumns = []string{"items.secret"}
+		r := d.replicateAs(listed)
+		if must(t, r.tryDrain()); r.counts["RowRead items"] != 1 {
+			t.Errorf("with the column excluded, got the events %v", r.counts)
+		}
+	})
+}
