@@ -54,7 +54,21 @@ type catalog struct {
 // all returns the selected tables by their names in the checkpoint. It fails unless every listed table can be captured.
 // more names further tables to look up, which may be missing from the server's list of tables for lack of privileges.
 func (c *catalog) all(ctx context.Context, more ...tableName) (map[string]*table, error) {
-	names := slices.AppendSeq(more, maps.Values(c.listed))
+	names, err := c.selectedNames(ctx)
+	if err != nil {
+		return nil, err
+	}
+	names = append(names, more...)
+	found, err := c.find(ctx, names...)
+	if err != nil {
+		return nil, err
+	}
+	return found, c.require(found, names, func(string) bool { return false })
+}
+
+// selectedNames returns the names of the listed tables, and of the visible tables that match a pattern.
+func (c *catalog) selectedNames(ctx context.Context) ([]tableName, error) {
+	names := slices.Collect(maps.Values(c.listed))
 	if c.patterns != nil {
 		all, err := queryRows(ctx, c.sql, "select table_schema, table_name from information_schema.tables")
 		if err != nil {
@@ -66,11 +80,7 @@ func (c *catalog) all(ctx context.Context, more ...tableName) (map[string]*table
 			}
 		}
 	}
-	found, err := c.find(ctx, names...)
-	if err != nil {
-		return nil, err
-	}
-	return found, c.require(found, names, func(string) bool { return false })
+	return names, nil
 }
 
 // require returns an error if one of the named tables is listed and missing, or cannot be captured although it is

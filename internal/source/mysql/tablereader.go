@@ -16,7 +16,10 @@ import (
 )
 
 // tableReader reads the current rows of the captured tables. It implements tabledef.SourceReader.
-type tableReader struct{ feed *feed }
+type tableReader struct {
+	feed       *feed
+	uncaptured map[*tabledef.Table]string // the result of Uncaptured
+}
 
 // ReadTables implements source.TableReader.
 func (cn *Connector) ReadTables(ctx context.Context) (tabledef.SourceReader, error) {
@@ -28,7 +31,7 @@ func (cn *Connector) ReadTables(ctx context.Context) (tabledef.SourceReader, err
 		f.disconnect()
 		return nil, cn.classify(err)
 	}
-	return tableReader{f}, nil
+	return tableReader{f, map[*tabledef.Table]string{}}, nil
 }
 
 // Close implements tabledef.RowReader.
@@ -37,32 +40,64 @@ func (r tableReader) Close() { r.feed.disconnect() }
 // Tables implements tabledef.SourceReader.
 func (r tableReader) Tables(ctx context.Context) (all []*tabledef.Table, err error) {
 	f, cn := r.feed, r.feed.connector
-	found, err := f.catalog.all(ctx)
+	clear(r.uncaptured)
+	names, err := f.catalog.selectedNames(ctx)
 	if err != nil {
 		return nil, cn.classify(err)
 	}
+	found, err := f.catalog.find(ctx, names...)
+	if err != nil {
+		return nil, cn.classify(err)
+	}
+	for _, name := range f.catalog.listed {
+		if found[name.String()] == nil {
+			r.omit(name, "it does not exist or is not readable; create it, grant select on it, or remove it from the source")
+		}
+	}
 	events := cdc.NewEvents(cn.resource, cn.rows)
 	for _, name := range slices.Sorted(maps.Keys(found)) {
-		t := found[name]
-		if t.problem == nil && t.partial {
-			t.problem = errPartial(t)
+		if def, err := r.define(events, found[name]); err != nil {
+			r.omit(found[name].tableName, err.Error())
+		} else {
+			all = append(all, def)
 		}
-		if t.problem != nil {
-			return nil, stop("%v, or add the table to exclude_tables", t.problem)
-		}
-		for _, column := range cn.rows.ExcludedNames(t.schema, t.name) {
-			if t.column(column) < 0 { // only the checkpoint knows whether it was renamed
-				return nil, stop("exclude_columns lists column %s, which %s no longer has; update exclude_columns", column, name)
-			}
-		}
-		shape := events.Shape(queryOf(t).rel)
-		if shape == nil {
-			return nil, stop("%s is not captured, because exclude_columns lists one of its key columns", name)
-		}
-		shape.Source, shape.Engine = cn.environment.Name, f.server.engine()
-		all = append(all, shape)
 	}
 	return all, nil
+}
+
+// define returns a table's definition, or the reason why it cannot be compared.
+func (r tableReader) define(events *cdc.Events, t *table) (*tabledef.Table, error) {
+	cn := r.feed.connector
+	switch {
+	case t.problem != nil && r.feed.catalog.lists(t.tableName):
+		return nil, t.problem
+	case t.problem != nil:
+		return nil, stop("%v, or add the table to exclude_tables", t.problem)
+	case t.partial:
+		return nil, errPartial(t)
+	}
+	for _, column := range cn.rows.ExcludedNames(t.schema, t.name) {
+		if t.column(column) < 0 { // only the checkpoint knows whether it was renamed
+			return nil, stop("exclude_columns lists column %s, which %s no longer has; update exclude_columns", column, t)
+		}
+	}
+	def := events.Shape(queryOf(t).rel)
+	if def == nil {
+		return nil, stop("exclude_columns lists a key column of %s", t)
+	}
+	def.Source, def.Engine = cn.environment.Name, r.feed.server.engine()
+	return def, nil
+}
+
+// Uncaptured returns the selected tables that the last call of Tables omitted, each with the reason. The definitions
+// have no columns.
+func (r tableReader) Uncaptured() map[*tabledef.Table]string { return r.uncaptured }
+
+// omit adds a table to the result of Uncaptured.
+func (r tableReader) omit(t tableName, why string) {
+	cn := r.feed.connector
+	topic := cdc.TopicOf(cn.resource, &cdc.Relation{Schema: t.schema, Table: t.name})
+	r.uncaptured[&tabledef.Table{Source: cn.environment.Name, Schema: t.schema, Name: t.name, Topic: topic}] = why
 }
 
 // projection converts the rows of a query to those of a definition.

@@ -1,0 +1,36 @@
+package mysql
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// expectReadable checks the names of the tables that the source's table reader returns, and of those that it omits.
+func (r *replica) expectReadable(want, wantOmitted string) {
+	r.t.Helper()
+	reader, err := r.origin.ReadTables(r.t.Context())
+	must(r.t, err)
+	defer reader.Close()
+	tables, err := reader.Tables(r.t.Context())
+	must(r.t, err)
+	var got, omitted []string
+	for _, t := range tables {
+		got = append(got, t.Name)
+	}
+	for t := range reader.(tableReader).Uncaptured() {
+		omitted = append(omitted, t.Name)
+	}
+	if slices.Sort(omitted); strings.Join(got, " ") != want || strings.Join(omitted, " ") != wantOmitted {
+		r.t.Errorf("got %q and omitted %q, want %q and %q", got, omitted, want, wantOmitted)
+	}
+}
+
+func TestReaderListsUncapturedTables(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		d.script("create table items(id int primary key); create table old(id int primary key) engine = MyISAM")
+		d.replicate(resource.MySQLSource{Tables: []string{"*", "absent"}}).expectReadable("items", "absent old")
+	})
+}
