@@ -65,7 +65,14 @@ func (f checker) checkTables(ctx context.Context) (all []*cdc.Relation, notes []
 	if err != nil {
 		return nil, nil, err
 	}
+	unlistable, err := f.catalog.unlistable(ctx, found)
+	if err != nil {
+		return nil, nil, err
+	}
 	notes = f.unmatchedPatterns(found)
+	for _, t := range unlistable {
+		notes = append(notes, unlistableWarning(t))
+	}
 	if err = f.capturable(found); err != nil {
 		return nil, nil, err
 	}

@@ -59,3 +59,23 @@ func TestSnapshotNeverOmitsUnreadableColumns(t *testing.T) {
 		}
 	})
 }
+
+func TestPatternReportsHiddenTables(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		d.script("create table items(id int primary key); create table hidden(id int primary key)")
+		for _, c := range []struct{ privilege, pattern, readable, omitted string }{
+			{"select on items", "*", "items", "*"},
+			{"select on items", d.name + "*.hidden", "", "hidden"},
+			{"select on items", d.name + "*.items", "items", ""},
+			{"select on " + quoted(d.name) + ".*", "*", "hidden items", ""},
+			{"select on " + quoted(d.name) + ".*", d.name + "*.*", "hidden items", ""},
+		} {
+			d.restrict(c.privilege)
+			r := d.replicateAs(resource.MySQLSource{Tables: []string{c.pattern}})
+			r.expectReadable(c.readable, c.omitted)
+			if notes, err := r.origin.Check(t.Context()); err != nil || (len(notes) == 0) != (c.omitted == "") {
+				t.Errorf("%v: got the notes %q and the error %v", c, notes, err)
+			}
+		}
+	})
+}

@@ -49,6 +49,13 @@ func (r tableReader) Tables(ctx context.Context) (all []*tabledef.Table, err err
 	if err != nil {
 		return nil, cn.classify(err)
 	}
+	unlistable, err := f.catalog.unlistable(ctx, found)
+	if err != nil {
+		return nil, cn.classify(err)
+	}
+	for _, pattern := range unlistable {
+		r.omit(pattern, unlistableWarning(pattern))
+	}
 	for _, name := range f.catalog.listed {
 		if found[name.String()] == nil {
 			r.omit(name, "it does not exist or is not readable; create it, grant select on it, or remove it from the source")
