@@ -13,6 +13,12 @@ type partialReader interface {
 	Uncaptured() map[*tabledef.Table]string
 }
 
+// omittingReader is the reader of a source that cannot capture some columns.
+type omittingReader interface {
+	// Omissions describes the columns that a result of the last call of Tables lacks, or returns "".
+	Omissions(def *tabledef.Table) string
+}
+
 // catalog holds the current definitions of the tables that a source selects.
 type catalog struct {
 	tables map[[2]string]*tabledef.Table

@@ -68,6 +68,9 @@ func (c *comparison) run(ctx context.Context, defs []*tabledef.Table) error {
 	c.report.update(func() {
 		for _, def := range defs {
 			e := &entry{status: &gestav1.TableVerification{Source: def.Source, Table: displayName(def), State: Pending}}
+			if source, ok := c.sources[def.Source].(omittingReader); ok {
+				e.omissions = source.Omissions(def)
+			}
 			jobs, c.report.entries = append(jobs, &job{e, def}), append(c.report.entries, e)
 		}
 	})

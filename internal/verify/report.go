@@ -37,6 +37,8 @@ type entry struct {
 	// attempt is the attempt in progress, or nil. Only its row counters may be read concurrently.
 	attempt *table
 	status  *gestav1.TableVerification
+	// omissions describes the columns that are not compared. It is shown as the reason of an equal table.
+	omissions string
 }
 
 // update runs f under the report's lock.
@@ -62,6 +64,8 @@ func (r *report) tables() (all []*gestav1.TableVerification) {
 		}
 		if s.State == Pending || s.State == Running {
 			s.Reason = r.waiting
+		} else if s.State == Equal {
+			s.Reason = e.omissions
 		}
 		all = append(all, s)
 	}

@@ -106,6 +106,15 @@ func (f *feed) checkWarnings(ctx context.Context) (notes []string, err error) {
 	if err != nil {
 		return nil, err
 	}
+	generated, err := f.generatedNotes(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range f.tables {
+		if note := generated[t.tableName()]; note != "" {
+			notes = append(notes, t.String()+": "+note)
+		}
+	}
 	settings, err := f.settingNotes(ctx)
 	if err != nil {
 		return nil, err

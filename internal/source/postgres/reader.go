@@ -22,6 +22,8 @@ type tableReader struct {
 	events *cdc.Events
 	// uncaptured is the result of Uncaptured.
 	uncaptured map[*tabledef.Table]string
+	// omissions holds the results of Omissions.
+	omissions map[tableName]string
 }
 
 // ReadTables implements source.TableReader.
@@ -65,6 +67,11 @@ func (r *tableReader) Tables(ctx context.Context) ([]*tabledef.Table, error) {
 // have no columns.
 func (r *tableReader) Uncaptured() map[*tabledef.Table]string { return r.uncaptured }
 
+// Omissions describes the generated columns that a result of the last call of Tables lacks, or returns "".
+func (r *tableReader) Omissions(def *tabledef.Table) string {
+	return r.omissions[tableName{def.Schema, def.Name}]
+}
+
 // omit adds a table to the result of Uncaptured.
 func (r *tableReader) omit(name tableName, why string) {
 	c := r.connector
@@ -87,6 +94,9 @@ func (r *tableReader) describe(ctx context.Context) (all []*tabledef.Table, err 
 	}
 	layouts, err := r.readLayouts(ctx, r.sql, r.names())
 	if err != nil {
+		return nil, err
+	}
+	if r.omissions, err = r.generatedNotes(ctx); err != nil {
 		return nil, err
 	}
 	r.uncaptured = map[*tabledef.Table]string{}

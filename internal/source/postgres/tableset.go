@@ -97,15 +97,15 @@ func (s *settings) unmatchedPatterns(names []tableName) (unmatched []string) {
 }
 
 // isCandidate is a SQL condition that is true if a pattern can select table t.
-const isCandidate = `t.relkind in ('r', 'p') and t.relpersistence = 'p' and not t.relispartition and t.oid >= 16384`
+const isCandidate = `t.relkind in ('r', 'p') and t.relpersistence <> 't' and not t.relispartition and t.oid >= 16384`
 
 // candidatesSQL lists the tables that a pattern can select.
-const candidatesSQL = `select n.nspname, t.relname from pg_class t join pg_namespace n on n.oid = t.relnamespace
-	where ` + isCandidate + ` order by 1, 2`
+const candidatesSQL = `select n.nspname, t.relname, t.relpersistence from pg_class t
+	join pg_namespace n on n.oid = t.relnamespace where ` + isCandidate + ` order by 1, 2`
 
-// candidatesDigestSQL returns a value that changes when one of those tables is created, renamed or dropped.
+// candidatesDigestSQL returns a value that changes when a logged one of those tables is created, renamed or dropped.
 const candidatesDigestSQL = `select sha256(textsend(string_agg(concat_ws(' ', t.oid, t.relnamespace, t.relname), ' ' order by t.oid)))
-	from pg_class t where ` + isCandidate
+	from pg_class t where t.relpersistence = 'p' and ` + isCandidate
 
 // selectTables finds the tables that the source selects now.
 func (f *feed) selectTables(ctx context.Context, sql session) (set tableSet, err error) {
@@ -120,6 +120,10 @@ func (f *feed) selectTables(ctx context.Context, sql session) (set tableSet, err
 			case !f.connector.matches(name):
 			case !utf8.ValidString(name.String()):
 				why := "the name of " + storedName(name.String()) + " is not valid UTF-8; rename it"
+				set.skipped = append(set.skipped, skippedTable{name, why})
+			case row[2] != "p":
+				why := name.String() + " is unlogged, so its changes are not in the WAL; run: alter table " +
+					quoted(name[0], name[1]) + " set logged"
 				set.skipped = append(set.skipped, skippedTable{name, why})
 			default:
 				matching = append(matching, name)
