@@ -42,6 +42,11 @@ func (s *schemaTracker) open(ctx context.Context) error {
 	}
 	read := catalogRead{executed: executed}
 	for _, name := range slices.Sorted(maps.Keys(s.at.Tables)) {
+		if t := found[name]; t != nil && s.at.Tables[name].Unread && !s.connector.outbox {
+			if err = s.connector.checkReadable(t); err != nil {
+				return err
+			}
+		}
 		s.setState(name, s.at.Tables[name])
 		s.definitions.SetIncomplete(s.tracked[name].schema, s.tracked[name].name, s.at.Tables[name].Legacy)
 		read.tables = append(read.tables, readTable{name: name, table: found[name]})
