@@ -1,5 +1,5 @@
-// Package testkit contains the fixtures that the tests of many packages share: test tiers, polling, addresses and
-// random seeds. It imports no server code, so the client's tests can use it.
+// Package testkit contains the fixtures that the tests of many packages share: test tiers, polling, addresses,
+// virtual time and random seeds. It imports no server code, so the client's tests can use it.
 package testkit
 
 import (

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
-	"net"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -195,10 +194,8 @@ func (f *file) ReadAt(p []byte, offset int64) (int, error) {
 	return bytes.NewReader(f.data).ReadAt(p, offset)
 }
 
-// addressBook maps incarnations to addresses on a network.
+// addressBook maps incarnations to addresses.
 type addressBook struct {
-	network
-
 	mu   sync.Mutex
 	addr map[uint64]string
 }
@@ -260,8 +257,8 @@ func start(t testing.TB, b *addressBook, id uint64, addr string, change ...func(
 		Self: Self{Cluster: "c", Node: fmt.Sprint("n", id), Incarnation: id, Feature: 3, Version: "v"}, Resolver: b.resolve, Handler: n.h, Limits: &l,
 		Logger: slog.New(slog.NewTextHandler(n.logs, nil)), extraTimeout: testTimeout,
 	}
-	if memory, ok := b.network.(*memoryNetwork); ok {
-		o.Dial, o.extraTimeout = memory.dial, 0
+	if testkit.IsVirtual(t) { // no stall can reach the production timeouts
+		o.Dial, o.extraTimeout = testkit.Dialer(t), 0
 	}
 	for _, c := range change {
 		c(&o)
@@ -270,8 +267,8 @@ func start(t testing.TB, b *addressBook, id uint64, addr string, change ...func(
 	if n.Transport, err = New(o); err != nil {
 		t.Fatal(err)
 	}
-	var listener net.Listener
-	listener, n.addr = b.listen(t, addr)
+	listener := testkit.Listen(t, addr)
+	n.addr = listener.Addr().String()
 	b.set(o.Self.Incarnation, n.addr)
 	go func() { n.served <- n.Serve(listener) }()
 	t.Cleanup(func() { n.stop(t) })
@@ -309,7 +306,7 @@ func (n *node) lossReports(group uint32, to uint64, snap bool) int {
 }
 
 func newAddressBook() *addressBook {
-	return &addressBook{network: loopback{}, addr: map[uint64]string{}}
+	return &addressBook{addr: map[uint64]string{}}
 }
 
 // pair returns two nodes that know each other's addresses.

@@ -5,12 +5,14 @@ import (
 	"net"
 	"sync"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // proxy sits between two nodes. It can stall either direction, to simulate a frozen process or a partition, or close
 // its connections.
 type proxy struct {
-	network  network
+	dial     func(context.Context, string) (net.Conn, error)
 	listener net.Listener
 	target   string
 	wg       sync.WaitGroup
@@ -30,9 +32,9 @@ const (
 // startProxy starts a proxy in front of a node, and makes it the node's address.
 func startProxy(t testing.TB, to *node) *proxy {
 	t.Helper()
-	l, addr := to.book.listen(t, "")
-	to.book.set(to.opts.Self.Incarnation, addr)
-	p := &proxy{network: to.book.network, listener: l, target: to.addr, conns: map[net.Conn]bool{}}
+	l := testkit.Listen(t, "")
+	to.book.set(to.opts.Self.Incarnation, l.Addr().String())
+	p := &proxy{dial: testkit.Dialer(t), listener: l, target: to.addr, conns: map[net.Conn]bool{}}
 	p.cond = sync.NewCond(&p.mu)
 	p.wg.Add(1)
 	go p.accept()
@@ -55,7 +57,7 @@ func (p *proxy) accept() {
 		if err != nil {
 			return
 		}
-		out, err := p.network.dial(context.Background(), p.target)
+		out, err := p.dial(context.Background(), p.target)
 		if err != nil {
 			_ = in.Close()
 			continue

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -194,10 +193,8 @@ func TestMisdirectedMessagesAreDropped(t *testing.T) {
 func TestSilentPeersAreNoticed(t *testing.T) {
 	for _, directions := range [][]int{{found}, {back}, {found, back}} {
 		t.Run(fmt.Sprint(directions), func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
-				known := newAddressBook()
-				known.network = new(memoryNetwork)
-				a, b := start(t, known, 1, ""), start(t, known, 2, "")
+			testkit.VirtualTime(t, func(t *testing.T) {
+				a, b := pair(t)
 				wire := startProxy(t, b)
 				a.connectTo(t, 2)
 				a.Send(1, []*raftpb.Message{app(1, 2, 1, 1)})
