@@ -14,6 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func one(id string) []Event { return []Event{{ID: id, Type: "T", Data: []byte("{}")}} }
@@ -119,92 +120,97 @@ func TestNextAddressIsTried(t *testing.T) {
 
 // The client fails over from an unresponsive node, and resends the unanswered calls with the same IDs.
 func TestFailoverFromUnresponsiveNode(t *testing.T) {
-	frozen, healthy := newFake(t), newFake(t)
-	frozen.script = func(int, *gestav1.AppendCall) action { return action{skip: true} }
-	c := newClient(t, Options{}, frozen, healthy)
-	began := time.Now()
-	res, err := c.Append(t.Context(), Append{Topic: "orders", Key: "1", Events: []Event{{ID: "a", Type: "T"}}})
-	if err != nil || res.Streams[0].LastRevision != 1 {
-		t.Fatalf("%+v %v", res, err)
-	}
-	if took := time.Since(began); took < appendRPC.silence || took > 4*appendRPC.silence {
-		t.Errorf("took %v", took)
-	}
-	frozen.mu.Lock()
-	defer frozen.mu.Unlock()
-	healthy.mu.Lock()
-	defer healthy.mu.Unlock()
-	if !slices.Equal(frozen.seen, []string{"a"}) || !slices.Equal(healthy.seen, []string{"a"}) {
-		t.Errorf("sent %v and %v", frozen.seen, healthy.seen)
-	}
+	testkit.VirtualTime(t, func(t *testing.T) {
+		frozen, healthy := newFake(t), newFake(t)
+		frozen.script = func(int, *gestav1.AppendCall) action { return action{skip: true} }
+		c := newClient(t, Options{}, frozen, healthy)
+		began := time.Now()
+		res, err := c.Append(t.Context(), Append{Topic: "orders", Key: "1", Events: []Event{{ID: "a", Type: "T"}}})
+		if err != nil || res.Streams[0].LastRevision != 1 {
+			t.Fatalf("%+v %v", res, err)
+		}
+		if took := time.Since(began); took < appendRPC.silence || took > 4*appendRPC.silence {
+			t.Errorf("took %v", took)
+		}
+		frozen.mu.Lock()
+		defer frozen.mu.Unlock()
+		healthy.mu.Lock()
+		defer healthy.mu.Unlock()
+		if !slices.Equal(frozen.seen, []string{"a"}) || !slices.Equal(healthy.seen, []string{"a"}) {
+			t.Errorf("sent %v and %v", frozen.seen, healthy.seen)
+		}
+	})
 }
 
 // The client keeps waiting for the last reachable node, because only that node can confirm that nothing was written.
 func TestNoFailoverFromLastNode(t *testing.T) {
-	alone, dead := newFake(t), newFake(t)
-	dead.server.Stop()
-	alone.script = func(_ int, call *gestav1.AppendCall) action {
-		<-time.After(call.GetTimeout().AsDuration())
-		return action{refuse: "no_leader"}
-	}
-	c := newClient(t, Options{Timeout: appendRPC.silence + time.Second}, alone, dead)
-	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); CodeOf(err) != CodeNoLeader || !errors.Is(err, context.DeadlineExceeded) {
-		t.Error(err)
-	}
-	if seen := alone.arrivals(); len(seen) != 1 {
-		t.Errorf("sent %v", seen)
-	}
+	testkit.VirtualTime(t, func(t *testing.T) {
+		alone, dead := newFake(t), newFake(t)
+		dead.server.Stop()
+		alone.script = func(_ int, call *gestav1.AppendCall) action {
+			<-time.After(call.GetTimeout().AsDuration() + replyLatency)
+			return action{refuse: "no_leader"}
+		}
+		c := newClient(t, Options{Timeout: appendRPC.silence + time.Second}, alone, dead)
+		if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); CodeOf(err) != CodeNoLeader || !errors.Is(err, context.DeadlineExceeded) {
+			t.Error(err)
+		}
+		if seen := alone.arrivals(); len(seen) != 1 {
+			t.Errorf("sent %v", seen)
+		}
+	})
 }
 
 func TestAppendTimeout(t *testing.T) {
-	silent := func(int, *gestav1.AppendCall) action { return action{silent: true} }
-	refuse := func(code string) func(int, *gestav1.AppendCall) action {
-		return func(int, *gestav1.AppendCall) action { return action{refuse: code} }
-	}
-	lostThenBusy := func(n int, _ *gestav1.AppendCall) action {
-		if n == 0 {
-			return action{hang: true, skip: true}
+	testkit.VirtualTime(t, func(t *testing.T) {
+		silent := func(int, *gestav1.AppendCall) action { return action{silent: true} }
+		refuse := func(code string) func(int, *gestav1.AppendCall) action {
+			return func(int, *gestav1.AppendCall) action { return action{refuse: code} }
 		}
-		return action{refuse: "busy"}
-	}
-	cases := []struct {
-		name   string
-		script func(int, *gestav1.AppendCall) action
-		code   Code
-	}{
-		{"no answer", silent, CodeUnknownOutcome},
-		{"busy to the end", refuse("busy"), CodeBusy},
-		{"no leader to the end", refuse("no_leader"), CodeNoLeader},
-		{"lost, then busy to the end", lostThenBusy, CodeUnknownOutcome},
-	}
-	for _, tc := range cases {
-		for _, how := range []string{"deadline", "timeout", "started", "started with timeout"} {
-			f := newFake(t)
-			f.script = tc.script
-			c := newClient(t, Options{Timeout: 150 * time.Millisecond}, f)
-			ctx := t.Context()
-			if how == "deadline" || how == "started" {
-				var cancel context.CancelFunc
-				ctx, cancel = context.WithTimeout(ctx, 150*time.Millisecond)
-				defer cancel()
+		lostThenBusy := func(n int, _ *gestav1.AppendCall) action {
+			if n == 0 {
+				return action{hang: true, skip: true}
 			}
-			began := time.Now()
-			a := Append{Topic: "t", Events: one("a")}
-			var err error
-			if strings.HasPrefix(how, "started") {
-				_, err = c.Start(ctx, []Append{a}).Wait(context.Background())
-			} else {
-				_, err = c.Append(ctx, a)
-			}
-			// On a busy machine, the last attempt may still be in flight at the deadline.
-			if code := CodeOf(err); code != tc.code && code != CodeUnknownOutcome || !errors.Is(err, context.DeadlineExceeded) {
-				t.Errorf("%s, %s: %v", tc.name, how, err)
-			}
-			if took := time.Since(began); took < 100*time.Millisecond || took > 2*time.Second {
-				t.Errorf("%s, %s: gave up after %v", tc.name, how, took)
+			return action{refuse: "busy"}
+		}
+		cases := []struct {
+			name   string
+			script func(int, *gestav1.AppendCall) action
+			code   Code
+		}{
+			{"no answer", silent, CodeUnknownOutcome},
+			{"busy to the end", refuse("busy"), CodeBusy},
+			{"no leader to the end", refuse("no_leader"), CodeNoLeader},
+			{"lost, then busy to the end", lostThenBusy, CodeUnknownOutcome},
+		}
+		for _, tc := range cases {
+			for _, how := range []string{"deadline", "timeout", "started", "started with timeout"} {
+				f := newFake(t)
+				f.script = tc.script
+				c := newClient(t, Options{Timeout: 150 * time.Millisecond}, f)
+				ctx := t.Context()
+				if how == "deadline" || how == "started" {
+					var cancel context.CancelFunc
+					ctx, cancel = context.WithTimeout(ctx, 150*time.Millisecond)
+					defer cancel()
+				}
+				began := time.Now()
+				a := Append{Topic: "t", Events: one("a")}
+				var err error
+				if strings.HasPrefix(how, "started") {
+					_, err = c.Start(ctx, []Append{a}).Wait(context.Background())
+				} else {
+					_, err = c.Append(ctx, a)
+				}
+				if CodeOf(err) != tc.code || !errors.Is(err, context.DeadlineExceeded) {
+					t.Errorf("%s, %s: %v", tc.name, how, err)
+				}
+				if took := time.Since(began); took < 100*time.Millisecond || took > 2*time.Second {
+					t.Errorf("%s, %s: gave up after %v", tc.name, how, took)
+				}
 			}
 		}
-	}
+	})
 }
 
 func TestCanceledBeforeSend(t *testing.T) {
@@ -246,19 +252,21 @@ func TestCanceledInFlight(t *testing.T) {
 }
 
 func TestTimeoutIsSentToServer(t *testing.T) {
-	f := newFake(t)
-	c := newClient(t, Options{Timeout: 3 * time.Second}, f)
-	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
-	defer cancel()
-	for _, ctx := range []context.Context{t.Context(), ctx} {
-		if _, err := c.Append(ctx, Append{Topic: "t", Events: one("")}); err != nil {
-			t.Fatal(err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := newFake(t)
+		c := newClient(t, Options{Timeout: 3 * time.Second}, f)
+		ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)
+		defer cancel()
+		for _, ctx := range []context.Context{t.Context(), ctx} {
+			if _, err := c.Append(ctx, Append{Topic: "t", Events: one("")}); err != nil {
+				t.Fatal(err)
+			}
 		}
-	}
-	a, b := f.timeouts[0].AsDuration(), f.timeouts[1].AsDuration()
-	if a > 3*time.Second || a < 2*time.Second || b > 90*time.Second || b < 89*time.Second {
-		t.Errorf("server received timeouts %v and %v", a, b)
-	}
+		a, b := f.timeouts[0].AsDuration(), f.timeouts[1].AsDuration()
+		if a > 3*time.Second || a < 2*time.Second || b > 90*time.Second || b < 89*time.Second {
+			t.Errorf("server received timeouts %v and %v", a, b)
+		}
+	})
 }
 
 func TestManyCallers(t *testing.T) {

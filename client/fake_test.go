@@ -5,6 +5,7 @@ import (
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"go.uber.org/goleak"
 	"google.golang.org/genproto/googleapis/rpc/errdetails"
@@ -16,6 +17,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -25,9 +27,10 @@ type fake struct {
 	gestav1.UnimplementedLogServer
 	gestav1.UnimplementedTopicsServer
 	gestav1.UnimplementedNodeServer
-	addr   string
-	server *grpc.Server
-	extra  func(*grpc.Server) // registers additional services
+	addr     string
+	server   *grpc.Server
+	listener net.Listener
+	extra    func(*grpc.Server) // registers additional services
 
 	mu       sync.Mutex
 	log      []*gestav1.RecordedEvent
@@ -65,14 +68,16 @@ type action struct {
 
 func newFake(t testing.TB) *fake { return newFakeWith(t, nil) }
 
+// replyLatency is how long a scripted reply travels. In virtual time, it would otherwise arrive exactly at a deadline.
+const replyLatency = time.Millisecond
+
+// An atomicTime that was never set must lie in the past, also in virtual time, which starts in the year 2000.
+func init() { monotonicEpoch = time.Unix(0, 0) }
+
 // newFakeWith is like newFake, with additional services.
 func newFakeWith(t testing.TB, extra func(*grpc.Server)) *fake {
 	f := &fake{heads: map[string]uint64{}, ids: map[string]uint64{}, frames: 2, more: make(chan struct{}), extra: extra}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	f.serve(t, l)
+	f.serve(t, testkit.Listen(t, ""))
 	return f
 }
 
@@ -86,6 +91,7 @@ func (f *fake) serve(t testing.TB, l net.Listener, opts ...grpc.ServerOption) {
 		f.extra(f.server)
 	}
 	served, server := make(chan struct{}), f.server // f.server may be replaced later
+	f.listener = l
 	go func() {
 		defer close(served)
 		_ = server.Serve(l) // returns on Stop
@@ -97,6 +103,9 @@ func (f *fake) serve(t testing.TB, l net.Listener, opts ...grpc.ServerOption) {
 func newClient(t testing.TB, o Options, fakes ...*fake) *Client {
 	for _, f := range fakes {
 		o.Addrs = append(o.Addrs, f.addr)
+	}
+	if testkit.IsVirtual(t) {
+		o.Dial = testkit.Dialer(t)
 	}
 	c, err := New(o)
 	if err != nil {
@@ -295,12 +304,6 @@ func revive(t *testing.T, f *fake) {
 // relisten listens on the address of a stopped server.
 func relisten(t testing.TB, f *fake) net.Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", f.addr)
-	for n := 0; err != nil && n < 1000; n++ { // the old listener may still be closing
-		l, err = net.Listen("tcp", f.addr)
-	}
-	if err != nil {
-		t.Fatal(err)
-	}
-	return l
+	_ = f.listener.Close() // Stop misses it if Serve has not started yet
+	return testkit.Listen(t, f.addr)
 }

@@ -12,6 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // relay is a TCP proxy that can be frozen. Its connections then stay open but carry no data, like those of a suspended
@@ -19,6 +20,7 @@ import (
 type relay struct {
 	listener net.Listener
 	to       string
+	dial     func(context.Context, string) (net.Conn, error)
 	mu       sync.Mutex
 	frozen   chan struct{} // freezes the connections that are accepted from now on
 	gone     sync.WaitGroup
@@ -41,11 +43,8 @@ func (r *relay) forget() {
 
 func newRelay(t *testing.T, to *fake) *relay {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	r := &relay{listener: l, to: to.addr, frozen: make(chan struct{})}
+	l := testkit.Listen(t, "")
+	r := &relay{listener: l, to: to.addr, dial: testkit.Dialer(t), frozen: make(chan struct{})}
 	ctx, end := context.WithCancel(context.Background())
 	r.gone.Go(func() {
 		for {
@@ -65,7 +64,7 @@ func newRelay(t *testing.T, to *fake) *relay {
 
 func (r *relay) carry(ctx context.Context, in net.Conn, frozen <-chan struct{}) {
 	defer in.Close()
-	out, err := net.Dial("tcp", r.to)
+	out, err := r.dial(ctx, r.to)
 	if err != nil {
 		return
 	}
@@ -93,105 +92,109 @@ func (r *relay) carry(ctx context.Context, in net.Conn, frozen <-chan struct{}) 
 	ways.Wait()
 }
 
-// within is a generous limit for detecting a frozen node on a busy machine.
+// within limits the virtual time that the client may take to detect a frozen node.
 const within = 8 * time.Second
 
 func TestFollowerFailsOverFromFrozenNode(t *testing.T) {
-	t.Parallel()
-	first, second := newFake(t), newFake(t)
-	r := newRelay(t, first)
-	c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}}, second)
-	for _, f := range []*fake{first, second} {
-		f.put(t, "a", "b")
-	}
-	reader := c.Read(t.Context(), ShardScope(1), ReadOptions{Follow: true})
-	defer reader.Close()
-	next := func(want string) {
-		t.Helper()
-		if e, err := reader.Next(); err != nil || e.ID != want {
-			t.Fatalf("%+v %v, not %s", e, err, want)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		first, second := newFake(t), newFake(t)
+		r := newRelay(t, first)
+		c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}}, second)
+		for _, f := range []*fake{first, second} {
+			f.put(t, "a", "b")
 		}
-	}
-	next("a")
-	next("b")
-	began := time.Now()
-	r.freeze()
-	second.put(t, "c")
-	next("c")
-	if took := time.Since(began); took > within {
-		t.Errorf("failover from the frozen node took %v", took)
-	}
+		reader := c.Read(t.Context(), ShardScope(1), ReadOptions{Follow: true})
+		defer reader.Close()
+		next := func(want string) {
+			t.Helper()
+			if e, err := reader.Next(); err != nil || e.ID != want {
+				t.Fatalf("%+v %v, not %s", e, err, want)
+			}
+		}
+		next("a")
+		next("b")
+		began := time.Now()
+		r.freeze()
+		second.put(t, "c")
+		next("c")
+		if took := time.Since(began); took > within {
+			t.Errorf("failover from the frozen node took %v", took)
+		}
+	})
 }
 
 func TestIdleReaderStaysOnHealthyNode(t *testing.T) {
-	t.Parallel()
-	f := newFake(t)
-	f.put(t, "a")
-	c := newClient(t, Options{}, f)
-	live := make(chan struct{}, 8)
-	reader := c.Read(t.Context(), ShardScope(1), ReadOptions{Follow: true, OnLive: func() { live <- struct{}{} }})
-	defer reader.Close()
-	ended := make(chan error, 1)
-	go func() {
-		for {
-			if _, err := reader.Next(); err != nil {
-				ended <- err
-				return
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := newFake(t)
+		f.put(t, "a")
+		c := newClient(t, Options{}, f)
+		live := make(chan struct{}, 8)
+		reader := c.Read(t.Context(), ShardScope(1), ReadOptions{Follow: true, OnLive: func() { live <- struct{}{} }})
+		defer reader.Close()
+		ended := make(chan error, 1)
+		go func() {
+			for {
+				if _, err := reader.Next(); err != nil {
+					ended <- err
+					return
+				}
 			}
+		}()
+		<-live
+		select {
+		case <-live:
+			t.Error("the reader reconnected")
+		case err := <-ended:
+			t.Error(err)
+		case <-time.After(healthCheckInterval + healthCheckTimeout + healthCheckInterval/2): // two health checks
 		}
-	}()
-	<-live
-	select {
-	case <-live:
-		t.Error("the reader reconnected")
-	case err := <-ended:
-		t.Error(err)
-	case <-time.After(healthCheckInterval + healthCheckTimeout + healthCheckInterval/2): // two health checks
-	}
-	_ = c.Close()
-	<-ended
+		_ = c.Close()
+		<-ended
+	})
 }
 
 func TestReadCallIsHedged(t *testing.T) {
-	t.Parallel()
-	first, second := newFake(t), newFake(t)
-	second.topics = []string{"orders"}
-	r := newRelay(t, first)
-	c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}}, second)
-	for range c.Topics(t.Context(), "") {
-		t.Error("the first node has no topics")
-	}
-	r.freeze()
-	began, found := time.Now(), 0
-	for topic, err := range c.Topics(t.Context(), "") {
-		if err != nil || topic.Name != "orders" {
-			t.Errorf("%+v %v", topic, err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		first, second := newFake(t), newFake(t)
+		second.topics = []string{"orders"}
+		r := newRelay(t, first)
+		c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}}, second)
+		for range c.Topics(t.Context(), "") {
+			t.Error("the first node has no topics")
 		}
-		found++
-	}
-	if took := time.Since(began); found != 1 || took > within {
-		t.Errorf("%d topics after %v", found, took)
-	}
-	if c.nodes.current().addr != second.addr {
-		t.Error("the frozen node is still in use")
-	}
+		r.freeze()
+		began, found := time.Now(), 0
+		for topic, err := range c.Topics(t.Context(), "") {
+			if err != nil || topic.Name != "orders" {
+				t.Errorf("%+v %v", topic, err)
+			}
+			found++
+		}
+		if took := time.Since(began); found != 1 || took > within {
+			t.Errorf("%d topics after %v", found, took)
+		}
+		if c.nodes.current().addr != second.addr {
+			t.Error("the frozen node is still in use")
+		}
+	})
 }
 
 func TestWriteCallIsNotHedged(t *testing.T) {
-	t.Parallel()
-	first, second := newFake(t), newFake(t)
-	r := newRelay(t, first)
-	c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}, Timeout: 2 * time.Second}, second)
-	for range c.Topics(t.Context(), "") {
-		t.Error("the first node has no topics")
-	}
-	r.freeze()
-	if _, err := c.CreateTopic(t.Context(), "orders"); CodeOf(err) != CodeUnknownOutcome {
-		t.Errorf("%v", err)
-	}
-	if len(second.topics) > 0 {
-		t.Error("the write was also sent to the second node")
-	}
+	testkit.VirtualTime(t, func(t *testing.T) {
+		first, second := newFake(t), newFake(t)
+		r := newRelay(t, first)
+		c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}, Timeout: 2 * time.Second}, second)
+		for range c.Topics(t.Context(), "") {
+			t.Error("the first node has no topics")
+		}
+		r.freeze()
+		if _, err := c.CreateTopic(t.Context(), "orders"); CodeOf(err) != CodeUnknownOutcome {
+			t.Errorf("%v", err)
+		}
+		if len(second.topics) > 0 {
+			t.Error("the write was also sent to the second node")
+		}
+	})
 }
 
 // put appends events through a separate client.
@@ -228,33 +231,34 @@ func (a *fakeRuntime) Attach(s grpc.BidiStreamingServer[gestav1.HandlerFrame, ge
 }
 
 func TestHandlerFailsOverFromFrozenNode(t *testing.T) {
-	t.Parallel()
-	came := make(chan string, 8)
-	serve := func(name string) func(*grpc.Server) {
-		return func(s *grpc.Server) { gestav1.RegisterRuntimeServer(s, &fakeRuntime{came: came, name: name}) }
-	}
-	first, second := newFakeWith(t, serve("first")), newFakeWith(t, serve("second"))
-	r := newRelay(t, first)
-	c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}}, second)
-	ctx, cancel := context.WithCancel(t.Context())
-	served := make(chan error, 1)
-	go func() { served <- c.Serve(ctx, Service{Name: "s", DrainTimeout: time.Millisecond}) }()
-	if at := <-came; at != "first" {
-		t.Errorf("attached to the %s", at)
-	}
-	r.freeze()
-	select {
-	case at := <-came:
-		if at != "second" {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		came := make(chan string, 8)
+		serve := func(name string) func(*grpc.Server) {
+			return func(s *grpc.Server) { gestav1.RegisterRuntimeServer(s, &fakeRuntime{came: came, name: name}) }
+		}
+		first, second := newFakeWith(t, serve("first")), newFakeWith(t, serve("second"))
+		r := newRelay(t, first)
+		c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}}, second)
+		ctx, cancel := context.WithCancel(t.Context())
+		served := make(chan error, 1)
+		go func() { served <- c.Serve(ctx, Service{Name: "s", DrainTimeout: time.Millisecond}) }()
+		if at := <-came; at != "first" {
 			t.Errorf("attached to the %s", at)
 		}
-	case <-time.After(within):
-		t.Error("the handler stays at the frozen node")
-	}
-	cancel()
-	if err := <-served; err != nil {
-		t.Error(err)
-	}
+		r.freeze()
+		select {
+		case at := <-came:
+			if at != "second" {
+				t.Errorf("attached to the %s", at)
+			}
+		case <-time.After(within):
+			t.Error("the handler stays at the frozen node")
+		}
+		cancel()
+		if err := <-served; err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // Calls are queued during a migration until the old node has answered everything. They must be sent even if that node's

@@ -14,6 +14,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // offsets reads to the end.
@@ -263,23 +264,25 @@ func TestReadEndsWithItsContext(t *testing.T) {
 }
 
 func TestReadGivesUpWithoutContact(t *testing.T) {
-	f := newFake(t)
-	f.frames = 1
-	f.fill("t", "a", 5)
-	f.breakAfter = []int{1}
-	c := newClient(t, Options{Timeout: 100 * time.Millisecond}, f)
-	r := c.Read(t.Context(), ShardScope(1), ReadOptions{})
-	defer r.Close()
-	if _, err := r.Next(); err != nil {
-		t.Fatal(err)
-	}
-	f.server.Stop()
-	if _, err := r.Next(); CodeOf(err) != CodeUnavailable {
-		t.Error(err)
-	}
-	if p, err := position.Parse(r.Position()); err != nil || p.Offset != 1 {
-		t.Errorf("%v %v", p, err)
-	}
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := newFake(t)
+		f.frames = 1
+		f.fill("t", "a", 5)
+		f.breakAfter = []int{1}
+		c := newClient(t, Options{Timeout: 100 * time.Millisecond}, f)
+		r := c.Read(t.Context(), ShardScope(1), ReadOptions{})
+		defer r.Close()
+		if _, err := r.Next(); err != nil {
+			t.Fatal(err)
+		}
+		f.server.Stop()
+		if _, err := r.Next(); CodeOf(err) != CodeUnavailable {
+			t.Error(err)
+		}
+		if p, err := position.Parse(r.Position()); err != nil || p.Offset != 1 {
+			t.Errorf("%v %v", p, err)
+		}
+	})
 }
 
 func TestReadTimesOutBeforeFirstFrame(t *testing.T) {

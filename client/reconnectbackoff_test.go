@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"google.golang.org/grpc/codes"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // logCounter collects log output and counts occurrences in it.
@@ -35,38 +37,39 @@ func (l *logCounter) count(text string) int {
 }
 
 func TestAFollowerOutlivesItsServer(t *testing.T) {
-	t.Parallel()
-	f := newFake(t)
-	f.fill("t", "a", 1)
-	var log logCounter
-	c := newClient(t, Options{Timeout: 20 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, f)
-	r := c.Read(t.Context(), TopicScope("t"), ReadOptions{Follow: true})
-	defer r.Close()
-	if _, err := r.Next(); err != nil {
-		t.Fatal(err)
-	}
-	next := make(chan error, 1)
-	go func() {
-		e, err := r.Next()
-		if err == nil && e.Offset != 2 {
-			err = errors.New("an event was lost or repeated")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := newFake(t)
+		f.fill("t", "a", 1)
+		var log logCounter
+		c := newClient(t, Options{Timeout: 20 * time.Millisecond, Logger: slog.New(slog.NewTextHandler(&log, nil))}, f)
+		r := c.Read(t.Context(), TopicScope("t"), ReadOptions{Follow: true})
+		defer r.Close()
+		if _, err := r.Next(); err != nil {
+			t.Fatal(err)
 		}
-		next <- err
-	}()
-	f.server.Stop()
-	select {
-	case err := <-next:
-		t.Fatalf("the read ended during the outage: %v", err)
-	case <-time.After(10 * c.opts.Timeout):
-	}
-	f.fill("t", "a", 1)
-	revive(t, f)
-	if err := <-next; err != nil {
-		t.Error(err)
-	}
-	if n := log.count("lost its connection"); n != 1 {
-		t.Errorf("one outage is logged %d times", n)
-	}
+		next := make(chan error, 1)
+		go func() {
+			e, err := r.Next()
+			if err == nil && e.Offset != 2 {
+				err = errors.New("an event was lost or repeated")
+			}
+			next <- err
+		}()
+		f.server.Stop()
+		select {
+		case err := <-next:
+			t.Fatalf("the read ended during the outage: %v", err)
+		case <-time.After(10 * c.opts.Timeout):
+		}
+		f.fill("t", "a", 1)
+		revive(t, f)
+		if err := <-next; err != nil {
+			t.Error(err)
+		}
+		if n := log.count("lost its connection"); n != 1 {
+			t.Errorf("one outage is logged %d times", n)
+		}
+	})
 }
 
 func TestAFollowerWaitsForItsTopic(t *testing.T) {
@@ -149,20 +152,21 @@ func TestASilentConnectionIsReplaced(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := newFake(t)
-			f.fill("t", "a", 1)
-			r := newRelay(t, f)
-			c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}, Timeout: longEnough})
-			again := use(t, c, f)
-			r.forget()
-			began := time.Now()
-			if err := again(); err != nil {
-				t.Fatal(err)
-			}
-			if took := time.Since(began); took > within {
-				t.Errorf("took %v", took)
-			}
+			testkit.VirtualTime(t, func(t *testing.T) {
+				f := newFake(t)
+				f.fill("t", "a", 1)
+				r := newRelay(t, f)
+				c := newClient(t, Options{Addrs: []string{r.listener.Addr().String()}, Timeout: longEnough})
+				again := use(t, c, f)
+				r.forget()
+				began := time.Now()
+				if err := again(); err != nil {
+					t.Fatal(err)
+				}
+				if took := time.Since(began); took > within {
+					t.Errorf("took %v", took)
+				}
+			})
 		})
 	}
 }
@@ -192,42 +196,44 @@ func TestConcurrentReaderClose(t *testing.T) {
 }
 
 func TestClosedClientErrors(t *testing.T) {
-	f := newFake(t)
-	c := newClient(t, Options{}, f)
-	f.put(t, "a")
-	follower := c.Read(t.Context(), ShardScope(1), ReadOptions{Follow: true})
-	if _, err := follower.Next(); err != nil {
-		t.Fatal(err)
-	}
-	c.Close()
-	ctx := context.Background()
-	one := []Append{{Topic: "t", Events: []Event{{Type: "T"}}}}
-	for name, call := range map[string]func() error{
-		"Append":       func() error { _, err := c.Append(ctx, one[0]); return err },
-		"Start":        func() error { _, err := c.Start(ctx, one).Wait(ctx); return err },
-		"Execute":      func() error { _, err := c.Execute(ctx, Command{Kind: "k", Name: "n"}); return err },
-		"State":        func() error { _, err := c.State(ctx, "k", "a"); return err },
-		"DeleteEntity": func() error { _, err := c.DeleteEntity(ctx, Deletion{Kind: "k"}); return err },
-		"Read":         func() error { _, err := c.Read(ctx, TopicScope("t"), ReadOptions{}).Next(); return err },
-		"Next":         func() error { _, err := follower.Next(); return err },
-		"CreateTopic":  func() error { _, err := c.CreateTopic(ctx, "x"); return err },
-		"SetCursor":    func() error { _, err := c.SetCursor(ctx, "x", "y"); return err },
-		"Status":       func() error { _, err := c.Status(ctx); return err },
-		"RemoveNode":   func() error { return c.RemoveNode(ctx, "x") },
-		"Serve":        func() error { return c.Serve(ctx, Service{Name: "s"}) },
-		"Topics": func() (err error) {
-			for _, err = range c.Topics(ctx, "") {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := newFake(t)
+		c := newClient(t, Options{}, f)
+		f.put(t, "a")
+		follower := c.Read(t.Context(), ShardScope(1), ReadOptions{Follow: true})
+		if _, err := follower.Next(); err != nil {
+			t.Fatal(err)
+		}
+		c.Close()
+		ctx := context.Background()
+		one := []Append{{Topic: "t", Events: []Event{{Type: "T"}}}}
+		for name, call := range map[string]func() error{
+			"Append":       func() error { _, err := c.Append(ctx, one[0]); return err },
+			"Start":        func() error { _, err := c.Start(ctx, one).Wait(ctx); return err },
+			"Execute":      func() error { _, err := c.Execute(ctx, Command{Kind: "k", Name: "n"}); return err },
+			"State":        func() error { _, err := c.State(ctx, "k", "a"); return err },
+			"DeleteEntity": func() error { _, err := c.DeleteEntity(ctx, Deletion{Kind: "k"}); return err },
+			"Read":         func() error { _, err := c.Read(ctx, TopicScope("t"), ReadOptions{}).Next(); return err },
+			"Next":         func() error { _, err := follower.Next(); return err },
+			"CreateTopic":  func() error { _, err := c.CreateTopic(ctx, "x"); return err },
+			"SetCursor":    func() error { _, err := c.SetCursor(ctx, "x", "y"); return err },
+			"Status":       func() error { _, err := c.Status(ctx); return err },
+			"RemoveNode":   func() error { return c.RemoveNode(ctx, "x") },
+			"Serve":        func() error { return c.Serve(ctx, Service{Name: "s"}) },
+			"Topics": func() (err error) {
+				for _, err = range c.Topics(ctx, "") {
+				}
+				return err
+			},
+		} {
+			began := time.Now()
+			err := call()
+			if CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), "client is closed") || !errors.Is(err, net.ErrClosed) || errors.Is(err, io.EOF) {
+				t.Errorf("%s: %v", name, err)
 			}
-			return err
-		},
-	} {
-		began := time.Now()
-		err := call()
-		if CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), "client is closed") || !errors.Is(err, net.ErrClosed) || errors.Is(err, io.EOF) {
-			t.Errorf("%s: %v", name, err)
+			if took := time.Since(began); took > time.Second {
+				t.Errorf("%s took %v", name, took)
+			}
 		}
-		if took := time.Since(began); took > time.Second {
-			t.Errorf("%s took %v", name, took)
-		}
-	}
+	})
 }

@@ -19,6 +19,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func (f *fake) CreateTopic(_ context.Context, r *gestav1.CreateTopicRequest) (*gestav1.CreateTopicResponse, error) {
@@ -193,21 +194,22 @@ func TestErrorNearDeadlineIsReturned(t *testing.T) {
 		"a question": func(ctx context.Context, c *Client) error { _, err := c.Head(ctx, "t", "k"); return err },
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := newFake(t)
-			c := newClient(t, Options{}, f)
-			const limit = 2 * time.Second
-			ctx, cancel := context.WithTimeout(t.Context(), limit)
-			defer cancel()
-			leaderless := failure(codes.Unavailable, "no_leader", "no leader", nil)
-			f.refuseRead = []error{leaderless, leaderless}
-			f.refused = func(int) { <-time.After(limit - deadlineMargin(limit)) }
-			if err := call(ctx, c); CodeOf(err) != CodeNoLeader || !errors.Is(err, context.DeadlineExceeded) {
-				t.Error(err)
-			}
-			if len(f.refuseRead) != 1 {
-				t.Error("the call was retried")
-			}
+			testkit.VirtualTime(t, func(t *testing.T) {
+				f := newFake(t)
+				c := newClient(t, Options{}, f)
+				const limit = 2 * time.Second
+				ctx, cancel := context.WithTimeout(t.Context(), limit)
+				defer cancel()
+				leaderless := failure(codes.Unavailable, "no_leader", "no leader", nil)
+				f.refuseRead = []error{leaderless, leaderless}
+				f.refused = func(int) { <-time.After(limit - deadlineMargin(limit) + replyLatency) }
+				if err := call(ctx, c); CodeOf(err) != CodeNoLeader || !errors.Is(err, context.DeadlineExceeded) {
+					t.Error(err)
+				}
+				if len(f.refuseRead) != 1 {
+					t.Error("the call was retried")
+				}
+			})
 		})
 	}
 }
@@ -229,15 +231,10 @@ func TestHints(t *testing.T) {
 	f := newFake(t)
 	everyCall(t, "no TLS there", Options{Addrs: []string{f.addr}, TLS: &tls.Config{InsecureSkipVerify: true}}, "does not use TLS")
 
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	l.Close()
-	everyCall(t, "no server", Options{Addrs: []string{l.Addr().String()}}, "gesta serve")
+	everyCall(t, "no server", Options{Addrs: []string{testkit.FreeAddr(t)}}, "gesta serve")
 
 	other := grpc.NewServer()
-	l, err = net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}

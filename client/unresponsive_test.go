@@ -9,6 +9,7 @@ import (
 	"google.golang.org/grpc"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // fakeCluster reports the leader of shard 1, or none if leader is empty.
@@ -33,23 +34,24 @@ func TestNoFailoverWhileLeaderless(t *testing.T) {
 		{"the node knows a leader and does not answer", "n2", "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			t.Parallel()
-			withLeader := func(leader string) func(*grpc.Server) {
-				return func(s *grpc.Server) { gestav1.RegisterClusterServer(s, fakeCluster{leader: leader}) }
-			}
-			waits, other := newFakeWith(t, withLeader(c.here)), newFakeWith(t, withLeader(c.there))
-			waits.script = func(_ int, call *gestav1.AppendCall) action {
-				<-time.After(call.GetTimeout().AsDuration())
-				return action{refuse: "no_leader"}
-			}
-			client := newClient(t, Options{Timeout: 2*appendRPC.silence + time.Second}, waits, other)
-			_, err := client.Append(t.Context(), Append{Topic: "t", Events: one("a")})
-			if CodeOf(err) != c.want || err != nil && !errors.Is(err, context.DeadlineExceeded) {
-				t.Error(err)
-			}
-			if left := len(other.arrivals()) > 0; left != (c.want == "") {
-				t.Errorf("left: %v", left)
-			}
+			testkit.VirtualTime(t, func(t *testing.T) {
+				withLeader := func(leader string) func(*grpc.Server) {
+					return func(s *grpc.Server) { gestav1.RegisterClusterServer(s, fakeCluster{leader: leader}) }
+				}
+				waits, other := newFakeWith(t, withLeader(c.here)), newFakeWith(t, withLeader(c.there))
+				waits.script = func(_ int, call *gestav1.AppendCall) action {
+					<-time.After(call.GetTimeout().AsDuration() + replyLatency)
+					return action{refuse: "no_leader"}
+				}
+				client := newClient(t, Options{Timeout: 2*appendRPC.silence + time.Second}, waits, other)
+				_, err := client.Append(t.Context(), Append{Topic: "t", Events: one("a")})
+				if CodeOf(err) != c.want || err != nil && !errors.Is(err, context.DeadlineExceeded) {
+					t.Error(err)
+				}
+				if left := len(other.arrivals()) > 0; left != (c.want == "") {
+					t.Errorf("left: %v", left)
+				}
+			})
 		})
 	}
 }

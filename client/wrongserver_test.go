@@ -20,6 +20,8 @@ import (
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // selfSigned returns a self-signed certificate for name that expires at until.
@@ -69,8 +71,10 @@ func startNotFoundServer(t *testing.T, config *tls.Config) string {
 // startStatusServer starts an HTTP server that always returns the given status.
 func startStatusServer(t *testing.T, config *tls.Config, code int) string {
 	t.Helper()
-	s := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }))
-	s.Config.ErrorLog = log.New(io.Discard, "", 0)
+	s := &httptest.Server{Listener: testkit.Listen(t, ""), Config: &http.Server{
+		Handler:  http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(code) }),
+		ErrorLog: log.New(io.Discard, "", 0),
+	}}
 	if s.TLS = config; config == nil {
 		s.Start()
 	} else {
@@ -88,18 +92,13 @@ func TestConnectionErrorsAreDiagnosed(t *testing.T) {
 	other, otherRoots := selfSigned(t, "db.example.org", tomorrow)
 	old, oldRoots := selfSigned(t, "127.0.0.1", time.Now().Add(-time.Hour))
 	trusting := func(roots *x509.CertPool) *tls.Config { return &tls.Config{RootCAs: roots} }
-	unreachable, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	unreachable.Close()
 	for name, want := range map[string]struct {
 		addr   string
 		tls    *tls.Config
 		advice string
 		cause  func(error) bool
 	}{
-		"no listener":          {unreachable.Addr().String(), nil, "refused the connection", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isA[*net.OpError](err) }},
+		"no listener":          {testkit.FreeAddr(t), nil, "refused the connection", func(err error) bool { return errors.Is(err, syscall.ECONNREFUSED) && isA[*net.OpError](err) }},
 		"plain to HTTP":        {startNotFoundServer(t, nil), nil, "looks like an HTTP port", nil},
 		"plain to HTTPS":       {startNotFoundServer(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
 		"plain to TLS":         {startTLSFake(t, &tls.Config{Certificates: []tls.Certificate{good}}), nil, "requires TLS", nil},
@@ -146,7 +145,6 @@ func TestConnectionErrorsAreDiagnosed(t *testing.T) {
 
 // A proxy's response is not mistaken for a wrong server. It is either an authorization failure or an unknown outcome.
 func TestProxyStatusCodes(t *testing.T) {
-	mine, roots := selfSigned(t, "127.0.0.1", time.Now().Add(time.Hour))
 	for code, want := range map[int]Code{
 		http.StatusUnauthorized:   CodeUnauthenticated,
 		http.StatusForbidden:      CodeForbidden,
@@ -155,15 +153,17 @@ func TestProxyStatusCodes(t *testing.T) {
 		http.StatusNotFound:       CodeUnavailable,
 	} {
 		t.Run(http.StatusText(code), func(t *testing.T) {
-			t.Parallel()
-			addr := startStatusServer(t, &tls.Config{Certificates: []tls.Certificate{mine}}, code)
-			c := newClient(t, Options{Addrs: []string{addr}, TLS: &tls.Config{RootCAs: roots}, Timeout: time.Second})
-			if _, err := c.CreateTopic(t.Context(), "x"); CodeOf(err) != want {
-				t.Errorf("a change: %v, want %s", err, want)
-			}
-			if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); CodeOf(err) != want {
-				t.Errorf("an append: %v, want %s", err, want)
-			}
+			testkit.VirtualTime(t, func(t *testing.T) {
+				mine, roots := selfSigned(t, "127.0.0.1", time.Now().Add(time.Hour))
+				addr := startStatusServer(t, &tls.Config{Certificates: []tls.Certificate{mine}}, code)
+				c := newClient(t, Options{Addrs: []string{addr}, TLS: &tls.Config{RootCAs: roots}, Timeout: time.Second})
+				if _, err := c.CreateTopic(t.Context(), "x"); CodeOf(err) != want {
+					t.Errorf("a change: %v, want %s", err, want)
+				}
+				if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); CodeOf(err) != want {
+					t.Errorf("an append: %v, want %s", err, want)
+				}
+			})
 		})
 	}
 }
