@@ -22,7 +22,7 @@ import (
 var anonymous gateway.Caller
 
 // testTimeout is how long a test waits for an expected result.
-const testTimeout = 10 * time.Second
+const testTimeout = testkit.Timeout
 
 type fixture struct {
 	*gateway.Gateway

@@ -17,10 +17,11 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // testTimeout is how long a test waits for an expected result.
-const testTimeout = 10 * time.Second
+const testTimeout = testkit.Timeout
 
 // connection is a loopback or in-process connection to a server.
 type connection interface {

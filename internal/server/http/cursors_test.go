@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // token returns the position token for an offset of the in-memory shard.
@@ -238,37 +239,39 @@ func TestCursorsWhenWritesAreRejected(t *testing.T) {
 
 // This test uses a real connection, including for a body that never arrives.
 func TestCursorsOverTheWire(t *testing.T) {
-	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
-	address := f.listen(t)
-	send := func(method, path string, body io.Reader) response {
-		t.Helper()
-		r, err := http.NewRequestWithContext(t.Context(), method, address+path, body)
-		if err != nil {
-			t.Fatal(err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
+		address := f.listen(t)
+		send := func(method, path string, body io.Reader) response {
+			t.Helper()
+			r, err := http.NewRequestWithContext(t.Context(), method, address+path, body)
+			if err != nil {
+				t.Fatal(err)
+			}
+			r.Header.Set("Content-Type", typeJSON)
+			resp, err := newClient(t).Do(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer func() { _ = resp.Body.Close() }()
+			got, err := io.ReadAll(resp.Body)
+			if err != nil {
+				t.Fatal(err)
+			}
+			a := response{resp, string(got)}
+			if why := theContract().check(f.pattern(r), method, typeJSON, "{}", true, a); why != "" {
+				t.Error(why)
+			}
+			return a
 		}
-		r.Header.Set("Content-Type", typeJSON)
-		resp, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
+		wantCursor(t, send("PUT", "/v1/cursors/c", strings.NewReader(fmt.Sprintf(`{"position":%q}`, token(0)))), "c", token(0))
+		if a := send("DELETE", "/v1/cursors/c", nil); a.StatusCode != 204 {
+			t.Errorf("%d %s", a.StatusCode, a.body)
 		}
-		defer func() { _ = resp.Body.Close() }()
-		got, err := io.ReadAll(resp.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
-		a := response{resp, string(got)}
-		if why := theContract().check(f.pattern(r), method, typeJSON, "{}", true, a); why != "" {
-			t.Error(why)
-		}
-		return a
-	}
-	wantCursor(t, send("PUT", "/v1/cursors/c", strings.NewReader(fmt.Sprintf(`{"position":%q}`, token(0)))), "c", token(0))
-	if a := send("DELETE", "/v1/cursors/c", nil); a.StatusCode != 204 {
-		t.Errorf("%d %s", a.StatusCode, a.body)
-	}
-	r, closeIt := newPipe()
-	defer closeIt()
-	wantProblem(t, send("PUT", "/v1/cursors/c", r), http.StatusRequestTimeout, "unavailable", "body")
+		r, closeIt := newPipe()
+		defer closeIt()
+		wantProblem(t, send("PUT", "/v1/cursors/c", r), http.StatusRequestTimeout, "unavailable", "body")
+	})
 }
 
 // CORS allows PUT and DELETE for allowed origins.

@@ -19,12 +19,13 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(coverageRunner{m}) }
 
 // testTimeout is how long a test waits for an expected result.
-const testTimeout = 10 * time.Second
+const testTimeout = testkit.Timeout
 
 // fixture is a server over a gateway with an in-memory shard.
 type fixture struct {
@@ -68,14 +69,13 @@ func openOver(t testing.TB, s Settings, shard gatewaytest.Replica, l *limits.Lim
 // listen serves on loopback until the test ends, and returns the address.
 func (f *fixture) listen(t testing.TB) (address string) {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testkit.Listen(t, "")
 	served := make(chan error, 1)
 	go func() { served <- f.server.Serve(l) }()
 	t.Cleanup(func() {
-		http.DefaultClient.CloseIdleConnections()
+		if !testkit.IsVirtual(t) {
+			http.DefaultClient.CloseIdleConnections()
+		}
 		ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 		defer cancel()
 		if err := f.server.Close(ctx); err != nil {
@@ -86,6 +86,16 @@ func (f *fixture) listen(t testing.TB) (address string) {
 		}
 	})
 	return "http://" + l.Addr().String()
+}
+
+// newClient returns a client that also works in virtual time. It uses a new connection for each request.
+func newClient(t testing.TB) *http.Client {
+	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true, DialContext: dialContext(t)}}
+}
+
+func dialContext(t testing.TB) func(ctx context.Context, network, addr string) (net.Conn, error) {
+	dial := testkit.Dialer(t)
+	return func(ctx context.Context, _, addr string) (net.Conn, error) { return dial(ctx, addr) }
 }
 
 // response is a response with its body fully read.
@@ -230,7 +240,7 @@ func subscribe(t testing.TB, address, lastID string) *sse {
 	if lastID != "" {
 		r.Header.Set("Last-Event-ID", lastID)
 	}
-	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(r)
+	resp, err := newClient(t).Do(r)
 	if err != nil {
 		t.Fatal(err)
 	}

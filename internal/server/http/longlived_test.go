@@ -16,39 +16,43 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // A follow over HTTPS, which uses HTTP/2, survives being idle for longer than the write timeout.
 func TestIdleFollowOverHTTPS(t *testing.T) {
-	const answerTime = 50 * time.Millisecond
-	f := openWith(t, Settings{WriteTimeout: answerTime}, "a")
-	server := httptest.NewUnstartedServer(f.server)
-	server.EnableHTTP2, server.Config.WriteTimeout = true, answerTime
-	server.StartTLS()
-	defer server.Close()
-	for _, accept := range []string{typeNDJSON, typeSSE} {
-		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-		r, _ := http.NewRequestWithContext(ctx, "GET", server.URL+"/v1/topics/a/events?follow=true&from=end", nil)
-		r.Header.Set("Accept", accept)
-		resp, err := server.Client().Do(r)
-		if err != nil {
-			t.Fatal(err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		const answerTime = 50 * time.Millisecond
+		f := openWith(t, Settings{WriteTimeout: answerTime}, "a")
+		server := &httptest.Server{Listener: testkit.Listen(t, ""), Config: &http.Server{Handler: f.server}}
+		server.EnableHTTP2, server.Config.WriteTimeout = true, answerTime
+		server.StartTLS()
+		server.Client().Transport.(*http.Transport).DialContext = dialContext(t)
+		defer server.Close()
+		for _, accept := range []string{typeNDJSON, typeSSE} {
+			ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+			r, _ := http.NewRequestWithContext(ctx, "GET", server.URL+"/v1/topics/a/events?follow=true&from=end", nil)
+			r.Header.Set("Accept", accept)
+			resp, err := server.Client().Do(r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if resp.ProtoMajor != 2 {
+				t.Fatal("the connection does not use HTTP/2")
+			}
+			silence := time.NewTimer(4 * answerTime)
+			<-silence.C
+			f.must(t, "/v1/streams/a/k/events", events)
+			lines := bufio.NewScanner(resp.Body)
+			for lines.Scan() && !strings.Contains(lines.Text(), `"OrderPlaced"`) {
+			}
+			if !strings.Contains(lines.Text(), `"OrderPlaced"`) {
+				t.Errorf("%s: stream ended after being idle: %v", accept, lines.Err())
+			}
+			cancel()
+			_ = resp.Body.Close()
 		}
-		if resp.ProtoMajor != 2 {
-			t.Fatal("the connection does not use HTTP/2")
-		}
-		silence := time.NewTimer(4 * answerTime)
-		<-silence.C
-		f.must(t, "/v1/streams/a/k/events", events)
-		lines := bufio.NewScanner(resp.Body)
-		for lines.Scan() && !strings.Contains(lines.Text(), `"OrderPlaced"`) {
-		}
-		if !strings.Contains(lines.Text(), `"OrderPlaced"`) {
-			t.Errorf("%s: stream ended after being idle: %v", accept, lines.Err())
-		}
-		cancel()
-		_ = resp.Body.Close()
-	}
+	})
 }
 
 // Any status other than 200 closes an EventSource permanently, so retryable errors are sent in the stream.
@@ -158,17 +162,19 @@ func TestErrorKeepsHTTP2Connection(t *testing.T) {
 
 // A client that sends Expect: 100-continue gets its error immediately.
 func TestExpectContinue(t *testing.T) {
-	f := open(t, "a")
-	conn, err := net.Dial("tcp", strings.TrimPrefix(f.listen(t), "http://"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer conn.Close()
-	_ = conn.SetDeadline(time.Now().Add(testTimeout / 2)) // shorter than the read timeout
-	_, _ = io.WriteString(conn, "POST /v1/commits HTTP/1.1\r\nHost: here\r\nExpect: 100-continue\r\nContent-Length: 99999999\r\n\r\n")
-	if resp, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || resp.StatusCode != 413 && resp.StatusCode != 415 {
-		t.Errorf("%+v, %v", resp, err)
-	}
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := open(t, "a")
+		conn, err := testkit.Dialer(t)(t.Context(), strings.TrimPrefix(f.listen(t), "http://"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer conn.Close()
+		_ = conn.SetDeadline(time.Now().Add(5 * time.Second)) // shorter than the read timeout
+		_, _ = io.WriteString(conn, "POST /v1/commits HTTP/1.1\r\nHost: here\r\nExpect: 100-continue\r\nContent-Length: 99999999\r\n\r\n")
+		if resp, err := http.ReadResponse(bufio.NewReader(conn), nil); err != nil || resp.StatusCode != 413 && resp.StatusCode != 415 {
+			t.Errorf("%+v, %v", resp, err)
+		}
+	})
 }
 
 // Paging ends in both directions, even for clients that compute their own starting points.
@@ -227,18 +233,20 @@ func (s electing) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, 
 
 // A follow receives its headers before there is a leader, and continues once there is one.
 func TestHeadersComeBeforeALeader(t *testing.T) {
-	l := limits.Default()
-	shard := electing{gatewaytest.NewShard(), make(chan struct{})}
-	f := openOver(t, Settings{Heartbeat: 20 * time.Millisecond}, shard, &l, "a")
-	s := subscribe(t, f.listen(t)+"/v1/topics/a/events", "")
-	defer s.close()
-	if e, ok := s.next(); !ok || !e.comment {
-		t.Fatalf("%+v", e)
-	}
-	close(shard.elected)
-	for e, ok := s.next(); e.name != "live"; e, ok = s.next() {
-		if !ok {
-			t.Fatal("the stream ended")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		l := limits.Default()
+		shard := electing{gatewaytest.NewShard(), make(chan struct{})}
+		f := openOver(t, Settings{Heartbeat: 20 * time.Millisecond}, shard, &l, "a")
+		s := subscribe(t, f.listen(t)+"/v1/topics/a/events", "")
+		defer s.close()
+		if e, ok := s.next(); !ok || !e.comment {
+			t.Fatalf("%+v", e)
 		}
-	}
+		close(shard.elected)
+		for e, ok := s.next(); e.name != "live"; e, ok = s.next() {
+			if !ok {
+				t.Fatal("the stream ended")
+			}
+		}
+	})
 }

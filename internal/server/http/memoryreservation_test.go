@@ -2,14 +2,14 @@ package http
 
 import (
 	"fmt"
-	"net"
-	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // openWithMemoryLimit returns a server with the smallest shared budgets: 8 MiB each for requests and responses.
@@ -22,47 +22,52 @@ func openWithMemoryLimit(t *testing.T) (*fixture, *gateway.Memory) {
 
 // An announced body reserves no shared budget until it arrives.
 func TestAnnouncedBodiesReserveNothing(t *testing.T) {
-	f, m := openWithMemoryLimit(t)
-	address := f.listen(t)
-	for range 5 {
-		conn, err := net.Dial("tcp", strings.TrimPrefix(address, "http://"))
-		if err != nil {
-			t.Fatal(err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f, m := openWithMemoryLimit(t)
+		address := f.listen(t)
+		for range 5 {
+			conn, err := testkit.Dialer(t)(t.Context(), strings.TrimPrefix(address, "http://"))
+			if err != nil {
+				t.Fatal(err)
+			}
+			defer conn.Close()
+			_, err = fmt.Fprintf(conn, "POST /v1/streams/orders/a/events HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 4000000\r\n\r\n{")
+			if err != nil {
+				t.Fatal(err)
+			}
 		}
-		defer conn.Close()
-		_, err = fmt.Fprintf(conn, "POST /v1/streams/orders/a/events HTTP/1.1\r\nHost: x\r\nContent-Type: application/json\r\nContent-Length: 4000000\r\n\r\n{")
-		if err != nil {
-			t.Fatal(err)
+		synctest.Wait() // the server now waits for the bodies
+		f.must(t, "/v1/streams/orders/a/events", `{"events":[{"type":"T","data":"`+strings.Repeat("x", 100_000)+`"}]}`)
+		if used := m.Requests.Used(); used != 0 {
+			t.Fatalf("%d bytes are reserved although no body arrived", used)
 		}
-	}
-	f.must(t, "/v1/streams/orders/a/events", `{"events":[{"type":"T","data":"`+strings.Repeat("x", 100_000)+`"}]}`)
-	if used := m.Requests.Used(); used != 0 {
-		t.Fatalf("%d bytes are reserved although no body arrived", used)
-	}
+	})
 }
 
 func TestSharedRequestBudget(t *testing.T) {
-	f, m := openWithMemoryLimit(t)
-	address := f.listen(t)
-	large := `{"events":[{"type":"T","data":"` + strings.Repeat("x", 100_000) + `"}]}`
-	if err := m.Requests.Acquire(8 * limits.MiB); err != nil {
-		t.Fatal(err)
-	}
-	post := func() (status int) {
-		resp, err := http.Post(address+"/v1/streams/orders/a/events", "application/json", strings.NewReader(large))
-		if err != nil {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f, m := openWithMemoryLimit(t)
+		address := f.listen(t)
+		large := `{"events":[{"type":"T","data":"` + strings.Repeat("x", 100_000) + `"}]}`
+		if err := m.Requests.Acquire(8 * limits.MiB); err != nil {
 			t.Fatal(err)
 		}
-		_ = resp.Body.Close()
-		return resp.StatusCode
-	}
-	if status := post(); status != 429 {
-		t.Fatalf("a request beyond the shared budget got status %d", status)
-	}
-	m.Requests.Release(8 * limits.MiB)
-	if status := post(); status != 201 || m.Requests.Used() != 0 {
-		t.Fatalf("status %d, with %d bytes reserved", status, m.Requests.Used())
-	}
+		post := func() (status int) {
+			resp, err := newClient(t).Post(address+"/v1/streams/orders/a/events", "application/json", strings.NewReader(large))
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = resp.Body.Close()
+			return resp.StatusCode
+		}
+		if status := post(); status != 429 {
+			t.Fatalf("a request beyond the shared budget got status %d", status)
+		}
+		m.Requests.Release(8 * limits.MiB)
+		if status := post(); status != 201 || m.Requests.Used() != 0 {
+			t.Fatalf("status %d, with %d bytes reserved", status, m.Requests.Used())
+		}
+	})
 }
 
 // When the shared budget is low, a page is shorter and links to the next.

@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // fill appends n events to each of the streams a/x and a/y in turn, with the types One and Two, at offsets 1 to 2n.
@@ -402,23 +403,25 @@ func (leaderless) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, 
 
 // A blocked call responds before the connection's write deadline.
 func TestResponsesPrecedeWriteDeadline(t *testing.T) {
-	l := limits.Default()
-	f := openOver(t, Settings{WriteTimeout: 400 * time.Millisecond}, leaderless{gatewaytest.NewShard()}, &l, "a")
-	address := f.listen(t)
-	for _, path := range []string{"HEAD /v1/streams/a/k/events", "GET /v1/streams/a/k/events", "GET /v1/topics/a/events", "GET /v1/topics/a/counts"} {
-		method, path, _ := strings.Cut(path, " ")
-		r, err := http.NewRequestWithContext(t.Context(), method, address+path, nil)
-		if err != nil {
-			t.Fatal(err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		l := limits.Default()
+		f := openOver(t, Settings{WriteTimeout: 400 * time.Millisecond}, leaderless{gatewaytest.NewShard()}, &l, "a")
+		address := f.listen(t)
+		for _, path := range []string{"HEAD /v1/streams/a/k/events", "GET /v1/streams/a/k/events", "GET /v1/topics/a/events", "GET /v1/topics/a/counts"} {
+			method, path, _ := strings.Cut(path, " ")
+			r, err := http.NewRequestWithContext(t.Context(), method, address+path, nil)
+			if err != nil {
+				t.Fatal(err)
+			}
+			a, err := newClient(t).Do(r)
+			if err != nil {
+				t.Errorf("%s %s: %v", method, path, err)
+				continue
+			}
+			_ = a.Body.Close()
+			if a.StatusCode != 503 {
+				t.Errorf("%s %s: %d", method, path, a.StatusCode)
+			}
 		}
-		a, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Errorf("%s %s: %v", method, path, err)
-			continue
-		}
-		_ = a.Body.Close()
-		if a.StatusCode != 503 {
-			t.Errorf("%s %s: %d", method, path, a.StatusCode)
-		}
-	}
+	})
 }

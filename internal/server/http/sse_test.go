@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // A reader that repeatedly disconnects and resumes from its last ID gets every event once, in order, during concurrent
@@ -103,20 +103,22 @@ func (*skippingReader) Close() {}
 // An idle stream gets heartbeats. If a filter has skipped events, the first heartbeat carries the position to resume
 // from.
 func TestHeartbeats(t *testing.T) {
-	l := limits.Default()
-	f := openOver(t, Settings{Heartbeat: 10 * time.Millisecond}, skippingShard{gatewaytest.NewShard()}, &l, "a")
-	s := subscribe(t, f.listen(t)+"/v1/topics/a/events?type=Two", "")
-	defer s.close()
-	passed := position.Position{Shard: 1, History: gatewaytest.History, Offset: 5}
-	for i, want := range []sseEvent{{comment: true, id: passed.String()}, {comment: true}, {comment: true}} {
-		e, ok := s.next()
-		if i == 0 && e.name == "live" {
-			e, ok = s.next()
+	testkit.VirtualTime(t, func(t *testing.T) {
+		l := limits.Default()
+		f := openOver(t, Settings{Heartbeat: 10 * time.Millisecond}, skippingShard{gatewaytest.NewShard()}, &l, "a")
+		s := subscribe(t, f.listen(t)+"/v1/topics/a/events?type=Two", "")
+		defer s.close()
+		passed := position.Position{Shard: 1, History: gatewaytest.History, Offset: 5}
+		for i, want := range []sseEvent{{comment: true, id: passed.String()}, {comment: true}, {comment: true}} {
+			e, ok := s.next()
+			if i == 0 && e.name == "live" {
+				e, ok = s.next()
+			}
+			if !ok || e != want {
+				t.Fatalf("%+v, want %+v", e, want)
+			}
 		}
-		if !ok || e != want {
-			t.Fatalf("%+v, want %+v", e, want)
-		}
-	}
+	})
 }
 
 // Draining ends streams with a reason.
@@ -163,90 +165,98 @@ func TestStreamsThatEnd(t *testing.T) {
 
 // Timeouts apply to the request and to each chunk, not to a streaming response as a whole.
 func TestStreamsOutliveTimeouts(t *testing.T) {
-	f := openWith(t, Settings{HeaderTimeout: 30 * time.Millisecond, ReadTimeout: 30 * time.Millisecond, WriteTimeout: 60 * time.Millisecond, Heartbeat: 20 * time.Millisecond}, "a")
-	s := subscribe(t, f.listen(t)+"/v1/topics/a/events", "")
-	defer s.close()
-	for range 10 {
-		if _, ok := s.next(); !ok {
-			t.Fatal("cut off")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := openWith(t, Settings{HeaderTimeout: 30 * time.Millisecond, ReadTimeout: 30 * time.Millisecond, WriteTimeout: 60 * time.Millisecond, Heartbeat: 20 * time.Millisecond}, "a")
+		s := subscribe(t, f.listen(t)+"/v1/topics/a/events", "")
+		defer s.close()
+		for range 10 {
+			if _, ok := s.next(); !ok {
+				t.Fatal("cut off")
+			}
 		}
-	}
-	f.must(t, "/v1/streams/a/x/events", events)
-	for {
-		e, ok := s.next()
-		if !ok {
-			t.Fatal("cut off")
+		f.must(t, "/v1/streams/a/x/events", events)
+		for {
+			e, ok := s.next()
+			if !ok {
+				t.Fatal("cut off")
+			}
+			if strings.Contains(e.data, "OrderPlaced") {
+				return
+			}
 		}
-		if strings.Contains(e.data, "OrderPlaced") {
-			return
-		}
-	}
+	})
 }
 
 // A body that never arrives times out.
 func TestSlowBodies(t *testing.T) {
-	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
-	address := f.listen(t)
-	for path := range appends {
-		r, closeIt := newPipe()
-		resp, err := http.Post(address+path, "application/json", r)
-		if err != nil {
-			t.Fatal(err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
+		address := f.listen(t)
+		for path := range appends {
+			r, closeIt := newPipe()
+			resp, err := newClient(t).Post(address+path, "application/json", r)
+			if err != nil {
+				t.Fatal(err)
+			}
+			body, _ := io.ReadAll(resp.Body)
+			_ = resp.Body.Close()
+			closeIt()
+			a := response{resp, string(body)}
+			wantProblem(t, a, http.StatusRequestTimeout, "unavailable", "body")
+			if why := theContract().check(f.pattern(resp.Request), "POST", "application/json", "", false, a); why != "" {
+				t.Error(why)
+			}
 		}
-		body, _ := io.ReadAll(resp.Body)
-		_ = resp.Body.Close()
-		closeIt()
-		a := response{resp, string(body)}
-		wantProblem(t, a, http.StatusRequestTimeout, "unavailable", "body")
-		if why := theContract().check(f.pattern(resp.Request), "POST", "application/json", "", false, a); why != "" {
-			t.Error(why)
-		}
-	}
+	})
 }
 
 // A request with a truncated body gets a response, whether or not the body is needed, and its connection is closed.
 func TestTruncatedBodies(t *testing.T) {
-	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
-	address := strings.TrimPrefix(f.listen(t), "http://")
-	for request, want := range map[string]int{
-		"POST /v1/commits": 408, "POST /v1/cluster/nodes/n1/drain": 204, "GET /v1/topics": 200, "GET /health": 200, "GET /none": 404,
-		"GET /v1/topics/a/events?follow=true": 408,
-	} {
-		conn, err := net.Dial("tcp", address)
-		if err != nil {
-			t.Fatal(err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond}, "a")
+		address := strings.TrimPrefix(f.listen(t), "http://")
+		for request, want := range map[string]int{
+			"POST /v1/commits": 408, "POST /v1/cluster/nodes/n1/drain": 204, "GET /v1/topics": 200, "GET /health": 200, "GET /none": 404,
+			"GET /v1/topics/a/events?follow=true": 408,
+		} {
+			conn, err := testkit.Dialer(t)(t.Context(), address)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_ = conn.SetDeadline(time.Now().Add(testTimeout))
+			_, _ = io.WriteString(conn, request+" HTTP/1.1\r\nHost: here\r\nAccept: text/event-stream, */*\r\nContent-Type: application/json\r\nContent-Length: 10\r\n\r\n{")
+			resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
+			if err != nil {
+				t.Errorf("%s: %v", request, err)
+			} else if resp.StatusCode != want || !resp.Close {
+				t.Errorf("%s: %d, want %d; closed: %v", request, resp.StatusCode, want, resp.Close)
+			}
+			_ = conn.Close()
 		}
-		_ = conn.SetDeadline(time.Now().Add(testTimeout))
-		_, _ = io.WriteString(conn, request+" HTTP/1.1\r\nHost: here\r\nAccept: text/event-stream, */*\r\nContent-Type: application/json\r\nContent-Length: 10\r\n\r\n{")
-		resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
-		if err != nil {
-			t.Errorf("%s: %v", request, err)
-		} else if resp.StatusCode != want || !resp.Close {
-			t.Errorf("%s: %d, want %d; closed: %v", request, resp.StatusCode, want, resp.Close)
-		}
-		_ = conn.Close()
-	}
+	})
 }
 
 // An irrelevant request body does not end a stream.
 func TestStreamsAfterABody(t *testing.T) {
-	f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond, Heartbeat: 20 * time.Millisecond}, "a")
-	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
-	defer cancel()
-	r, err := http.NewRequestWithContext(ctx, "GET", f.listen(t)+"/v1/topics/a/events", strings.NewReader("{}"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.Header.Set("Accept", "text/event-stream")
-	resp, err := (&http.Client{Transport: &http.Transport{DisableKeepAlives: true}}).Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer resp.Body.Close()
-	s := &sse{resp: resp, lines: bufio.NewScanner(resp.Body), cancel: cancel}
-	for range 5 {
-		if _, ok := s.next(); !ok {
-			t.Fatal("cut off")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		f := openWith(t, Settings{ReadTimeout: 20 * time.Millisecond, Heartbeat: 20 * time.Millisecond}, "a")
+		ctx, cancel := context.WithTimeout(t.Context(), testTimeout)
+		defer cancel()
+		r, err := http.NewRequestWithContext(ctx, "GET", f.listen(t)+"/v1/topics/a/events", strings.NewReader("{}"))
+		if err != nil {
+			t.Fatal(err)
 		}
-	}
+		r.Header.Set("Accept", "text/event-stream")
+		resp, err := newClient(t).Do(r)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer resp.Body.Close()
+		s := &sse{resp: resp, lines: bufio.NewScanner(resp.Body), cancel: cancel}
+		for range 5 {
+			if _, ok := s.next(); !ok {
+				t.Fatal("cut off")
+			}
+		}
+	})
 }

@@ -2,9 +2,7 @@ package rpc
 
 import (
 	"context"
-	"net"
 	"testing"
-	"time"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
@@ -16,10 +14,11 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // testTimeout is how long a test waits for an expected result.
-const testTimeout = 10 * time.Second
+const testTimeout = testkit.Timeout
 
 // greeter serves a made-up protocol. Its constructor shows all the setup that a new server needs.
 type greeter struct {
@@ -76,12 +75,9 @@ func serve(t *testing.T, o Options) (greeter, *grpc.ClientConn) {
 		o.Limits = &l
 	}
 	g, served := newGreeter(o), make(chan error, 1)
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	l := testkit.Listen(t, "")
 	go func() { served <- g.Serve(l) }()
-	conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(l.Addr().String(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(testkit.Dialer(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

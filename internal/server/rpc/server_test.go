@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // A minimal server inherits the common behavior without code of its own.
@@ -105,12 +106,14 @@ func TestRequestsAreCounted(t *testing.T) {
 
 // A blocked call times out before its caller does. Otherwise the caller could not know whether anything changed.
 func TestCallTimesOutBeforeCaller(t *testing.T) {
-	l := limits.Default()
-	g, conn := serve(t, Options{Limits: &l})
-	g.Open(newGateway(&l))
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
-	wantCode(t, conn.Invoke(ctx, greet, wrapperspb.String("sleeper"), new(emptypb.Empty)), errs.NoLeader)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		l := limits.Default()
+		g, conn := serve(t, Options{Limits: &l})
+		g.Open(newGateway(&l))
+		ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		wantCode(t, conn.Invoke(ctx, greet, wrapperspb.String("sleeper"), new(emptypb.Empty)), errs.NoLeader)
+	})
 }
 
 // Close aborts calls in flight when its context ends.
@@ -139,25 +142,27 @@ func TestCloseAbortsOnTimeout(t *testing.T) {
 
 // Calls whose requests never arrive time out, without affecting other calls on the connection.
 func TestReceiveTimeout(t *testing.T) {
-	l := limits.Default()
-	g, conn := serve(t, Options{Limits: &l, ReceiveTimeout: 100 * time.Millisecond})
-	g.Open(newGateway(&l))
-	var calls []grpc.ClientStream
-	for range 2 * maxReceivingPerConn {
-		s, err := conn.NewStream(within(t, t.Context()), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, greet)
-		if err != nil {
-			t.Fatal(err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		l := limits.Default()
+		g, conn := serve(t, Options{Limits: &l, ReceiveTimeout: 100 * time.Millisecond})
+		g.Open(newGateway(&l))
+		var calls []grpc.ClientStream
+		for range 2 * maxReceivingPerConn {
+			s, err := conn.NewStream(within(t, t.Context()), &grpc.StreamDesc{ClientStreams: true, ServerStreams: true}, greet)
+			if err != nil {
+				t.Fatal(err)
+			}
+			calls = append(calls, s)
 		}
-		calls = append(calls, s)
-	}
-	for _, s := range calls {
-		if err := s.RecvMsg(new(emptypb.Empty)); status.Code(err) != codes.Canceled {
-			t.Fatal(err)
+		for _, s := range calls {
+			if err := s.RecvMsg(new(emptypb.Empty)); status.Code(err) != codes.Canceled {
+				t.Fatal(err)
+			}
 		}
-	}
-	if _, err := callGreet(t, conn, "ann"); err != nil {
-		t.Error(err)
-	}
+		if _, err := callGreet(t, conn, "ann"); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // Client-streaming calls are limited per connection, and other calls still work at the limit.
