@@ -130,7 +130,7 @@ func faultOf(t *testing.T, err error) subscription.Fault {
 func TestFailureClassification(t *testing.T) {
 	h := &readHandler{}
 	at, handler := serveRead(t, h)
-	s := open(t, Definition{ID: "r", Handler: at, Timeout: time.Second}, 9)
+	s := open(t, Definition{ID: "r", Handler: at, Timeout: testTimeout}, 9)
 	deliver := func() subscription.Fault {
 		t.Helper()
 		return faultOf(t, s.Deliver(within(t), []subscription.Event{stored(t, "a")}))
@@ -155,7 +155,8 @@ func TestFailureClassification(t *testing.T) {
 		<-ctx.Done()
 		return false, ctx.Err()
 	})
-	if f := deliver(); f != subscription.FaultEvent {
+	hasty := open(t, Definition{ID: "r", Handler: at, Timeout: 50 * time.Millisecond}, 9)
+	if f := faultOf(t, hasty.Deliver(within(t), []subscription.Event{stored(t, "a")})); f != subscription.FaultEvent {
 		t.Errorf("timeout: got fault %d", f)
 	}
 	handler.stop()
