@@ -103,6 +103,7 @@ func TestManager(t *testing.T) {
 		t.Fatal(r, err)
 	}
 	testkit.Eventually(t, "all tags resume", func() bool { return len(h.of("test-id-0")) == 2 })
+	testkit.Eventually(t, "the offset passes the tag's first event", func() bool { return d.offsets("reads")[5] > 1 })
 	one, err := m.GetLatestOffsetByShard(ctx, &cospb.GetLatestOffsetByShardRequest{ReadSideId: "reads", ClusterShardNumber: 5})
 	if err != nil || one.GetOffsets().GetClusterShardNumber() != 5 || one.GetOffsets().GetOffset() != d.offsets("reads")[5] {
 		t.Errorf("%v %v", one, err)
@@ -137,6 +138,7 @@ func TestSkipOffset(t *testing.T) {
 	d.send("test-id-0", "good")
 	testkit.Eventually(t, "the event fails", func() bool { return len(h.of("test-id-0")) > 0 && len(h.of("test-id-1")) == 1 })
 	testkit.Eventually(t, "the failure is reported", func() bool { return d.lane("reads", 5).GetFailures() > 0 })
+	testkit.Eventually(t, "the other tag's event is handled", func() bool { return d.offsets("reads")[4] > 0 })
 	before := d.offsets("reads")
 	if r, err := d.manager().SkipOffset(within(t), &cospb.SkipOffsetRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
