@@ -118,7 +118,7 @@ func (c *Core) mirrorRemedy() string {
 	first, skip := &unit[0].event, fmt.Sprintf("`gesta subscriptions skip %s --lane %d`", c.set.Name, c.set.Lane)
 	if len(unit) == 1 && first.isDefinition() {
 		return fmt.Sprintf("; the definition of table %s cannot be applied and blocks all later changes; fix the cause in the "+
-			"target database, or continue without it with %s", first.Table.QualifiedName(), skip)
+			"target database, because the table's later rows need it", first.Table.QualifiedName())
 	}
 	return fmt.Sprintf("; the source transaction that starts at revision %d of %s (events: %d) cannot be applied and blocks all later "+
 		"changes; fix the cause in the target database, skip one of its events by stream and revision, or skip all of it with %s",

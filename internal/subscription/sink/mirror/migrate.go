@@ -54,9 +54,21 @@ func (m *migration[C]) step(s Step) error {
 		return err
 	}
 	if err := m.lane.dialect.Alter(m.ctx, m.conn, m.table, s); err != nil || s.Op == DropTable {
-		return err
+		return m.blameTarget(err)
 	}
 	return m.describe()
+}
+
+// blameTarget attributes an unclear error of a schema change to the target. Skipping an event would not help, because
+// the table's later rows need the same change.
+func (m *migration[C]) blameTarget(err error) error {
+	var f *subscription.Failure
+	if err == nil || subscription.Classified(err) || !errors.As(m.lane.dialect.Failure(err), &f) ||
+		f.Fault != subscription.FaultUnclear {
+		return err
+	}
+	f.Fault = subscription.FaultSink
+	return f
 }
 
 // follow applies def to a table that has a record, unless that has a later definition.

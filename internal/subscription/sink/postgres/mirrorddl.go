@@ -61,7 +61,8 @@ func alterMirrored(ctx context.Context, s *session, t *mirror.Table, step mirror
 	case mirror.RenameColumn:
 		return s.exec(ctx, table+" rename column "+column+" to "+quote(step.To))
 	case mirror.RetypeColumn:
-		return convert(ctx, s, alterColumn+" type "+step.Type, " using "+column+"::text::"+step.Type)
+		return addHint(convert(ctx, s, alterColumn+" type "+step.Type, " using "+column+"::text::"+step.Type), "0A000",
+			"drop the dependent object in the target, and create it again after the mirror has altered the column")
 	case mirror.ResetColumn:
 		if !t.Column(step.Column).Identity {
 			s.queue(query{sql: alterColumn + " drop default"})

@@ -1,0 +1,25 @@
+package postgres
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+	mt "github.com/gesta-db/gesta/internal/subscription/sink/mirror/mirrortest"
+	"github.com/gesta-db/gesta/internal/tabledef"
+)
+
+// A blocked schema change is a fault of the target, so that the status does not offer to skip events.
+func TestMirrorTypeChangeUnderView(t *testing.T) {
+	db := mirrorDatabase(t)
+	w, def := db.Mirror(resource.Table{}), mt.Define("t", 1, mt.Column("id", mt.Integer), mt.Column("v", mt.Integer))
+	w.Write(mt.Defined(def))
+	db.Exec("create view report as select * from t")
+	def = mt.Next(def, func(t *tabledef.Table) { t.Columns[1].Type = mt.Bigint })
+	if f := w.Fails(subscription.FaultSink, "", mt.Defined(def)); !strings.Contains(f.Message, "report") {
+		t.Errorf("the failure does not name the view: %v", f)
+	}
+	db.Exec("drop view report")
+	w.Write(mt.Defined(def), mt.Read(def, "1", "5000000000"))
+}
