@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -186,6 +187,9 @@ func (b *builder) placeholder(e *Event, why error) Event {
 	r := refusal{
 		Topic: truncate(e.Topic, maxRefusedText), Key: truncate(e.Key, maxRefusedText), Type: truncate(e.Type, maxRefusedText), ID: truncate(e.ID, maxRefusedText), Bytes: len(e.Data),
 		Reason: truncate(errs.As(why).Message, 2*maxRefusedText),
+	}
+	if errs.As(why).Details["limit"] == "event_bytes" {
+		r.Reason = fmt.Sprintf("the data has %d bytes, exceeding the server setting limits.event_bytes of %d", len(e.Data), b.lim.EventBytes)
 	}
 	data, _ := json.Marshal(r)
 	placeholder := Event{Topic: e.Topic, Key: e.Key, Type: Refused, Data: data, Time: e.Time}

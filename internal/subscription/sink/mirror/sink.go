@@ -93,8 +93,8 @@ func lossFailure(lost []*mirrored) error {
 		others = fmt.Sprintf(" (and %d more)", len(lost)-1)
 	}
 	return &subscription.Failure{Fault: subscription.FaultStop, Table: name, Message: fmt.Sprintf(
-		"table %s%s was dropped or replaced in the target; resume the subscription to continue with the next event, "+
-			"then run `gesta sources resync %s` to copy the rows again", name, others, lost[0].Definition.Source)}
+		"the table%s was dropped or replaced in the target; resume the subscription to continue with the next event, "+
+			"then run `gesta sources resync %s` to copy the rows again", others, lost[0].Definition.Source)}
 }
 
 // Commit applies the definitions among the events, and then writes the rows and the next checkpoint in one transaction.

@@ -271,5 +271,5 @@ func (t *tableBatch) explain(r *Rows, err error) error {
 	if key != nil {
 		row = "the row with " + strings.Join(key, ", ")
 	}
-	return rejected(t.Name.String(), column, "cannot store column %s of %s in table %s: %s", column, row, t.Name, invalid.Reason)
+	return rejected(t.Name.String(), column, "cannot store the value of %s: %s", row, invalid.Reason)
 }

@@ -98,8 +98,8 @@ func (e *encoder) append(dst []byte, f mirror.Field, v tabledef.Value, row *lite
 		err = errUnfit
 	}
 	if errors.Is(err, errUnfit) {
-		return nil, fmt.Errorf("type %.80s cannot store the value %.40q exactly; alter the target column to a larger type, "+
-			"or to a text type such as varchar(100)", f.Type, value)
+		return nil, fmt.Errorf("type %.80s cannot store the value %.40q exactly; alter the target column to a type "+
+			"that can, such as text", f.Type, value)
 	}
 	return literal, err
 }

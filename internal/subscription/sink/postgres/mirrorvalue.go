@@ -60,8 +60,7 @@ func scalarCodec(t *columnType, source *tabledef.Type, engine tabledef.Engine) *
 }
 
 var (
-	errNUL = errors.New("PostgreSQL cannot store U+0000 in text; change the column in the target to bytea, " +
-		"with USING convert_to(column, 'UTF8')")
+	errNUL  = errors.New("PostgreSQL cannot store U+0000 in text")
 	errDate = errors.New("PostgreSQL cannot store this date; change the column in the target to text")
 )
 

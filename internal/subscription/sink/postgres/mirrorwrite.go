@@ -30,6 +30,10 @@ func encodeRows(r *mirror.Rows, f func(column int, value []byte)) error {
 			if v != nil {
 				var err error
 				if v, err = codecs[i].encode(v); err != nil {
+					if errors.Is(err, errNUL) && r.Table != nil {
+						err = fmt.Errorf("%w; in the target, run: ALTER TABLE %s ALTER %s TYPE bytea USING convert_to(%[3]s::text, 'UTF8')",
+							err, quoteName(r.Table.Name), quote(r.Columns[i].Name))
+					}
 					return &mirror.ValueError{Row: n, Column: i, Reason: err.Error()}
 				}
 			}
