@@ -72,8 +72,11 @@ func reason(err error) string {
 }
 
 func errorText(e *pgconn.PgError) string {
-	parts := []string{e.Message}
-	for _, more := range []string{e.Detail, e.Hint} {
+	parts, detail := []string{e.Message}, e.Detail
+	if e.Code == "23502" || e.Code == "23514" && e.ConstraintName != "" { // the detail would quote the whole row
+		detail = ""
+	}
+	for _, more := range []string{detail, e.Hint} {
 		if more != "" {
 			parts = append(parts, more)
 		}

@@ -23,3 +23,13 @@ func TestMirrorTypeChangeUnderView(t *testing.T) {
 	db.Exec("drop view report")
 	w.Write(mt.Defined(def), mt.Read(def, "1", "5000000000"))
 }
+
+func TestConstraintViolationDoesNotQuoteTheRow(t *testing.T) {
+	db := mirrorDatabase(t)
+	db.Exec("create table users (id integer primary key, password text, mine integer not null)")
+	def := mt.Define("users", 1, mt.Column("id", mt.Integer), mt.Column("password", mt.Text))
+	f := db.Mirror(resource.Table{}).Fails(subscription.FaultEvent, "mine", mt.Defined(def), mt.Read(def, "1", `"hunter2"`))
+	if strings.Contains(f.Error(), "hunter2") {
+		t.Error(f)
+	}
+}
