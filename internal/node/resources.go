@@ -148,7 +148,7 @@ func checkSink(ctx context.Context, open subscription.Factory, s *resource.Subsc
 		notes, err = remote.Check(ctx)
 	}
 	if err != nil {
-		return nil, errs.New(errs.Unavailable, "sink check failed: %w", err)
+		return nil, errs.New(errs.Unavailable, "%w", err)
 	}
 	return notes, nil
 }

@@ -135,8 +135,8 @@ func checkSelection(subscription string, defs []*tabledef.Table, names []string)
 		}
 	}
 	if len(defs) == 0 {
-		return errs.New(errs.NotFound, "no source captures a table into the topics of subscription %s; compare its "+
-			"topic setting with that of the source", subscription).With("field", "name")
+		return errs.New(errs.NotFound, "no source captures a table into the topics of subscription %s; check that the "+
+			"source's tables setting matches a table, and that its topic matches the subscription's", subscription).With("field", "name")
 	}
 	return nil
 }

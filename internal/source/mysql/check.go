@@ -190,9 +190,20 @@ func (f checker) checkDump(ctx context.Context) error {
 		return stop("cannot stream the binlog from this address, which may be a proxy (%v); connect to the server directly", err)
 	}
 	if err != nil {
-		return stop("cannot stream the binlog: %v. The source's user needs: grant replication slave on *.*", err)
+		return stop("cannot stream the binlog: %v. Run: grant replication slave, replication client on *.* to %s",
+			err, f.account(ctx))
 	}
 	return nil
+}
+
+// account returns the source's account as a GRANT statement names it.
+func (f checker) account(ctx context.Context) string {
+	all, err := queryRows(ctx, f.sql, "select current_user()")
+	if err != nil || !strings.Contains(all[0][0], "@") {
+		return quoted(f.connector.address.User)
+	}
+	at := strings.LastIndexByte(all[0][0], '@')
+	return quoted(all[0][0][:at]) + "@" + quoted(all[0][0][at+1:])
 }
 
 // checkFilters rejects a server that filters databases out of its binlog. If the user lacks the privilege to find out,

@@ -61,7 +61,12 @@ func (f *feed) checkPublishable(ctx context.Context) error {
 		return err
 	}
 	if len(f.tables) == 0 && len(f.skipped) > 0 && (!p.userManaged || all[0][1] == "t") {
-		return stop("none of the matching tables can be captured: %s", f.skipped[0].why)
+		const maxCauses = 5
+		var causes []string
+		for _, t := range f.skipped[:min(len(f.skipped), maxCauses)] {
+			causes = append(causes, t.why)
+		}
+		return stop("none of the matching tables (%d) can be captured: %s", len(f.skipped), strings.Join(causes, ". Also, "))
 	}
 	if p.userManaged {
 		if all[0][1] != "t" {

@@ -71,7 +71,8 @@ func (s *tableSet) selectionWarnings() (warnings []string) {
 		warnings = append(warnings, "pattern "+pattern+" matches no table; tables that are created later will be captured")
 	}
 	for _, t := range s.skipped {
-		warnings = append(warnings, "a table that matches a pattern is not captured: "+t.why+". To dismiss this warning, add the table to exclude_tables")
+		warnings = append(warnings, storedName(t.name.String())+" matches a pattern but is not captured: "+t.why+
+			". To dismiss this warning, add the table to exclude_tables")
 	}
 	return warnings
 }
