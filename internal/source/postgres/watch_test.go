@@ -179,6 +179,7 @@ func TestDroppedTableDoesNotStopOthers(t *testing.T) {
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}, {"public", "old"}}})
 	must(t, j.open())
 	j.awaitSlot()
+	must(t, j.drainInto(j.write)) // a table that is dropped during its snapshot gives another error
 	again := func(do, why string) {
 		t.Helper()
 		watchful(j)
