@@ -95,10 +95,9 @@ func (f *feed) chunk(ctx context.Context, q *tableQuery, where string, limit int
 	if size, err = q.collect(ctx, session, f.server.withTimeout(q.page(where, limit)), limit, found); err != nil {
 		return nil, 0, err
 	}
-	// MariaDB's query sees renames that are newer than its snapshot. The session may have been closed by now.
-	if found.high = found.low; !f.server.mariadb || q.hasExclusions {
-		found.high, err = f.server.executed(ctx, f.sql)
-	}
+	// Even a query with an exact snapshot resolves its names in the current catalog, so the stream must pass every
+	// statement up to now before the rows are written. The session may have been closed.
+	found.high, err = f.server.executed(ctx, f.sql)
 	return found, size, err
 }
 

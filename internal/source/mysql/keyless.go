@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"math"
+	"reflect"
 	"slices"
 	"time"
 
@@ -205,18 +206,17 @@ func (s *snapshotter) placeBarrier(ctx context.Context, session *session, q *tab
 	if _, err = queryRows(ctx, session, "select 1"+q.from+" limit 1"); err != nil {
 		return nil, err
 	}
-	if q.hasExclusions { // a column may have been renamed between the snapshot and that read
-		if err = s.checkColumnNames(ctx, q); err != nil {
-			return nil, err
-		}
+	// That read succeeds if an ALTER TABLE since the snapshot has changed only the catalog, as a rename does.
+	if err = s.checkColumns(ctx, q); err != nil {
+		return nil, err
 	}
 	return b, s.await(ctx, s.merger.atBarrier)
 }
 
-// checkColumnNames returns errRedefined unless the catalog has the columns of a query, in the same order.
-func (s *snapshotter) checkColumnNames(ctx context.Context, q *tableQuery) error {
+// checkColumns returns errRedefined unless the catalog has the columns of a query, with the same order and types.
+func (s *snapshotter) checkColumns(ctx context.Context, q *tableQuery) error {
 	t, err := s.catalog.findOne(ctx, tableName{q.rel.Schema, q.rel.Table})
-	if err == nil && (t == nil || queryOf(t).selects != q.selects) {
+	if err == nil && (t == nil || !reflect.DeepEqual(queryOf(t).rel.Columns, q.rel.Columns)) {
 		return errRedefined
 	}
 	return err

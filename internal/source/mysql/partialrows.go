@@ -2,9 +2,9 @@ package mysql
 
 import (
 	"context"
+	"reflect"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source/cdc"
@@ -55,12 +55,39 @@ func (f *feed) complete(ctx context.Context, c *cdc.Change, lacks omitted, at *c
 		if t, err = f.catalog.findOne(ctx, table); t == nil {
 			return err
 		}
-		if !f.sameColumns(name, c.Relation, queryOf(t).rel) { // a new snapshot supplies the values instead
-			return f.resnapshotIfOlder(ctx, name, time.Now().Add(time.Second))
+		if f.connector.outbox || f.canFill(name, c.Relation, missing, q.rel) && f.canFill(name, c.Relation, missing, queryOf(t).rel) {
+			fill(c, missing, q.rel, found.rows[0])
+			return nil
 		}
-		fill(c, missing, q.rel, found.rows[0])
+		return f.requestSnapshot(ctx, name) // which supplies the values instead
+	}
+}
+
+// canFill reports whether the missing values of a streamed relation can be read by name from a table with the current
+// columns. The table may be ahead of the stream, so a name may by now refer to an excluded column or to another type.
+func (f *feed) canFill(name string, streamed *cdc.Relation, missing []string, current *cdc.Relation) bool {
+	for _, was := range streamed.Columns {
+		redefined := func(now cdc.Column) bool {
+			return now.Name == was.Name && (was.NotNull && !now.NotNull || !reflect.DeepEqual(now.SQLType, was.SQLType))
+		}
+		if slices.Contains(missing, was.Name) && slices.ContainsFunc(current.Columns, redefined) {
+			return false
+		}
+	}
+	return f.sameColumns(name, streamed, current)
+}
+
+// requestSnapshot schedules a snapshot of a table that sees the transaction being streamed.
+func (f *feed) requestSnapshot(ctx context.Context, name string) error {
+	f.merger.mu.Lock()
+	defer f.merger.mu.Unlock()
+	o := &outcome{}
+	if f.at.Tables[name] == nil || !f.markStale(name, o) {
 		return nil
 	}
+	f.wakeSnapshotter()
+	_, err := f.queue.Put(ctx, checkpointBatch(o.changes), 0)
+	return err
 }
 
 // sees reports whether a query with the given low watermark sees g, the transaction that is being streamed.

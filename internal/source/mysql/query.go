@@ -24,10 +24,7 @@ type tableQuery struct {
 	selects string
 	from    string
 	order   string
-	// hasExclusions reports that the table has excluded columns, and version is its trackedTable.version before the
-	// catalog was read.
-	hasExclusions bool
-	version       uint64
+	version uint64 // the table's trackedTable.version before the catalog was read
 }
 
 // queryOf builds a query that selects all columns of a table, as the binlog does.

@@ -135,7 +135,7 @@ const maxDescriptionAge = time.Minute
 // the table is gone or has another key than its state m.
 func (s *snapshotter) queryOf(ctx context.Context, name string, m *tableState) (*tableQuery, error) {
 	s.merger.mu.Lock()
-	tracked, hasExclusions, current := s.tracked[name], s.at.Lineages[name] != nil, s.at.Tables[name] == m
+	tracked, current := s.tracked[name], s.at.Tables[name] == m
 	t := tracked.described
 	if tracked.described = nil; current {
 		s.tracked[name] = tracked
@@ -153,7 +153,7 @@ func (s *snapshotter) queryOf(ctx context.Context, name string, m *tableState) (
 	}
 	if t != nil && m.hasKeyOf(t) {
 		q := queryOf(t)
-		q.hasExclusions, q.version = hasExclusions, tracked.version
+		q.version = tracked.version
 		return q, nil
 	}
 	if err := s.catchUp(ctx); err != nil {
