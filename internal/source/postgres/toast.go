@@ -6,6 +6,9 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // complete fetches the unchanged TOAST values that pgoutput omitted from an update and that the row's event stream does
@@ -136,8 +139,20 @@ func (f *feed) fetch(ctx context.Context, t *table, c *Change, missing []string,
 	if result.Err != nil || len(result.Rows) != 1 {
 		return false, result.Err
 	}
-	c.Fill(missing, result.Rows[0])
+	for i, value := range result.Rows[0] {
+		column := &c.Relation.Columns[slices.IndexFunc(c.Relation.Columns, func(c Column) bool { return c.Name == missing[i] })]
+		if fitsColumn(column, result.FieldDescriptions[i].DataTypeOID, value) {
+			c.Fill(missing[i:i+1], result.Rows[0][i:i+1])
+		}
+	}
 	return true, nil
+}
+
+// fitsColumn reports whether a queried value of the given base type is valid for a streamed column. If it is not, the
+// table is ahead of the stream, and a later change or snapshot supplies the value.
+func fitsColumn(c *Column, typ uint32, value []byte) bool {
+	tooLong := c.SQLType.Kind == tabledef.Text && c.SQLType.Length > 0 && utf8.RuneCount(value) > c.SQLType.Length
+	return typ == c.Type && !tooLong && (value != nil || !c.NotNull)
 }
 
 // awaitVisible waits until the writes of the given transactions are visible to other sessions. The replication stream
