@@ -80,7 +80,7 @@ func scalar(f canonicalizer) canonicalizer {
 // arrayOf returns the canonicalizer for arrays with the given element type.
 func arrayOf(element *tabledef.Type) (canonicalizer, error) {
 	if element == nil || element.Kind == tabledef.JSON {
-		return appendDocument, nil
+		return func(dst, v []byte) []byte { return appendDocument(dst, documentList(v)) }, nil
 	}
 	appendElement, err := canonicalizerOf(element)
 	if err != nil {
@@ -100,6 +100,36 @@ func arrayOf(element *tabledef.Type) (canonicalizer, error) {
 		}
 		return customBounds(dst, v)
 	}, nil
+}
+
+// documentList returns an array of documents as a list. A PostgreSQL copy returns the array's text instead if the list
+// would be ambiguous.
+func documentList(v []byte) []byte {
+	if !bytes.HasPrefix(v, []byte(`"{`)) || !json.Valid(v) {
+		return v
+	}
+	var list []byte
+	text, quoted := jsonwalk.Unquote(v), false
+	for i := 0; i < len(text); i++ {
+		switch c := text[i]; {
+		case c == '"':
+			quoted = !quoted
+		case c == '\\' && i+1 < len(text):
+			i++
+			list = append(list, text[i])
+		case quoted:
+			list = append(list, c)
+		case c == '{':
+			list = append(list, '[')
+		case c == '}':
+			list = append(list, ']')
+		case bytes.HasPrefix(text[i:], []byte("NULL")):
+			list, i = append(list, "null"...), i+len("NULL")-1
+		default:
+			list = append(list, c)
+		}
+	}
+	return list
 }
 
 func appendText(dst, s []byte) []byte    { return append(append(dst, tagText), s...) }

@@ -53,6 +53,10 @@ var canonicalCases = []struct {
 	{tabledef.Type{Kind: tabledef.Array, Element: &tabledef.Type{Kind: tabledef.Decimal}}, [][]string{
 		{`[1.50,null]`, `[1.5, null]`}, {`[null,1.5]`}, {`[[1.5,null]]`}, {`[]`}, {`null`}, {`"[0:1]={1.5,NULL}"`},
 	}},
+	{tabledef.Type{Kind: tabledef.Array, Element: &tabledef.Type{Kind: tabledef.JSON}}, [][]string{
+		{`[null,null]`, `"{\"null\",NULL}"`}, {`["NULL",null]`, `"{\"\\\"NULL\\\"\",\"null\"}"`},
+		{`[[1,{"a":[]}]]`, `"{{1,\"{\\\"a\\\": []}\"}}"`}, {`[1,{"a":[]}]`}, {`"[0:0]={1}"`}, {`[1]`},
+	}},
 }
 
 func TestCanonicalFormsAreEqualExactlyForEqualValues(t *testing.T) {
