@@ -136,8 +136,40 @@ const (
 )
 
 // ColumnTypes maps the columns of a definition to types.
-func (d *mirrorDialect) ColumnTypes(_ context.Context, _ *session, def *tabledef.Table) ([]string, error) {
-	return d.server.Load().columnTypes(def)
+func (d *mirrorDialect) ColumnTypes(ctx context.Context, s *session, def *tabledef.Table) ([]string, error) {
+	server := d.server.Load()
+	types, err := server.columnTypes(def)
+	for i := 0; i < len(types) && err == nil; i++ {
+		var ambiguous bool
+		t := parseType(types[i])
+		if ambiguous, err = s.hasEqualLabels(ctx, t); ambiguous {
+			t.collation = binaryCollation[server.maria]
+			types[i] = t.String()
+		}
+	}
+	return types, err
+}
+
+// hasEqualLabels reports whether two labels of an ENUM or SET are equal under its collation. Only a non-strict session
+// can create such a type, and the server stores the first of those labels in place of the others.
+func (s *session) hasEqualLabels(ctx context.Context, t *sqlType) (bool, error) {
+	if len(t.labels) < 2 {
+		return false, nil
+	}
+	charset, _, _ := strings.Cut(t.collation, "_")
+	weights := make([]string, len(t.labels))
+	for i, label := range t.labels {
+		weights[i] = fmt.Sprintf("hex(weight_string(convert(%s using %s) collate %s))", text(label), quote(charset), quote(t.collation))
+	}
+	results, err := s.query(ctx, "select concat_ws(',', "+strings.Join(weights, ", ")+")")
+	if err != nil {
+		return false, err
+	}
+	return hasDuplicates(strings.Split(results[0][0][0].String, ",")), nil
+}
+
+func hasDuplicates(all []string) bool {
+	return len(slices.Compact(slices.Sorted(slices.Values(all)))) < len(all)
 }
 
 // columnTypes maps the columns of a definition to types. Once the row is large, further string columns become large
@@ -205,6 +237,9 @@ func (c *serverCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type
 	if t.kind() == tabledef.Enum || t.kind() == tabledef.Set {
 		if len(source.Labels) > 0 { // the catalog's type text lacks the characters outside utf8mb3
 			t.labels = source.Labels
+		}
+		if hasDuplicates(t.labels) { // no collation distinguishes them
+			return &sqlType{name: "text", collation: binaryCollation[c.maria]}, false
 		}
 	} else if t.kind() != tabledef.Text {
 		t.collation = ""
