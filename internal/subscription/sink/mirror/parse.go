@@ -18,6 +18,7 @@ type binding struct {
 	def *tabledef.Table
 	// fields holds the field of each column, or -1 if its values are not written.
 	fields []int
+	target []Field
 	byName map[string]int
 	// blank is the row that an event without values stands for.
 	blank tabledef.Row
@@ -27,7 +28,7 @@ type binding struct {
 
 func newBinding(y *layout, def *tabledef.Table) *binding {
 	b := &binding{def: def, fields: make([]int, len(def.Columns)), byName: make(map[string]int, len(def.Columns))}
-	b.blank = slices.Repeat(tabledef.Row{unchanged}, len(y.fields))
+	b.target, b.blank = y.fields, slices.Repeat(tabledef.Row{unchanged}, len(y.fields))
 	byID := make(map[int]int, len(y.sources))
 	for f, source := range y.sources {
 		byID[source.ID] = f
@@ -151,10 +152,10 @@ func (b *binding) resolve(event []byte, entry string, row tabledef.Row) error {
 		case !ok:
 			return unknownColumn(name)
 		case b.fields[i] < 0:
-		case b.def.Columns[i].Type.Kind == tabledef.Array:
-			row[b.fields[i]] = Quote([]byte(text))
-		default:
+		case b.def.Columns[i].Type.Kind != tabledef.Array:
 			row[b.fields[i]] = tabledef.Value("null")
+		case b.target[b.fields[i]].Array: // any other column stores the list
+			row[b.fields[i]] = Quote([]byte(text))
 		}
 	}
 	return nil

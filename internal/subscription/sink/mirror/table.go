@@ -45,6 +45,8 @@ type Column struct {
 	Generated bool
 	// Identity is set if an insert can set the value but an update cannot.
 	Identity bool
+	// Array is set if the type is a PostgreSQL array.
+	Array bool
 	// Labels is not nil if the type, or its element type, is an enum that AddLabels can extend.
 	Labels []string
 	// Detail is for the dialect's own use.

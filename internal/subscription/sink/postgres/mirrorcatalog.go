@@ -82,7 +82,7 @@ func (*mirrorDialect) Describe(ctx context.Context, s *session, name mirror.Name
 	}
 	t := &mirror.Table{Name: name, ID: tableID([]byte(found.OID)), Detail: partitioned(found.Partitioned)}
 	for _, c := range found.Columns {
-		c.Detail = &c.columnType
+		c.Detail, c.Array = &c.columnType, c.Arrays > 0
 		t.Columns = append(t.Columns, &c.Column)
 	}
 	noUpsert := found.Rules

@@ -44,6 +44,20 @@ func testUnchangedValues(db *Database) {
 	w.Expect(t, `3, 3, "\\x00ff"`, `4, 4, "\\x"`)
 }
 
+// An array of documents is stored as a list, unless the column is an array that can hold the exact value.
+func testAmbiguousArray(db *Database) {
+	t := Define("shapes", 1, Column("id", Integer), Column("docs", tabledef.Type{Kind: tabledef.Array, Native: "jsonb[]", Element: &JSON}))
+	w, e := db.Mirror(defaults), Read(t, "1", "[null]")
+	e.Metadata = map[string]string{tabledef.MetadataColumnText: `{"docs": "{\"null\"}"}`}
+	w.Write(Defined(t), e)
+	table, err := w.describe(t)
+	if w.must(err); table.Column("docs").Array {
+		w.Expect(t, `1, "{\"null\"}"`)
+	} else {
+		w.Expect(t, "1, [null]")
+	}
+}
+
 func testTableWithoutKey(db *Database) {
 	point := tabledef.Type{Kind: tabledef.Other, Native: "point"}
 	t := Define("visits", 0, Column("who", Text), Column("doc", tabledef.Type{Kind: tabledef.JSON, Native: "json"}), Column("at", point))

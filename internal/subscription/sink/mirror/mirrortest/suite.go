@@ -19,6 +19,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		run  func(*Database)
 	}{
 		{"Rows", testRows},
+		{"AmbiguousArray", testAmbiguousArray},
 		{"UnchangedValues", testUnchangedValues},
 		{"TableWithoutKey", testTableWithoutKey},
 		{"InvalidEvents", testInvalidEvents},
