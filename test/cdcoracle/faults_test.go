@@ -11,11 +11,7 @@ import (
 var knownFaults = []struct {
 	engines, features string // separated by spaces
 	symptom           string
-}{
-	{"mysql mariadb", "ambiguous-set", "a MySQL mirror cannot create a SET whose labels are equal under its collation"},
-	{"mysql mariadb", "swap-column-names", "a mirror can wait at a value of the other column's type after two columns swap names"},
-	{"postgres", "json-array", "a SQLite mirror stores an array with the document null as a string instead of a list"},
-}
+}{}
 
 // excludedFeatures returns the features that the generator must leave out for an engine, and logs the known faults.
 func excludedFeatures(t *testing.T, engine string) (features []string) {

@@ -66,7 +66,7 @@ var mysqlTypes = slices.Concat(
 	family("blob", "", "tinyblob|blob|mediumblob|longblob", false, "x'00ff5c27'", "''", "repeat(x'fe', 5000)"),
 	family("enum", "", "enum('a','b','c')|enum('c','b','a')|enum('a','b','c','d')|enum('b','é','it''s') character set latin1", true, "'a'", "'b'", "'c'", "'é'", "'it''s'"),
 	family("set", "", "set('a','b','c')|set('c','a')|set('a','b','c','d','e','f','g','h','ж')", true, "'a,c'", "''", "'b'", "'a,ж'"),
-	family("ambiguous-set", "", "set('a','e','é')", true, "'a,e'", "'é'"),
+	family("ambiguous-set", "", "set('a','e','é')", true, "'a,e'", "'é'", "6"),
 	family("date", "", "date", true, "'2026-01-31'", "'9999-12-31'", "'0000-00-00'", "'2024-00-15'"),
 	family("datetime", "", "datetime|datetime(3)|datetime(6)", true, "'2026-01-31 12:00:00.5'", "'1000-01-01 00:00:00.000001'", "'0000-00-00 00:00:00'"),
 	family("timestamp", "", "timestamp|timestamp(2)|timestamp(6)", true, "'2026-01-31 12:00:00.25'", "'1970-01-01 00:00:01'", "'2038-01-19 03:14:07'", "'0000-00-00 00:00:00'"),
