@@ -175,7 +175,7 @@ func (l *lane[C]) define(ctx context.Context, def *tabledef.Table, e *subscripti
 			if def.Dropped {
 				return nil
 			}
-			m.record = &record{Name: name, Owner: by, Since: positionOf(e), FirstVersion: def.Version}
+			m.record = &record{Name: name, Owner: by, Since: positionOf(e), FirstVersion: def.Version, FormerKeys: def.Version > 1}
 			m.advance(def, positionOf(e))
 			return m.run()
 		}

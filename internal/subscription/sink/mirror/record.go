@@ -32,7 +32,8 @@ type record struct {
 	FirstVersion uint64 `json:"first_version,omitempty"`
 	// Applied is the position of the last row event, for a table without a key. Such events are not idempotent.
 	Applied position `json:"applied,omitzero"`
-	// FormerKeys is set if the key has ever changed, so that deletions may have keys in another format.
+	// FormerKeys is set if deletions may have keys in another format, because the key has changed or the table has
+	// definitions from before the record, such as those of a dropped table with the same name.
 	FormerKeys bool `json:"former_keys,omitempty"`
 
 	// Incomplete is set until the table matches Definition. Meanwhile, MustClear is set until its rows have been

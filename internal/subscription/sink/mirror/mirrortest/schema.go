@@ -67,6 +67,16 @@ func testFormerKeys(db *Database) {
 	w.Write(former)
 	w.Expect(other, "null, 7", "7, 1")
 	w.ExpectColumns(other, "id, n!")
+
+	// The source deletes the rows of a dropped table under the definition of its successor.
+	w, text = db.Mirror(resource.Table{AllowDrop: true}), Define("replaced", 1, Column("id", Varchar))
+	dropped := Next(text, func(t *tabledef.Table) { t.Dropped = true })
+	successor := Next(dropped, func(t *tabledef.Table) { t.Dropped, t.Columns[0].Type = false, Integer })
+	w.Write(Defined(text), Read(text, `"007"`), Read(text, `"x"`))
+	w.Write(Defined(dropped))
+	w.Write(Defined(successor), Read(successor, "7"))
+	w.Write(Deleted(successor, `"007"`), Deleted(successor, `"x"`))
+	w.Expect(successor, "7")
 }
 
 func testDroppedTable(db *Database) {
