@@ -206,11 +206,17 @@ func (s *snapshotter) placeBarrier(ctx context.Context, session *session, q *tab
 	if _, err = queryRows(ctx, session, "select 1"+q.from+" limit 1"); err != nil {
 		return nil, err
 	}
-	// That read succeeds if an ALTER TABLE since the snapshot has changed only the catalog, as a rename does.
-	if err = s.checkColumns(ctx, q); err != nil {
+	if err = s.await(ctx, s.merger.atBarrier); err != nil {
 		return nil, err
 	}
-	return b, s.await(ctx, s.merger.atBarrier)
+	s.merger.mu.Lock()
+	conflict := b.conflict
+	s.merger.mu.Unlock()
+	if conflict { // a busy table needs many attempts, so they skip the catalog query
+		return b, nil
+	}
+	// The first read succeeds if an ALTER TABLE since the snapshot has changed only the catalog, as a rename does.
+	return b, s.checkColumns(ctx, q)
 }
 
 // checkColumns returns errRedefined unless the catalog has the columns of a query, with the same order and types.
