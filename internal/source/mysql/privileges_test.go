@@ -60,6 +60,20 @@ func TestSnapshotNeverOmitsUnreadableColumns(t *testing.T) {
 	})
 }
 
+func TestLaterSnapshotNeverOmitsUnreadableColumns(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		d.script("create table items(id int primary key, n int, secret int); insert into items values (1, 1, 1)")
+		d.restrict("select on items")
+		r := d.replicateAs(resource.MySQLSource{Tables: []string{"items"}})
+		must(t, r.tryDrain())
+		d.run("revoke select on items from restricted@'127.0.0.1'", "grant select (id, n) on items to restricted@'127.0.0.1'")
+		d.script("alter table items modify n bigint")
+		if err := r.tryDrain(); !errors.As(err, new(*source.Stop)) || r.counts["RowRead items"] != 1 {
+			t.Errorf("got %v and the events %v, want a stop", err, r.counts)
+		}
+	})
+}
+
 func TestPatternReportsHiddenTables(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		d.script("create table items(id int primary key); create table hidden(id int primary key)")

@@ -152,6 +152,9 @@ func (s *snapshotter) queryOf(ctx context.Context, name string, m *tableState) (
 		t = found[name]
 	}
 	if t != nil && m.hasKeyOf(t) {
+		if err := s.connector.checkReadable(t); err != nil && !s.connector.outbox {
+			return nil, err
+		}
 		q := queryOf(t)
 		q.version = tracked.version
 		return q, nil
