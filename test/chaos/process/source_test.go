@@ -12,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/testbin"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
@@ -121,7 +122,10 @@ func TestManagedSource(t *testing.T) {
 func (c *sourceFixture) dropSlot(id int) {
 	c.t.Helper()
 	c.run("sources", "pause", "shop")
-	change(c.t, c.db, "select pg_drop_replication_slot(slot_name) from pg_replication_slots")
+	testkit.Eventually(c.t, "the server releases the slot", func() bool {
+		_, err := c.db.Exec(c.t.Context(), "select pg_drop_replication_slot(slot_name) from pg_replication_slots")
+		return err == nil
+	})
 	change(c.t, c.db, "insert into orders values ($1, 1)", id)
 }
 
