@@ -158,8 +158,8 @@ func (w *window) pickFirst() []*item {
 }
 
 // pickProbe selects one event from the stream that failed least recently, to provide evidence about a failure. While
-// there is a suspect, only streams that have not failed since their last success qualify. If no event is passed
-// over, the probe is the event's whole unit, so that an outage does not split one.
+// there is a suspect, only streams that have not failed since their last success qualify. If the selection skips no
+// earlier event, the probe includes the event's whole unit, so that an outage does not split a unit.
 func (w *window) pickProbe(hasSuspect bool) []*item {
 	var best *item
 	first := 0

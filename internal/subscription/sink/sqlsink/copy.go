@@ -163,10 +163,10 @@ func (b *Batch) ResolveCopies(target func(column string) (document, array bool))
 	return nil
 }
 
-// readColumnText adds an event's metadata entry tabledef.MetadataColumnText to texts, if it has one.
-func (b *Batch) readColumnText(texts map[int]map[string]string, event int) error {
+// readColumnText decodes an event's tabledef.MetadataColumnText entry, if present, and stores it in byEvent.
+func (b *Batch) readColumnText(byEvent map[int]map[string]string, event int) error {
 	encoded := b.events[event].View.Event
-	if texts[event] != nil || !bytes.Contains(encoded, []byte(tabledef.MetadataColumnText)) {
+	if byEvent[event] != nil || !bytes.Contains(encoded, []byte(tabledef.MetadataColumnText)) {
 		return nil
 	}
 	var e eventwire.Event
@@ -175,6 +175,6 @@ func (b *Batch) readColumnText(texts map[int]map[string]string, event int) error
 	}
 	var columns map[string]string
 	err := json.Unmarshal([]byte(cmp.Or(e.Metadata[tabledef.MetadataColumnText], "{}")), &columns)
-	texts[event] = columns
+	byEvent[event] = columns
 	return err
 }
