@@ -16,6 +16,13 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
+// columnDetail is the Detail of a mirror.Column.
+type columnDetail struct {
+	affinity affinity
+	// key is set if the column is part of the primary key.
+	key bool
+}
+
 // idOf identifies an existing table by its CREATE statement.
 func idOf(create string) sqlsink.TableID {
 	id := sqlsink.TableID{Exists: true}
@@ -55,7 +62,7 @@ func (mirrorDialect) Describe(ctx context.Context, s *session, name mirror.Name)
 		return nil, fmt.Errorf("%s is a view or a virtual table; rename it, or exclude the table from the source", name)
 	}
 	t := &mirror.Table{Name: name, ID: idOf(ddl.sql), Detail: ddl}
-	columns, err := s.queryStrings(ctx, `select name, lower(type), "notnull" or pk > 0, hidden > 1 from pragma_table_xinfo(?)`, name.Table)
+	columns, err := s.queryStrings(ctx, `select name, lower(type), "notnull" or pk > 0, hidden > 1, pk > 0 from pragma_table_xinfo(?)`, name.Table)
 	if err != nil {
 		return nil, err
 	}
@@ -64,8 +71,8 @@ func (mirrorDialect) Describe(ctx context.Context, s *session, name mirror.Name)
 		if row[1] == untyped || row[1] == "any" && ddl.option("strict") >= 0 {
 			stores = blob
 		}
-		t.Columns = append(t.Columns,
-			&mirror.Column{Name: row[0], Type: row[1], NotNull: row[2] == "1", Generated: row[3] == "1", Detail: stores})
+		t.Columns = append(t.Columns, &mirror.Column{Name: row[0], Type: row[1], NotNull: row[2] == "1", Generated: row[3] == "1",
+			Detail: columnDetail{affinity: stores, key: row[4] == "1"}})
 	}
 	return t, describeKeys(ctx, s, t)
 }

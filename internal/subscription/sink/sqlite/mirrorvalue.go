@@ -57,7 +57,8 @@ func bind(f mirror.Field, v tabledef.Value) (any, error) {
 	} else if f.Source == nil {
 		return untag(v)
 	}
-	column, value := f.Detail.(affinity), sqltext.FromValue(f.Source, v)
+	detail, value := f.Detail.(columnDetail), sqltext.FromValue(f.Source, v)
+	column := detail.affinity
 	switch f.Source.Kind {
 	case tabledef.Bytes:
 		digits, err := sqltext.HexDigits(value)
@@ -70,7 +71,13 @@ func bind(f mirror.Field, v tabledef.Value) (any, error) {
 		if n, err := strconv.ParseFloat(string(value), 64); err == nil && column != text && !math.IsNaN(n) {
 			return n, nil
 		}
-	case tabledef.Bool, tabledef.Int, tabledef.Year, tabledef.Decimal:
+	case tabledef.Decimal:
+		// Without a fixed scale, 7.0 and 7.00 are different streams, and deleting one must not delete the other's row.
+		if detail.key && column == blob && f.Source.Precision == 0 && len(sqltext.TrimFraction(value)) < len(value) {
+			return string(value), nil
+		}
+		fallthrough
+	case tabledef.Bool, tabledef.Int, tabledef.Year:
 		if n := exactNumber(value, column); n != nil && column != text {
 			return n, nil
 		}

@@ -28,6 +28,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"KeptColumns", testKeptColumns},
 		{"NotNull", testNotNull},
 		{"FormerKeys", testFormerKeys},
+		{"DecimalKeys", testDecimalKeys},
 		{"DroppedTable", testDroppedTable},
 		{"RecreatedSource", testRecreatedSource},
 		{"CrashAtEveryStep", testCrashAtEveryStep},
