@@ -157,16 +157,18 @@ func (d *mirrorDialect) dropKey(ctx context.Context, s *session, t *mirror.Table
 // dropColumn drops a column, and the unique indexes and foreign keys that include it. The server would keep a unique
 // index on the remaining columns, which the rows need not satisfy.
 func (d *mirrorDialect) dropColumn(ctx context.Context, s *session, t *mirror.Table, name string) error {
-	results, err := s.query(ctx, "select constraint_name, referenced_table_name from information_schema.key_column_usage"+
-		d.whereName(t.Name)+" and column_name = "+text(name))
+	results, err := s.query(ctx, "select constraint_name, referenced_table_name, column_name "+
+		"from information_schema.key_column_usage"+d.whereName(t.Name))
 	if err != nil {
 		return err
 	}
 	var clauses []string
 	for _, row := range results[0] {
-		if row[1].Valid {
+		switch {
+		case !strings.EqualFold(row[2].String, name): // MariaDB's own comparison would ignore accents
+		case row[1].Valid:
 			clauses = append(clauses, "drop foreign key "+quote(row[0].String))
-		} else {
+		default:
 			clauses = append(clauses, "drop index "+quote(row[0].String))
 		}
 	}
