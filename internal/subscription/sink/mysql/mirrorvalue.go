@@ -216,10 +216,16 @@ func appendLabel(dst []byte, t *sqlType, value []byte, row *literalRow) ([]byte,
 	return appendString(dst, value), nil
 }
 
-// appendCharacters appends the literal for a text column. A time or a float has the text that ALTER TABLE gives it, so
-// that rows still match after the user has converted their column.
+// appendCharacters appends the literal for a text column. A time, a float or a padded string has the text that ALTER
+// TABLE gives it, so that rows still match after their column has been converted.
 func (e *encoder) appendCharacters(dst []byte, t *sqlType, source *tabledef.Type, value []byte) ([]byte, error) {
 	switch source.Kind {
+	case tabledef.Text:
+		if source.Padded && source.Length > 0 && e.engine == tabledef.Postgres {
+			value = bytes.TrimRight(value, " ")
+		}
+	case tabledef.Time, tabledef.Duration:
+		value = sqltext.PadFraction(value, source.Scale)
 	case tabledef.Timestamp, tabledef.TimestampTZ:
 		if sqltext.IsTimestamp(value) {
 			value = sqltext.PadFraction(value, source.Scale)
@@ -229,13 +235,9 @@ func (e *encoder) appendCharacters(dst []byte, t *sqlType, source *tabledef.Type
 			return fmt.Appendf(dst, "concat(%s)", strconv.FormatFloat(f, 'e', -1, 64)), nil
 		}
 	}
-	if bytes.HasSuffix(value, []byte(" ")) { // the server removes trailing spaces without an error
-		switch {
-		case t.name == "char" && source.Padded && source.Length > 0 && e.engine == tabledef.Postgres:
-			value = bytes.TrimRight(value, " ")
-		case t.name == "char", t.name == "varchar" && utf8.RuneCount(value) > t.size(0):
-			return nil, errUnfit
-		}
+	// The server removes trailing spaces without an error.
+	if bytes.HasSuffix(value, []byte(" ")) && (t.name == "char" || t.name == "varchar" && utf8.RuneCount(value) > t.size(0)) {
+		return nil, errUnfit
 	}
 	return appendString(dst, value), nil
 }
