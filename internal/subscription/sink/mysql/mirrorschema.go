@@ -29,7 +29,13 @@ var indexSizeErrors = []uint16{1071, 1170}
 
 // runDDL commits the transaction, executes a statement and begins another transaction.
 func (s *session) runDDL(ctx context.Context, statement string) error {
-	err := s.run(ctx, "commit; "+statement)
+	err := s.run(ctx, "commit")
+	if err == nil {
+		// Otherwise, a timestamp column can get ON UPDATE CURRENT_TIMESTAMP. The variable is read-only in old releases of
+		// MariaDB, and cannot be set within a transaction in MySQL.
+		_ = s.run(ctx, "set explicit_defaults_for_timestamp = 1")
+		err = s.run(ctx, statement)
+	}
 	// InnoDB refuses a table whose largest possible row would not fit in a page, although the actual rows may.
 	if errorNumber(err) == errRowTooLarge && s.run(ctx, "set innodb_strict_mode = 0") == nil {
 		err = s.run(ctx, statement)
