@@ -126,8 +126,8 @@ const (
 var mirrorHints = map[uint16]string{
 	1062: "; drop the unique index if the source does not have it, or give its columns a binary collation " +
 		"if it treats different values as equal",
-	1118: "; exclude columns from the source, or create the table yourself with text instead of long varchar columns; " +
-		"if it has hundreds of text columns, only excluding some helps",
+	1118: "; exclude columns from the source, or use text instead of long varchar columns in the target; " +
+		"if the table has hundreds of text columns, only excluding some helps",
 	1264: widenHint, 1366: widenHint, 1406: widenHint,
 	1553: constraintHint, 1829: constraintHint, 1832: constraintHint, 1833: constraintHint, 3780: constraintHint,
 	3959: constraintHint,

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 
@@ -106,8 +107,18 @@ func (d *mirrorDialect) CreateTable(ctx context.Context, s *session, t *mirror.T
 		d.qualified(t.Name.Table), strings.Join(items, ", "), options, mirrorComment+rand.Text()))
 }
 
-// Alter applies one step with one statement.
+// Alter applies one step with one statement. A string column that does not fit in the row becomes a large object,
+// because ColumnTypes knows neither the kept columns nor those that have yet to be converted.
 func (d *mirrorDialect) Alter(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) error {
+	err := d.applyStep(ctx, s, t, step)
+	if to := parseType(step.Type); errorNumber(err) == errRowTooLarge && to.isString() && d.server.Load().maxBytes(to) > 0 {
+		step.Type = largeObject(to, math.MaxInt).String() // also holds the values if the source lengthens the column
+		return d.applyStep(ctx, s, t, step)
+	}
+	return err
+}
+
+func (d *mirrorDialect) applyStep(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) error {
 	s.triggers = nil // the plans refer to columns
 	column := quote(step.Column)
 	switch step.Op {
