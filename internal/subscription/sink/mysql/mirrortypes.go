@@ -226,6 +226,9 @@ func (c *serverCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type
 	if engine == tabledef.Postgres || t.kind() == "" || source.Kind == tabledef.JSONText || key && t.isOpaque() {
 		return nil, false
 	}
+	if !c.maria && t.name == "decimal" && t.size(1) > maxScale { // MariaDB allows 38 fractional digits
+		return nil, false
+	}
 	if since, special := mariaDBSince[t.name]; special {
 		if !c.maria {
 			since = [3]int{9, 0, 0}

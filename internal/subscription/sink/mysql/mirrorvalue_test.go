@@ -97,6 +97,7 @@ var casesByEngine = map[tabledef.Engine][]typeCase{
 		typed(tabledef.Bytes, "vector(2)", `"\\x0000803f00000040"`)),
 	tabledef.MariaDB: append(slices.Clone(familyCases),
 		typed(tabledef.JSONText, "json", `"null"`, `"{\"b\":  1.00, \"b\": 2}"`, `""`),
+		typed(tabledef.Decimal, "decimal(50,38)", "1."+strings.Repeat("3", 38)),
 		typed(tabledef.UUID, "uuid", `"5b30857f-0bfa-11b5-ac0b-5c64e28078d1"`),
 		typed(tabledef.Other, "inet6", `"2001:db8::1"`)),
 }
