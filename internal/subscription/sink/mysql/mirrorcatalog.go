@@ -114,6 +114,9 @@ func (d *mirrorDialect) whereName(name mirror.Name) string {
 
 // Describe reads a table from the catalog.
 func (d *mirrorDialect) Describe(ctx context.Context, s *session, name mirror.Name) (*mirror.Table, error) {
+	if exceedsUTF8MB3(name.Table) { // no table has such a name, and ColumnTypes rejects it
+		return nil, nil
+	}
 	// Reading from the table waits for any DDL.
 	if _, err := s.query(ctx, "select 1 from "+d.qualified(name.Table)+" limit 0"); errorNumber(err) == errNoSuchTable {
 		return nil, nil
