@@ -39,7 +39,7 @@ var errReaderIdle = errors.New("the reader is idle")
 // run reads the log until ctx is done. It reopens the reader after a failure and after requestProgress.
 func (f *logReader) run(ctx context.Context) {
 	defer func() { f.w.account.add(-f.withheld) }()
-	for ctx.Err() == nil {
+	for ; ctx.Err() == nil; f.requestRoom() {
 		reading, cancel := context.WithCancel(ctx)
 		f.cancelRead.Store(&cancel)
 		err := f.read(reading, ctx)
@@ -63,6 +63,10 @@ func (f *logReader) run(ctx context.Context) {
 		_ = retry.Sleep(ctx, time.Second)
 	}
 }
+
+// requestRoom wakes the worker, which then signals whether it has room. A read that ended without a batch has used up
+// the previous signal, and an idle worker would not send another.
+func (f *logReader) requestRoom() { f.w.post(func() {}) }
 
 // requestProgress makes the log reader report its position by reopening the reader. A reader reports when it opens and
 // rarely afterwards, so that idle subscriptions cost almost nothing.

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -227,6 +228,34 @@ func TestStopWithDeliveryInFlight(t *testing.T) {
 		synctest.Wait()
 		if n := sink.count("a"); n != 10 {
 			t.Errorf("%d deliveries for 10 events", n)
+		}
+	})
+}
+
+// failingReads is a Log whose first reads at the end of the log fail.
+type failingReads struct {
+	*memLog
+	left atomic.Int32
+}
+
+func (l *failingReads) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+	if spec.Follow && l.left.Add(-1) >= 0 {
+		return nil, errs.New(errs.Unavailable, "the shard is not ready")
+	}
+	return l.memLog.Read(ctx, spec)
+}
+
+// TestIdleLaneReopensItsReader covers reads that end without a batch while nothing else wakes the worker.
+func TestIdleLaneReopensItsReader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, table := &failingReads{memLog: newMemLog()}, newMemTable()
+		log.left.Store(5)
+		log.append("orders", "a", "Paid", 3)
+		_, stop := start(t, ordersOf(Source{TxSink: table}), log)
+		defer stop()
+		<-time.After(10 * time.Second)
+		if table.len() != 3 {
+			t.Errorf("%d of 3 events were delivered", table.len())
 		}
 	})
 }
