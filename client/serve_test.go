@@ -72,6 +72,7 @@ func serveScript(t *testing.T, s Service, script string, serve func(ctx context.
 		t.Fatal(err)
 	}
 	defer c.Close()
+	c.health = newHealthChecker(c) // never runs; on a busy machine, a late probe would end the script's stream
 	var log lockedText
 	s.Name, s.Logger = "test", slog.New(slog.NewTextHandler(&log, nil))
 	ctx, stop := context.WithCancel(t.Context())
