@@ -266,7 +266,8 @@ func (c *catalog) describe(ctx context.Context, schema string, names []any, into
 		if slices.ContainsFunc(t.key, func(name string) bool { return t.column(name) < 0 }) {
 			t.key = nil // altered between the queries; the stream will deliver the statement
 		}
-		if len(t.columns) > 0 { // otherwise dropped between the queries
+		// A view has no columns if its tables are gone. A table without columns was dropped between the queries.
+		if len(t.columns) > 0 || t.ignored {
 			into[c.fold(name)] = t
 		}
 	}

@@ -34,3 +34,10 @@ func TestReaderListsUncapturedTables(t *testing.T) {
 		d.replicate(resource.MySQLSource{Tables: []string{"*", "absent"}}).expectReadable("items", "absent old")
 	})
 }
+
+func TestPatternIgnoresInvalidView(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		d.script("create table old(id int primary key); create view stale as select * from old; rename table old to items")
+		d.replicate(resource.MySQLSource{}).expectReadable("items", "")
+	})
+}
