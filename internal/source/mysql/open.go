@@ -85,10 +85,16 @@ func (s *schemaTracker) loadDefinitions(ctx context.Context) (err error) {
 	if s.events, _ = cn.translate().(*cdc.Events); s.events == nil || cn.resource == nil {
 		return nil
 	}
-	selector := cn.resource.Selector(cn.address.Database, s.server.caseInsensitive)
-	s.definitions, err = cdc.LoadDefinitions(ctx, cn.environment, s.server.engine(), selector)
+	s.definitions, err = s.readDefinitions(ctx)
 	s.queue.Describe(s.definitions)
 	return err
+}
+
+// readDefinitions reads the source's table definitions from the log.
+func (f *feed) readDefinitions(ctx context.Context) (*cdc.Definitions, error) {
+	cn := f.connector
+	selector := cn.resource.Selector(cn.address.Database, f.server.caseInsensitive)
+	return cdc.LoadDefinitions(ctx, cn.environment, f.server.engine(), selector)
 }
 
 // resetCheckpoint moves the checkpoint to the server's current position. For a resync, it also schedules a snapshot of

@@ -61,9 +61,13 @@ func (r tableReader) Tables(ctx context.Context) (all []*tabledef.Table, err err
 			r.omit(name, "it does not exist or is not readable; create it, grant select on it, or remove it from the source")
 		}
 	}
+	logged, err := f.readDefinitions(ctx)
+	if err != nil {
+		return nil, err
+	}
 	events := cdc.NewEvents(cn.resource, cn.rows)
 	for _, name := range slices.Sorted(maps.Keys(found)) {
-		if def, err := r.define(events, found[name]); err != nil {
+		if def, err := r.define(events, logged, found[name]); err != nil {
 			r.omit(found[name].tableName, err.Error())
 		} else {
 			all = append(all, def)
@@ -73,7 +77,7 @@ func (r tableReader) Tables(ctx context.Context) (all []*tabledef.Table, err err
 }
 
 // define returns a table's definition, or the reason why it cannot be compared.
-func (r tableReader) define(events *cdc.Events, t *table) (*tabledef.Table, error) {
+func (r tableReader) define(events *cdc.Events, logged *cdc.Definitions, t *table) (*tabledef.Table, error) {
 	cn := r.feed.connector
 	switch {
 	case t.problem != nil && r.feed.catalog.lists(t.tableName):
@@ -83,17 +87,23 @@ func (r tableReader) define(events *cdc.Events, t *table) (*tabledef.Table, erro
 	case t.partial:
 		return nil, errPartial(t)
 	}
-	for _, column := range cn.rows.ExcludedNames(t.schema, t.name) {
-		if t.column(column) < 0 { // only the checkpoint knows whether it was renamed
-			return nil, stop("exclude_columns lists column %s, which %s no longer has; update exclude_columns", column, t)
-		}
-	}
 	def := events.Shape(queryOf(t).rel)
 	if def == nil {
 		return nil, stop("exclude_columns lists a key column of %s", t)
 	}
+	for _, column := range cn.rows.ExcludedNames(t.schema, t.name) {
+		if t.column(column) < 0 && !capturesAll(logged.Latest(def), def) { // the column may have been renamed
+			return nil, stop("exclude_columns lists column %s, which %s no longer has; update exclude_columns", column, t)
+		}
+	}
 	def.Source, def.Engine = cn.environment.Name, r.feed.server.engine()
 	return def, nil
+}
+
+// capturesAll reports whether a definition in the log, which may be nil, has all columns of a shape.
+func capturesAll(logged, shape *tabledef.Table) bool {
+	return logged != nil && !logged.Dropped &&
+		!slices.ContainsFunc(shape.Columns, func(c tabledef.Column) bool { return logged.Index(c.Name) < 0 })
 }
 
 // Uncaptured returns the selected tables that the last call of Tables omitted, each with the reason. The definitions

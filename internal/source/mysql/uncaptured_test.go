@@ -41,3 +41,14 @@ func TestPatternIgnoresInvalidView(t *testing.T) {
 		d.replicate(resource.MySQLSource{}).expectReadable("items", "")
 	})
 }
+
+func TestReaderOmitsTableOnlyIfExcludedColumnMayRemain(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		d.script("create table dropped(id int primary key, secret int); create table renamed like dropped")
+		r := d.replicate(resource.MySQLSource{ExcludeColumns: []string{"dropped.secret", "renamed.secret"}})
+		must(t, r.tryDrain())
+		d.script("alter table dropped drop secret; alter table renamed rename column secret to hidden")
+		must(t, r.tryDrain())
+		r.expectReadable("dropped", "renamed")
+	})
+}
