@@ -177,6 +177,9 @@ func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err e
 		all, _ := m.topics()
 		return all
 	}
+	if to := s.spec.To; to.Rows() != nil && to.Rows().Delete != "" {
+		src.copiesOnly = func(topic string) bool { return m.isOnlyInput(topic, to) }
+	}
 	patterns := s.spec.Patterns()
 	one := len(patterns) == 1 && event.CheckTopic(patterns[0]) == nil && s.scopes == nil
 	if one {

@@ -90,6 +90,9 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 		v := &d.items[0].event.View
 		h.at, h.revision = d.items[0].stream.key, v.Revision
 	}
+	if f.event.Alone != 0 {
+		h.at, h.revision = f.event.Stream(), f.event.Alone
+	}
 	if c.set.Units && f.Fault == FaultUnclear && f.Lost && len(d.items) > 0 && !d.items[0].lost {
 		d.items[0].lost = true // more likely a database restart than a bad event, and isolating one would split units
 		return

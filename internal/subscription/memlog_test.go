@@ -142,7 +142,7 @@ func (l *memLog) Read(_ context.Context, spec event.ReadSpec) (event.Reader, err
 	if string(spec.Topic) == event.Tables {
 		l.tableReads++
 	}
-	if spec.Backwards { // only the first event of a backward read is supported
+	if spec.Backwards {
 		r.next = len(l.events)
 		for i := range l.events {
 			if wanted, _ := r.wants(&l.events[i]); wanted && (spec.From.Kind != event.AtPosition || uint64(i) < spec.From.Position.Offset) {
@@ -178,6 +178,9 @@ type memReader struct {
 func (r *memReader) Close() {}
 
 func (r *memReader) Next(ctx context.Context) (b event.Batch, err error) {
+	if r.spec.Backwards {
+		return r.previous()
+	}
 	for {
 		r.l.mu.Lock()
 		for commit := uint64(0); r.next < len(r.l.events) && (len(b.Events) < 100 || r.l.events[r.next].Commit == commit); r.next++ {
@@ -212,6 +215,22 @@ func (r *memReader) Next(ctx context.Context) (b event.Batch, err error) {
 			return b, ctx.Err()
 		}
 	}
+}
+
+// previous returns the next event of a backward read.
+func (r *memReader) previous() (b event.Batch, err error) {
+	r.l.mu.Lock()
+	defer r.l.mu.Unlock()
+	for r.next >= 0 && r.next < len(r.l.events) {
+		e := &r.l.events[r.next]
+		b.Position = r.l.position(r.next + 1)
+		r.next--
+		if wanted, err := r.wants(e); wanted || err != nil {
+			b.Events = [][]byte{e.Recorded}
+			return b, err
+		}
+	}
+	return b, io.EOF
 }
 
 func (r *memReader) wants(e *Event) (bool, error) {

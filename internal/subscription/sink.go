@@ -147,5 +147,6 @@ type Failure struct {
 	// RetryAfter is the delay that the sink requested, or 0. With FaultEvent, it applies only to the event.
 	RetryAfter time.Duration
 
-	panicked error // the recovered panic that caused the failure, if any
+	panicked error   // the recovered panic that caused the failure, if any
+	event    HoldKey // the event of the batch that an operator can skip, if it is known
 }

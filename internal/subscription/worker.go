@@ -43,6 +43,8 @@ type Source struct {
 	migrator *migrator                    // nil if events are delivered as stored
 	totals   *totals                      // the subscription's counters; may be nil
 	memory   *memory                      // the node's budget; if nil, the worker gets its own
+	// copiesOnly reports whether all rows of the sink's table come from a topic. It is nil if the sink deletes no rows.
+	copiesOnly func(topic string) bool
 }
 
 // worker runs the Core of one lane and performs its I/O, for one term of the shard's leader.
@@ -279,6 +281,9 @@ func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	for i := range events {
 		events[i].Subscription, events[i].Cluster = w.src.Lane.Subscription, w.src.Cluster
 		events[i].View.JSON = w.src.json
+	}
+	if err := w.checkTruncation(ctx, events); err != nil {
+		return err
 	}
 	switch {
 	case w.src.TxSink != nil:

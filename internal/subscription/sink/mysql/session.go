@@ -135,6 +135,8 @@ const mode = "'STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO'
 
 // begin starts a transaction. It resets session settings that a procedure may have changed. READ COMMITTED avoids gap
 // locks, which reduces contention, and READ WRITE makes a read-only server fail immediately.
-const begin = "set autocommit = 1, sql_mode = " + mode + ", time_zone = '+00:00'; " + startTransaction
+const begin = resetSession + startTransaction
+
+const resetSession = "set autocommit = 1, sql_mode = " + mode + ", time_zone = '+00:00'; "
 
 const startTransaction = "set transaction isolation level read committed; start transaction read write; "

@@ -70,8 +70,20 @@ type Target[C Conn] interface {
 	Diagnose(ctx context.Context, c C, w *Work, err error) error
 	// Check validates the plan against the database without leaving anything behind.
 	Check(ctx context.Context, c C) error
+	// ReadKeys begins a transaction in which all queries see the same rows. It returns nil if there is no table.
+	ReadKeys(ctx context.Context, c C) (KeyReader, error)
 	// ClearCache discards cached catalog data.
 	ClearCache()
+}
+
+// KeyReader reads the keys of a table's rows. It returns them in a form that is comparable only with its other results.
+type KeyReader interface {
+	// KeyEncoder is the same as in Writer.
+	KeyEncoder(columns []string) func(i int, value filter.Result) (string, error)
+	// List returns the keys of up to limit rows.
+	List(ctx context.Context, limit int) ([][]string, error)
+	// Find returns the keys of the rows that have one of the given canonical keys.
+	Find(ctx context.Context, keys [][]string) ([][]string, error)
 }
 
 // Writer applies one batch to one table. Keys are in the canonical text that KeyEncoder produces.

@@ -38,6 +38,8 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"FailedBatch", testFailedBatch},
 		{"RemovedStreams", testRemovedStreams},
 		{"CapturedRows", testCapturedRows},
+		{"UnmatchedRows", testUnmatchedRows},
+		{"UnmatchedRowsWithTypedKeys", testUnmatchedRowsWithTypedKeys},
 		{"JSONNull", testJSONNull},
 		{"RebuildWithJSONNull", testRebuildWithJSONNull},
 		{"CopyFollowsRetype", testCopyFollowsRetype},
