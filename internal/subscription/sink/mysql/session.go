@@ -23,6 +23,8 @@ type session struct {
 	script script
 	// guarded is set if custom statements have run since the savepoint that detects an implicit commit.
 	guarded bool
+	// unchecked is set if foreign key checks have been suspended.
+	unchecked bool
 	// schemaLock is the name of the user-level lock that the session may hold, as an SQL literal.
 	schemaLock string
 	// triggers caches what the triggers of mirrored tables do, by table name.
@@ -35,6 +37,7 @@ func (s *session) Release() {
 		s.Rollback()
 	}
 	s.unlockSchema()
+	s.restoreForeignKeys()
 	if s.generation != s.pool.renewed.Load() {
 		s.discard()
 	}

@@ -25,5 +25,6 @@
 //   - With a version column, an event with a lower version than the row has no effect. In a tie, the later event wins.
 //   - Deleting a stream deletes its rows, provided that each row has columns that identify the stream.
 //   - An event that cannot be mapped is rejected as a whole, with FaultEvent and the name of the column.
+//   - Foreign keys are enforced, except where a cycle of them rejects a copy of a captured row; see foreignkeys.go.
 //   - A rebuild replaces the live table's rows and checkpoints in one transaction, once it has caught up.
 package sqlsink

@@ -23,7 +23,12 @@ func New[C Conn](plan *Plan, dialect Dialect[C]) *Sink[C] {
 
 // Reach validates the subscription against the database, using the delivery code. It leaves nothing behind.
 func (s *Sink[C]) Reach(ctx context.Context) error {
-	return s.WithConn(ctx, func(c C) error { return s.dialect.Check(ctx, c) })
+	return s.WithConn(ctx, func(c C) error {
+		if err := s.dialect.Check(ctx, c); err != nil {
+			return err
+		}
+		return s.checkCycles(ctx, c)
+	})
 }
 
 // Load returns the lane's row, after waiting for any transaction that has locked it. It also returns the row with a
@@ -65,7 +70,14 @@ func (s *Sink[C]) Commit(ctx context.Context, lane subscription.Lane, known subs
 	events []subscription.Event) error {
 	return s.WithConn(ctx, func(c C) error {
 		w := &Work{Events: len(events)}
-		if err := s.commit(ctx, c, lane, known, next, events, w); err != nil {
+		write := func(beforeWrite func() error) error {
+			return s.commit(ctx, c, lane, known, next, events, w, beforeWrite)
+		}
+		err := write(func() error { return nil })
+		if err != nil {
+			err = s.retryOnCycle(ctx, c, w.Batch, err, write)
+		}
+		if err != nil {
 			return s.dialect.Diagnose(ctx, c, w, s.dialect.Failure(err))
 		}
 		return nil
@@ -73,7 +85,7 @@ func (s *Sink[C]) Commit(ctx context.Context, lane subscription.Lane, known subs
 }
 
 func (s *Sink[C]) commit(ctx context.Context, c C, lane subscription.Lane, known subscription.Row, next []byte,
-	events []subscription.Event, w *Work) error {
+	events []subscription.Event, w *Work, beforeWrite func() error) error {
 	if known.Lost {
 		s.dialect.ClearCache()
 	}
@@ -92,6 +104,9 @@ func (s *Sink[C]) commit(ctx context.Context, c C, lane subscription.Lane, known
 	write, ended, err := prepare(ctx, c, s.dialect, s.plan, w)
 	if err == nil && ended {
 		r, err = lock(func() {})
+	}
+	if err == nil {
+		err = beforeWrite()
 	}
 	if err != nil {
 		return err

@@ -40,6 +40,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"CapturedRows", testCapturedRows},
 		{"UnmatchedRows", testUnmatchedRows},
 		{"UnmatchedRowsWithTypedKeys", testUnmatchedRowsWithTypedKeys},
+		{"SelfReference", testSelfReference},
 		{"JSONNull", testJSONNull},
 		{"RebuildWithJSONNull", testRebuildWithJSONNull},
 		{"CopyFollowsRetype", testCopyFollowsRetype},

@@ -1,0 +1,52 @@
+package postgres
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
+)
+
+func TestForeignKeyCycles(t *testing.T) {
+	db := suiteDatabase(t)
+	db.CheckForeignKeys()
+	db.CheckCycle("not null", "deferrable initially deferred", "x", "y")
+}
+
+// TestCycleThatCannotBeSuspended checks that only a copy that can never get a row is refused in advance.
+func TestCycleThatCannotBeSuspended(t *testing.T) {
+	for _, cause := range []string{"triggers", "GRANT SET"} {
+		db := fresh(t)
+		suite, url := &sqlsinktest.Database{T: t, DB: openSQL(t, db.url)}, db.url
+		suite.CreateCycle("not null", "", "store", "staff")
+		suite.CreateCycle("null", "", "a", "b")
+		if cause == "triggers" {
+			db.exec(`create trigger same before update on store for each row execute function suppress_redundant_updates_trigger();
+				create trigger same before update on a for each row execute function suppress_redundant_updates_trigger()`)
+		} else {
+			role := db.Config().Database + "_copier"
+			db.exec("create role " + role + " login; grant all on schema public to " + role + "; grant all on store, a to " + role)
+			url = strings.Replace(url, "//postgres@", "//"+role+"@", 1)
+		}
+		wantRemedy := func(message, key string) {
+			t.Helper()
+			for _, want := range []string{"foreign key " + key, cause, "mirror: true"} {
+				if !strings.Contains(message, want) {
+					t.Errorf("%q lacks %q", message, want)
+				}
+			}
+		}
+		store, a := open(t, url, sqlsinktest.CopyTo("store")), openAs(t, url, sqlsinktest.CopyTo("a"), sqlsinktest.Lane("a"))
+		wantRemedy(sqlsinktest.WantFailure(t, store.Reach(t.Context()), subscription.FaultSink, "").Message, "store_next")
+		wantRemedy(sqlsinktest.WantFailure(t, a.Try(sqlsinktest.Linked("RowRead", 1, 1)), subscription.FaultEvent, "23503").Message, "a_next")
+
+		db.exec("with s as (insert into store values (1, 1)) insert into staff values (1, 1)")
+		for _, s := range []*sink{store, a} {
+			if err := s.Reach(t.Context()); err != nil {
+				t.Error(err)
+			}
+		}
+		store.Write(sqlsinktest.Linked("RowInserted", 2, 1))
+	}
+}

@@ -1,0 +1,134 @@
+package sqlsink
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Each captured table is copied by its own subscription, in its own transactions. A row that a foreign key rejects is
+// retried until the row that it references has arrived. On a cycle of foreign keys, two rows can wait for each other
+// forever, so a batch that such a key rejects is written again without foreign key checks.
+
+// ForeignKey describes a foreign key constraint.
+type ForeignKey struct {
+	// Table has the constraint, and References is the table that it refers to.
+	Name, Table, References string
+	// ActsOnDelete is set if deleting a referenced row changes the referencing rows.
+	ActsOnDelete bool
+	// Required is set if every row must reference another. A dialect that can always suspend the checks may omit it.
+	Required bool
+}
+
+// ForeignKeyEnforcer is implemented by a Dialect whose database enforces foreign keys on the sink's writes.
+type ForeignKeyEnforcer[C Conn] interface {
+	// ForeignKeys returns the database's foreign keys, and the name that the target table has in them.
+	ForeignKeys(ctx context.Context, c C) (target string, all []ForeignKey, err error)
+	// ViolatedForeignKey returns the name of the foreign key that caused an unclassified error, or "".
+	ViolatedForeignKey(err error) string
+	// SuspendForeignKeys disables the checks for the rest of the transaction. It returns an Unsuspendable error if that
+	// is not permitted, or would disable anything else.
+	SuspendForeignKeys(ctx context.Context, c C) error
+}
+
+// Unsuspendable explains why foreign key checks cannot be suspended.
+type Unsuspendable string
+
+func (u Unsuspendable) Error() string { return string(u) }
+
+// copiesTable reports whether the plan copies columns of a captured table.
+func (p *Plan) copiesTable() bool {
+	return p.copiesRow || slices.ContainsFunc(slices.Concat(p.Keys, p.Columns), func(c Column) bool { return c.copies != "" })
+}
+
+// onCycle reports whether a path of the given foreign keys leads from the table that k references to its own table.
+func (k ForeignKey) onCycle(all []ForeignKey) bool {
+	reached := []string{k.References}
+	for i := 0; i < len(reached); i++ {
+		for _, next := range all {
+			if next.Table == reached[i] && !slices.Contains(reached, next.References) {
+				reached = append(reached, next.References)
+			}
+		}
+	}
+	return slices.Contains(reached, k.Table)
+}
+
+// cycleRemedy describes how to proceed if the checks cannot be suspended.
+func (k ForeignKey) cycleRemedy(why Unsuspendable) string {
+	return fmt.Sprintf("foreign key %s of table %s is part of a cycle, and the sink cannot suspend its checks because %s; "+
+		"alternatively, drop that foreign key in the target, or copy all tables in one subscription with `mirror: true`",
+		k.Name, k.Table, why)
+}
+
+// retryOnCycle calls write again without foreign key checks if it has failed because of a foreign key on a cycle.
+// Otherwise, it returns failed.
+func (s *Sink[C]) retryOnCycle(ctx context.Context, c C, b *Batch, failed error, write func(suspend func() error) error) error {
+	db, enforces := s.dialect.(ForeignKeyEnforcer[C])
+	if !enforces || b == nil || !s.plan.copiesTable() {
+		return failed
+	}
+	name := db.ViolatedForeignKey(failed)
+	if name == "" {
+		return failed
+	}
+	c.Rollback()
+	target, all, err := db.ForeignKeys(ctx, c)
+	if err != nil {
+		return err
+	}
+	i := slices.IndexFunc(all, func(k ForeignKey) bool {
+		return k.Name == name && (k.Table == target || k.References == target) && k.onCycle(all)
+	})
+	cascades := slices.ContainsFunc(all, func(k ForeignKey) bool { return k.References == target && k.ActsOnDelete })
+	if i < 0 || cascades && b.deletes() { // suspending the checks would also suspend the action
+		return failed
+	}
+	err = write(func() error { return db.SuspendForeignKeys(ctx, c) })
+	var why Unsuspendable
+	var f *subscription.Failure
+	if errors.As(err, &why) && errors.As(s.dialect.Failure(failed), &f) {
+		f.Message += "; " + all[i].cycleRemedy(why)
+		return f
+	}
+	return err
+}
+
+// deletes reports whether the batch can delete a row.
+func (b *Batch) deletes() bool {
+	return len(b.Gone) > 0 || slices.ContainsFunc(b.Touches, func(t Touch) bool { return t.Delete })
+}
+
+// checkCycles returns an error if a copy can never receive its first row: it is empty, is on a cycle of required foreign
+// keys with other tables, and their checks cannot be suspended.
+func (s *Sink[C]) checkCycles(ctx context.Context, c C) error {
+	db, enforces := s.dialect.(ForeignKeyEnforcer[C])
+	if !enforces || !s.plan.copiesTable() {
+		return nil
+	}
+	c.Rollback()
+	target, all, err := db.ForeignKeys(ctx, c)
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(k ForeignKey) bool { return !k.Required || k.Table == k.References })
+	i := slices.IndexFunc(all, func(k ForeignKey) bool { return k.Table == target && k.onCycle(all) })
+	if i < 0 {
+		return nil
+	}
+	table, err := s.dialect.ReadKeys(ctx, c)
+	if err != nil || table == nil {
+		return err
+	}
+	if rows, err := table.List(ctx, 1); err != nil || len(rows) > 0 {
+		return err
+	}
+	var why Unsuspendable
+	if err = db.SuspendForeignKeys(ctx, c); errors.As(err, &why) {
+		return &subscription.Failure{Fault: subscription.FaultSink, Message: "no row can be inserted: " + all[i].cycleRemedy(why)}
+	}
+	return err
+}
