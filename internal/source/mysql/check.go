@@ -23,7 +23,11 @@ func (cn *Connector) Check(ctx context.Context) (notes []string, err error) {
 	if err == nil {
 		notes, err = checker{f}.check(ctx)
 	}
-	if errors.As(err, new(source.UnknownColumns)) {
+	if err == nil || errors.As(err, new(source.UnknownColumns)) {
+		more, failed := checker{f}.checkExcludedTables(ctx)
+		if notes = append(notes, more...); failed != nil {
+			return notes, failed
+		}
 		return notes, err
 	}
 	var stopped *source.Stop
@@ -135,6 +139,23 @@ func (f checker) unmatchedPatterns(found map[string]*table) (notes []string) {
 		}
 	}
 	return notes
+}
+
+// checkExcludedTables compares exclude_tables with the tables that the source's user can see.
+func (f checker) checkExcludedTables(ctx context.Context) (notes []string, err error) {
+	cn := f.connector
+	if len(cn.resource.MySQL.ExcludeTables) == 0 {
+		return nil, nil
+	}
+	all, err := queryRows(ctx, f.sql, "select table_schema, table_name from information_schema.tables where table_type <> 'VIEW' order by 1, 2")
+	if err != nil {
+		return nil, classify(err, cn.secrets)
+	}
+	existing := make([]resource.TableName, len(all))
+	for i, row := range all {
+		existing[i] = resource.TableName{Schema: row[0], Table: row[1]}
+	}
+	return cdc.CheckExcludedTables(cn.resource, cn.address.Database, f.server.caseInsensitive, existing)
 }
 
 // checkReplica rejects a replica that does not write replicated changes to its binlog. If the user lacks the privilege

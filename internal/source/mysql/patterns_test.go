@@ -30,8 +30,8 @@ func TestPatterns(t *testing.T) {
 		for _, stride := range []int{1, 3, len(steps)} {
 			d.run("drop database "+d.name, "create database "+d.name, "use "+d.name)
 			r := d.replicate(resource.MySQLSource{ExcludeTables: []string{"skip_*"}})
-			if notes, err := r.origin.Check(t.Context()); err != nil || len(notes) != 1 {
-				t.Fatalf("a pattern without tables has the notes %q and the error %v", notes, err)
+			if notes, err := r.origin.Check(t.Context()); err != nil || len(notes) != 2 {
+				t.Fatalf("a pattern and an exclusion without tables have the notes %q and the error %v", notes, err)
 			}
 			r.converge()
 			for some := range slices.Chunk(steps, stride) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
@@ -33,7 +34,11 @@ func (c *Connector) Check(ctx context.Context) (notes []string, err error) {
 	if err == nil {
 		notes, err = f.checkWarnings(ctx)
 	}
-	if errors.As(err, new(source.UnknownColumns)) {
+	if err == nil || errors.As(err, new(source.UnknownColumns)) {
+		more, failed := f.checkExcludedTables(ctx)
+		if notes = append(notes, more...); failed != nil {
+			return notes, failed
+		}
 		return notes, err
 	}
 	var stopped *source.Stop
@@ -126,6 +131,22 @@ func (f *feed) checkWarnings(ctx context.Context) (notes []string, err error) {
 	}
 	excluded, err := f.checkExcluded(ctx)
 	return slices.Concat(notes, broken, parts, excluded, settings), err
+}
+
+// checkExcludedTables compares exclude_tables with the tables that a pattern can select.
+func (f *feed) checkExcludedTables(ctx context.Context) (notes []string, err error) {
+	if len(f.connector.source.Postgres.ExcludeTables) == 0 {
+		return nil, nil
+	}
+	all, err := f.sql.query(ctx, candidatesSQL)
+	if err != nil {
+		return nil, classify(err, f.connector.secrets)
+	}
+	existing := make([]resource.TableName, len(all))
+	for i, row := range all {
+		existing[i] = resource.TableName{Schema: row[0], Table: row[1]}
+	}
+	return cdc.CheckExcludedTables(f.connector.source, "", false, existing)
 }
 
 // checkExcluded compares exclude_columns with the tables' actual columns.
