@@ -61,7 +61,7 @@ func (d *dialect) Failure(err error) error {
 		return f
 	}
 	f.Fault, f.Code = faultOf[dbErr.Number], strconv.Itoa(int(dbErr.Number))
-	f.Message = d.pool.secrets.Redact(dbErr.Message + d.hint(dbErr.Number))
+	f.Message = d.pool.secrets.Redact(dbErr.Message + d.hint(dbErr))
 	if dbErr.Number == 1054 && d.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
 	}
@@ -76,12 +76,15 @@ func (d *dialect) Failure(err error) error {
 	return f
 }
 
-// hint returns the remedy for an error number, if there is one.
-func (d *dialect) hint(number uint16) string {
-	switch number {
+// hint returns the remedy for an error, if there is one.
+func (d *dialect) hint(e *driver.MySQLError) string {
+	switch e.Number {
 	case 1044, 1142:
-		const grant = "; to grant access, run: GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON %s.* TO %s"
-		return fmt.Sprintf(grant, quote(d.database), text(d.pool.user))
+		privileges := "SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER"
+		if d.plan.AllowDrop || strings.Contains(e.Message, "DROP") { // the message names the missing privilege
+			privileges += ", DROP"
+		}
+		return fmt.Sprintf("; to grant access, run: GRANT %s ON %s.* TO %s", privileges, quote(d.database), text(d.pool.user))
 	case 1665:
 		return "; set the server's binlog_format to ROW or MIXED"
 	}

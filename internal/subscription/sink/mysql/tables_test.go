@@ -313,7 +313,7 @@ func TestReach(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if f := sqlsinktest.WantFailure(t, l.Reach(t.Context()), subscription.FaultSink, "1142"); !strings.Contains(f.Message, "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER, DROP ON `"+db.name+"`.* TO 'guest'") {
+		if f := sqlsinktest.WantFailure(t, l.Reach(t.Context()), subscription.FaultSink, "1142"); !strings.Contains(f.Message, "GRANT SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER ON `"+db.name+"`.* TO 'guest'") {
 			t.Error(f.Message)
 		}
 	})

@@ -24,6 +24,8 @@ type Plan struct {
 	Version string
 	// NoCreate forbids DDL on the table. Refill is set if a dropped or replaced table is filled again from the start.
 	NoCreate, Refill bool
+	// AllowDrop is set if a mirror may drop tables and columns.
+	AllowDrop bool
 
 	// stream lists the columns that identify a row's stream, as indexes into Keys followed by Columns.
 	stream     []int
@@ -55,7 +57,7 @@ type Column struct {
 func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 	c := compiler{language: filter.NewValues(withState), at: at}
 	p := &Plan{Table: t.Table, Version: t.Version, Open: t.Columns.Members != ""}
-	p.NoCreate, p.Refill = t.NoCreate, t.OnLoss == "refill"
+	p.NoCreate, p.Refill, p.AllowDrop = t.NoCreate, t.OnLoss == "refill", t.AllowDrop
 	switch {
 	case t.Mirror: // the plan has no table
 	case len(t.Statements) > 0:
