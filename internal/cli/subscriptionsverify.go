@@ -22,7 +22,8 @@ func (subscriptionsVerifyCmd) Help() string {
 	return `Compares the source and the target by checksums while both are in use, after waiting for any snapshot in progress. It
 prints the keys of up to 100 differing rows for each table, and no other values. It requires the admin permission.
 
-The exit code is 0 if all rows are equal, 1 if any differ, and 4 if some rows or tables could not be compared.
+The exit code is 0 if all rows are equal, 1 if any differ, 4 if some rows or tables could not be compared, and 6 if the
+subscription or a requested table does not exist, or no source captures a table for it.
 --timeout limits each request, not the whole comparison.`
 }
 
