@@ -58,6 +58,8 @@ type Hold struct {
 	// the hold stands for that many such changes, of any stream.
 	Refused  bool `json:"refused,omitempty"`
 	Unlisted int  `json:"unlisted,omitempty"`
+	// Source is the name of the source that refused the change, if it is known.
+	Source string `json:"source,omitempty"`
 }
 
 // Parked reports whether the hold waits for an operator instead of a retry.
@@ -73,7 +75,9 @@ const (
 )
 
 // size estimates the number of bytes that a hold adds to the encoded checkpoint.
-func (p HoldKey) size(h Hold) int { return len(p.Topic) + len(p.Key) + len(h.Reason) + 100 }
+func (p HoldKey) size(h Hold) int {
+	return len(p.Topic) + len(p.Key) + len(h.Reason) + len(h.Source) + 100
+}
 
 // clone returns a copy whose holds can be modified independently.
 func (c *Cursor) clone() Cursor {

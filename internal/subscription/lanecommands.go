@@ -167,7 +167,7 @@ func (s *Status) handled(upTo uint64) (bool, error) {
 			continue
 		}
 		if h.Refused {
-			refusal = errs.New(errs.Rejected, "the copy lacks the change at revision %d of %s (%s); %s", h.Revision, h.Stream(), h.Reason, refusalRemedy)
+			refusal = errs.New(errs.Rejected, "the copy lacks the change at revision %d of %s (%s); %s", h.Revision, h.Stream(), h.Reason, h.refusalRemedy())
 			continue
 		}
 		if h.Parked() {

@@ -141,7 +141,7 @@ func (w *worker) rewindProblem(ctx context.Context, name string, at position.Pos
 	if err != nil {
 		return nil, err
 	}
-	var causes []string
+	var causes, sources []string
 	for _, h := range all {
 		newest := h[len(h)-1]
 		switch {
@@ -149,15 +149,20 @@ func (w *worker) rewindProblem(ctx context.Context, name string, at position.Pos
 			causes = append(causes, "table "+newest.Table.QualifiedName()+" has been altered or dropped since that point")
 		case len(newest.Table.Key) == 0 && !newest.Table.Dropped:
 			causes = append(causes, "table "+newest.Table.QualifiedName()+" has no key, so its rows would be duplicated")
+		default:
+			continue
 		}
+		sources = append(sources, newest.Table.Source)
 	}
 	if len(causes) == 0 {
 		return nil, nil
 	}
 	slices.Sort(causes)
 	return errs.New(errs.Invalid, "mirror %s cannot be rewound: %s; %s", name, strings.Join(causes[:min(len(causes), 3)], "; "),
-		mirrorRepair).With("field", "from"), nil
+		mirrorRepair(slices.Min(sources))).With("field", "from"), nil
 }
 
-// mirrorRepair is the alternative to rewinding or rebuilding a mirror.
-const mirrorRepair = "to repair the copy, take a new snapshot with `gesta sources resync SOURCE`, or mirror to an empty database with a new subscription"
+// mirrorRepair describes the alternative to rewinding or rebuilding a mirror.
+func mirrorRepair(source string) string {
+	return "to repair the copy, take a new snapshot with " + resyncCommand(source) + ", or mirror to an empty database with a new subscription"
+}

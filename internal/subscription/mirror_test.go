@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // waitBriefly returns the code with which `subscriptions wait` ends within a few seconds.
@@ -195,7 +196,10 @@ func TestMirrorRewind(t *testing.T) {
 
 func TestMirrorCannotBeRebuilt(t *testing.T) {
 	r := hook("copy", 1, false, mirrorSpec)
-	if err := validateRebuild(&r, nil); errs.CodeOf(err) != errs.Invalid {
+	in := hook("shop", 1, false, `{"topic":"shop.{table}","postgres":{"url":"postgres://db/y","tables":["*"]}}`)
+	in.Kind = resource.KindSource
+	err := validateRebuild(&r, nil, []resource.Resource{in})
+	if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "`gesta sources resync shop`") {
 		t.Errorf("rebuild: %v", err)
 	}
 }

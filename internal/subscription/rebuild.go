@@ -123,8 +123,22 @@ func (m *Subscriptions) abandonRebuild(ctx context.Context, name string) error {
 	return m.withTxSink(all[0], func(ledger TxSink) error { return ledger.(Rebuilder).Abandon(ctx, all[0].sub.id) })
 }
 
-// validateRebuild performs the checks for a rebuild that need no database access.
-func validateRebuild(live *resource.Resource, all []resource.Resource) error {
+// onlySourceOf returns the name of the source that captures tables into a subscription's topics, or "" unless there is
+// exactly one.
+func onlySourceOf(s *resource.Subscription, sources []resource.Resource) (name string) {
+	for i := range sources {
+		if in, err := sources[i].Source(); err == nil && in.CapturesTables() && s.MayRead(in) {
+			if name != "" {
+				return ""
+			}
+			name = sources[i].Name
+		}
+	}
+	return name
+}
+
+// validateRebuild performs the checks for a rebuild that need no database access. all lists the subscriptions.
+func validateRebuild(live *resource.Resource, all, sources []resource.Resource) error {
 	refuse := func(format string, args ...any) error {
 		return errs.New(errs.Invalid, "subscription "+live.Name+" "+format, args...)
 	}
@@ -139,7 +153,7 @@ func validateRebuild(live *resource.Resource, all []resource.Resource) error {
 	case !of.isTransactional():
 		return refuse("does not write to a table; use `gesta subscriptions restart` to redeliver events")
 	case of.spec.Mirrors():
-		return refuse("is a mirror and cannot be rebuilt; %s", mirrorRepair)
+		return refuse("is a mirror and cannot be rebuilt; %s", mirrorRepair(onlySourceOf(spec, sources)))
 	case of.hasStatements():
 		return refuse("uses custom statements and cannot be rebuilt; create another subscription that writes " +
 			"to new tables, or pause this one, empty its tables and restart it with --emptied")

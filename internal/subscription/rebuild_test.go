@@ -394,7 +394,7 @@ func TestValidateRebuild(t *testing.T) {
 		{live: hook("orders@rebuild", 1, false, orderTable), wantErr: "itself a rebuild"},
 		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{shared}, wantErr: "payments"},
 	} {
-		err := validateRebuild(&c.live, append(c.others, c.live))
+		err := validateRebuild(&c.live, append(c.others, c.live), nil)
 		if (err == nil) != (c.wantErr == "") || err != nil && !strings.Contains(err.Error(), c.wantErr) {
 			t.Errorf("%s: %v", c.live.Name, err)
 		}

@@ -24,11 +24,18 @@ const (
 )
 
 // refusalRemedy describes how to resolve a refusal.
-const refusalRemedy = "fix the cause and change the row again or run `gesta sources resync SOURCE`, or accept the loss with `gesta subscriptions skip`"
+func (h Hold) refusalRemedy() string {
+	return "fix the cause and change the row again or run " + resyncCommand(h.Source) + ", or accept the loss with `gesta subscriptions skip`"
+}
+
+// resyncCommand returns the CLI command that takes a new snapshot. source is empty if its name is not known.
+func resyncCommand(source string) string {
+	return "`gesta sources resync " + cmp.Or(source, "SOURCE") + "`"
+}
 
 // errReplayRefused rejects a replay that would affect only refusals.
 var errReplayRefused = errs.New(errs.Rejected, "a change that its source refused cannot be replayed, because the log does not contain it "+
-	"(any other parked events are being replayed); %s", refusalRemedy)
+	"(any other parked events are being replayed); `gesta subscriptions describe` shows the remedy")
 
 // isRefused reports whether the event is the placeholder for a change that its source refused.
 func (e *Event) isRefused() bool { return string(e.View.Type) == resource.TypeRefused }
@@ -83,6 +90,9 @@ func (s *refusalSet) add(it *item) {
 	v, p := &it.event.View, it.stream.key
 	p.Alone = v.Revision
 	h := Hold{Revision: v.Revision, Offset: v.Offset, Recorded: v.Recorded, Since: time.Unix(0, v.Recorded).UnixMilli(), Refused: true}
+	if t := it.event.Table; t != nil {
+		h.Source = t.Source
+	}
 	earlier, replaces := s.byStream[p.Stream()]
 	if replaces {
 		h = s.holds[earlier] // the copy has been incomplete since then
@@ -135,8 +145,9 @@ func (e *Event) replacesStream(mirror bool) bool {
 
 // refusalReason returns a status reason if the lane has refusals, and "" otherwise.
 func (s *Status) refusalReason() string {
-	if !slices.ContainsFunc(s.Held, func(h Held) bool { return h.Refused }) {
+	i := slices.IndexFunc(s.Held, func(h Held) bool { return h.Refused })
+	if i < 0 {
 		return ""
 	}
-	return "the copy lacks changes that the source refused; " + refusalRemedy
+	return "the copy lacks changes that the source refused; " + s.Held[i].refusalRemedy()
 }

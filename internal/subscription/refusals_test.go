@@ -125,3 +125,14 @@ func TestRefusedEventsInOtherTables(t *testing.T) {
 		})
 	}
 }
+
+func TestRefusalNamesItsSource(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := newMemLog()
+		m, table := newCopy(t, log, upsertSpec)
+		log.transaction(define("shop.orders", "", 1), refusedChange("shop.orders", "1"))
+		if table.take(); !strings.Contains(one(t, m).Reason, "`gesta sources resync shop`") {
+			t.Errorf("reason: %s", one(t, m).Reason)
+		}
+	})
+}

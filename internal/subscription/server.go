@@ -161,7 +161,8 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 		return nil, errs.New(errs.NotFound, "subscription %s not found; see `gesta get subscription`", q.GetName())
 	}
 	declared, _, _ := s.store.Declared(resource.KindSubscription)
-	if err := validateRebuild(&live, declared); err != nil {
+	sources, _, _ := s.store.Declared(resource.KindSource)
+	if err := validateRebuild(&live, declared, sources); err != nil {
 		return nil, err
 	}
 	all, err := broadcast(ctx, s, gestav1.Subscriptions_RebuildSubscription_FullMethodName, q, s.rebuildable)

@@ -42,7 +42,7 @@ func row(topic, key string) change {
 
 // define returns the event for a version of the table in a topic. Only the table named log has no key.
 func define(topic, prefix string, version uint64) change {
-	t := tabledef.Table{Name: strings.TrimPrefix(topic, "shop.") + prefix, Topic: topic, KeyPrefix: prefix, Version: version}
+	t := tabledef.Table{Source: "shop", Name: strings.TrimPrefix(topic, "shop.") + prefix, Topic: topic, KeyPrefix: prefix, Version: version}
 	if t.Name != "log" {
 		t.Key = []string{"id"}
 	}
