@@ -1,9 +1,12 @@
 package subscription
 
 import (
+	"encoding/json"
 	"strings"
 	"testing"
+	"testing/synctest"
 
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
@@ -16,4 +19,22 @@ func TestIncompleteTableIsReported(t *testing.T) {
 			t.Errorf("%+v: got %q", def, got)
 		}
 	}
+}
+
+func TestWaitFailsForAnIncompleteMirror(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, incomplete := newMemLog(), define("shop.log", "", 1)
+		data, _ := json.Marshal(tabledef.Table{Source: "shop", Name: "log", Topic: "shop.log", Version: 1, Incomplete: true})
+		incomplete.data = string(data)
+		m, _ := newCopy(t, log, mirrorSpec)
+		log.transaction(incomplete)
+		synctest.Wait()
+		if err := m.Wait(t.Context(), "copy", nil); errs.CodeOf(err) != errs.Rejected || !strings.Contains(err.Error(), "resync shop") {
+			t.Errorf("before the resync: %v", err)
+		}
+		log.transaction(define("shop.log", "", 2))
+		if err := m.Wait(t.Context(), "copy", nil); err != nil {
+			t.Errorf("after the resync: %v", err)
+		}
+	})
 }

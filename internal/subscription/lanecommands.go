@@ -157,8 +157,8 @@ func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64)
 }
 
 // handled reports whether the lane has completed all events up to an offset. It returns an error if one of them is
-// parked, because waiting would not help. A refusal counts only once the lane has caught up, since a later event can
-// resolve it.
+// parked, because waiting would not help. A refusal or an incomplete table counts only once the lane has caught up,
+// since a later event can resolve it.
 func (s *Status) handled(upTo uint64) (bool, error) {
 	waits := s.preparing || s.Position.Offset < upTo
 	var refusal error
@@ -177,6 +177,9 @@ func (s *Status) handled(upTo uint64) (bool, error) {
 	}
 	if waits {
 		return false, nil
+	}
+	if refusal == nil && s.incomplete != "" {
+		refusal = errs.New(errs.Rejected, "%s", s.incomplete).With("incomplete", "true")
 	}
 	return refusal == nil, refusal
 }

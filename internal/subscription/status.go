@@ -56,6 +56,8 @@ type Status struct {
 	last   *Cursor
 	// preparing is set while a mirror may lack the definitions up to Position.
 	preparing bool
+	// incomplete explains why the log may lack rows of a table that a mirror copies, if so.
+	incomplete string
 }
 
 // Lag returns the number of the shard's events after the checkpoint position.
@@ -214,6 +216,9 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	if w != nil {
 		s = w.status(ctx, head)
 		s.FilterErrors = w.src.filterErrors()
+		if r.sub.spec.Mirrors() {
+			s.incomplete = w.tables.Load().incompleteReason()
+		}
 	}
 	if s.last != nil {
 		r.idleLag.set(*s.last, true)
@@ -243,8 +248,8 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	case s.State == Running && s.Reason == "" && w != nil:
 		if shared, is := w.src.Sink.(*groupSink); is {
 			s.Reason = shared.stallReason(time.Now())
-		} else if r.sub.spec.Mirrors() {
-			s.Reason = w.tables.Load().incompleteReason()
+		} else {
+			s.Reason = s.incomplete
 		}
 	}
 	return s

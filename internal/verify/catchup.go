@@ -151,6 +151,9 @@ func subscriptionStage(subscriptions Subscriptions, name string) *stage {
 		name: "subscription " + name,
 		wait: func(ctx context.Context) error {
 			_, err := subscriptions.WaitForSubscription(ctx, &gestav1.WaitForSubscriptionRequest{Name: name})
+			if errs.CodeOf(err) == errs.Rejected && errs.As(err).Details["incomplete"] != "" { // the comparison finds those rows
+				return waitForHeads(ctx, lanes)
+			}
 			if errs.CodeOf(err) == errs.Rejected { // there is a dead letter, but other events are still delivered
 				return cmp.Or(waitForHeads(ctx, lanes), err)
 			}
