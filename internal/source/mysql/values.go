@@ -84,7 +84,7 @@ func (c codec) Key(text []byte) string {
 func (c codec) CanBe(text string) bool {
 	switch form(c) {
 	case asNumber:
-		return cdc.IsNumber([]byte(text))
+		return cdc.IsNumber([]byte(text)) || text == year0
 	case asBytes:
 		return strings.HasPrefix(text, bytesPrefix)
 	}
