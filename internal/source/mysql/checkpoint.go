@@ -25,6 +25,8 @@ type position struct {
 	Held map[string]preparedTxn `json:"held,omitempty"`
 	// Tables holds the state of the captured tables, by name.
 	Tables map[string]*tableState `json:"tables,omitempty"`
+	// DroppedKeys holds the key history of the tables that were dropped before their snapshots had completed, by name.
+	DroppedKeys map[string]keyHistory `json:"dropped_keys,omitempty"`
 	// Lineages track the columns of tables that have excluded columns, by name.
 	Lineages map[string]*lineage `json:"lineages,omitempty"`
 	// Began holds, by table name, the end offset of the Gesta log at the start of the table's snapshot. When the

@@ -226,7 +226,7 @@ func (s *schemaTracker) redefine(e *namedEffect, t *table, types declaredTypes, 
 	now.Types, tracked.version, tracked.described, tracked.describedAt = types, s.generation, t, time.Now()
 	s.tracked[e.name] = tracked
 	s.definitions.SetIncomplete(tracked.schema, tracked.name, now.Legacy)
-	s.inheritKey(e.name, now, len(was.Columns) == 0)
+	why = cmp.Or(why, s.inheritKeys(e.name, now))
 	switch {
 	case why != "" && !s.connector.outbox:
 		now.Unread, now.After, now.Again = true, nil, false
@@ -247,6 +247,7 @@ func (s *schemaTracker) drop(name string, o *outcome) {
 	if s.at.Tables[name] == nil {
 		return
 	}
+	s.retainKeys(name, o)
 	o.tables = s.appendDropped(o.tables, name)
 	o.set("tables", name, nil)
 	o.set("began", name, nil)

@@ -156,22 +156,3 @@ func (s *schemaTracker) renameColumns(e *namedEffect, o *outcome) {
 	}
 	o.tables = append(o.tables, &shape)
 }
-
-// inheritKey records in a table's new state which key its rows in the log have. The previous state does not show that
-// if it was ahead of the stream, or if the table is new and replaces a dropped one. The caller holds merger.mu.
-func (s *schemaTracker) inheritKey(name string, now *tableState, isNew bool) {
-	latest := s.latest(name)
-	if latest == nil {
-		return
-	}
-	now.Unkeyed = now.Unkeyed || len(latest.Key) == 0
-	var key []string
-	for _, c := range latest.Columns {
-		if typ, _, _ := strings.Cut(c.Type.Native, " "); slices.Contains(latest.Key, c.Name) {
-			key = append(key, typ+"  "+c.Name)
-		}
-	}
-	if isNew && len(key) > 0 {
-		now.FormerKeys = [][]string{key}
-	}
-}

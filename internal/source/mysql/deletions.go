@@ -111,7 +111,12 @@ func (s *snapshotter) finishSnapshot(ctx context.Context, name string, m *tableS
 	s.completed[name]++
 	delete(s.began, name)
 	state := patch{"after": nil, "unread": done.Unread, "again": nil, "read": done.Read, "unkeyed": done.Unkeyed, "explained": done.Explained}
-	_, err := s.queue.Put(ctx, checkpointBatch(patch{"tables": patch{name: state}, "began": patch{name: nil}}), 0)
+	update := patch{"tables": patch{name: state}, "began": patch{name: nil}}
+	if _, retained := s.at.DroppedKeys[name]; retained {
+		delete(s.at.DroppedKeys, name)
+		update["dropped_keys"] = patch{name: nil}
+	}
+	_, err := s.queue.Put(ctx, checkpointBatch(update), 0)
 	return err
 }
 

@@ -1,11 +1,13 @@
 package mysql
 
 import (
+	"fmt"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
@@ -91,4 +93,40 @@ func TestFormerKeys(t *testing.T) {
 	if got := keyRelation(&cdc.Relation{}, later.FormerKeys[0]).Columns; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
+}
+
+// A snapshot deletes the streams of every key that the table had, although the catalog no longer shows them.
+func TestShortLivedKeys(t *testing.T) {
+	const composite, keyless = "create table items(id int, n int, primary key (id, n))", "create table items(id int, n int)"
+	const single, drop = "create table items(id int primary key, n int)", "drop table items"
+	each(t, func(t *testing.T, d *database) {
+		for _, steps := range [][]string{
+			{single, "alter table items drop primary key, add primary key (id, n)", "alter table items drop primary key, add primary key (id)"},
+			{composite, drop + ";" + keyless, drop + ";" + keyless},
+			{keyless, drop + ";" + single, drop + ";" + single},
+			{single, drop + ";" + composite, drop + ";" + keyless, drop + ";" + single},
+		} {
+			d.run("drop table if exists items")
+			r := d.replicate(resource.MySQLSource{})
+			for i, step := range steps {
+				if d.script(fmt.Sprintf("%s; insert into items values (%d, 0)", step, i)); i == 0 {
+					r.converge()
+					r.close()
+				}
+			}
+			d.run("delete from items where id = 1")
+			r.converge()
+			r.close()
+		}
+	})
+}
+
+func TestSnapshotDeletesKeyWithYearZero(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		d.script("create table items(y year primary key); insert into items values (0), (2026)")
+		r := d.replicate(resource.MySQLSource{})
+		r.converge()
+		d.script("create table blank like items; rename table items to _items_old, blank to items")
+		r.converge()
+	})
 }

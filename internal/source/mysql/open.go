@@ -152,7 +152,7 @@ func (s *schemaTracker) compareTable(name string, t *table) (now *tableState, ch
 	now, was := cn.stateOf(t, s.cascades), s.at.Tables[name]
 	if was == nil {
 		now.Unread = !cn.fromEnd || s.resync
-		s.inheritKey(name, now, true)
+		s.inheritKeys(name, now)
 		return now, true
 	}
 	if s.resync {

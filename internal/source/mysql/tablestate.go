@@ -21,10 +21,7 @@ type tableState struct {
 	Dropped []string `json:"dropped"`
 	// Key lists the key columns.
 	Key []string `json:"key"`
-	// FormerKeys lists the table's earlier keys, each as entries of Columns.
-	FormerKeys [][]string `json:"former_keys"`
-	// Unkeyed reports that the log may have rows from a time when the table had no key.
-	Unkeyed bool `json:"unkeyed"`
+	keyHistory
 	// Legacy marks a table without a key that an earlier release has captured. It is not read until a resync, because an
 	// upgrade must not send its rows to the subscriptions again.
 	Legacy bool `json:"legacy"`
@@ -49,7 +46,8 @@ type tableState struct {
 
 // stateOf returns a table's current state, including its target and excluded columns.
 func (cn *Connector) stateOf(t *table, cascades *cascadeGraph) *tableState {
-	m := &tableState{Key: t.key, Unkeyed: len(t.key) == 0, Types: t.types, Cascade: cascades.describe(t.tableName)}
+	m := &tableState{Key: t.key, Types: t.types, Cascade: cascades.describe(t.tableName)}
+	m.Unkeyed = len(t.key) == 0
 	for _, c := range t.columns {
 		m.Columns = append(m.Columns, columnEntry(&c))
 		if c.nullable {
