@@ -121,7 +121,8 @@ func (a *annotator) build(ctx context.Context, t *annotated) error {
 			t.enums = append(t.enums, e)
 		}
 	}
-	return nil
+	f.states.recordKey(&rel, t.types)
+	return f.states.save(ctx)
 }
 
 // streamedKey returns the names of the key columns of a streamed relation, in index order. sent is the relation as in

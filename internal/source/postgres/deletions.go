@@ -85,7 +85,7 @@ func (s *snapshotter) deleteFormerKeys(ctx context.Context, t *table, rel *Relat
 			return err
 		}
 	}
-	for _, key := range slices.Backward(s.at.Tables[t.String()].Fingerprint.FormerKeys) {
+	for _, key := range slices.Backward(s.states.state(t.String()).Fingerprint.FormerKeys) {
 		former := &Relation{Schema: rel.Schema, Table: rel.Table}
 		for _, entry := range key {
 			typ, err := s.types.resolve(ctx, s.feed.sql, number(column(entry)[2]))

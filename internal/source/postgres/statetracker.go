@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -78,14 +79,36 @@ func (d *stateTracker) adopt(name string, m *tableState) {
 
 // recordFormer records the columns of a streamed relation that its table no longer has.
 func (d *stateTracker) recordFormer(name string, rel *Relation) {
+	d.amend(name, func(m *tableState) {
+		for _, c := range rel.Columns {
+			m.addFormer(storedName(c.Name))
+		}
+	})
+}
+
+// recordKey records the key of a streamed relation, which the table may have had only between two checks of the
+// catalog. types holds the declared type of each column.
+func (d *stateTracker) recordKey(rel *Relation, types []typeRef) {
+	var key []string
+	for i, c := range rel.Columns {
+		if c.Key {
+			key = append(key, fmt.Sprint("- ", c.Number, " ", types[i].oid, " ", types[i].modifier, " ", storedName(c.Name)))
+		}
+	}
+	d.amend(nameOf(rel).String(), func(m *tableState) { m.addFormerKey(key) })
+}
+
+// amend calls change with a copy of a table's state, if it has one with a fingerprint, and adopts the result.
+func (d *stateTracker) amend(name string, change func(*tableState)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	m, p := *d.states[name], *d.states[name].Fingerprint
-	m.Fingerprint = &p
-	for _, c := range rel.Columns {
-		m.addFormer(storedName(c.Name))
+	was := d.states[name]
+	if was == nil || was.Fingerprint == nil {
+		return
 	}
-	if !d.states[name].same(&m) {
+	m, p := *was, *was.Fingerprint
+	m.Fingerprint = &p
+	if change(&m); !was.same(&m) {
 		d.adopt(name, &m)
 	}
 }

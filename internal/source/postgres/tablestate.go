@@ -229,12 +229,16 @@ func (ts *tableState) inherit(was *tableState) {
 	if was.keyHadIncluded(ts) {
 		ts.Fingerprint.FormerKeys = [][]string{ts.keyColumns(ts.Fingerprint.included...)}
 	}
-	// A key whose columns keep their types gives its streams names of the same form.
-	p, key := ts.Fingerprint, was.keyColumns()
+	ts.addFormerKey(was.keyColumns())
+}
+
+// addFormerKey records that events have the given key. A key whose columns have the types of the current one gives its
+// streams names of the same form, and is ignored.
+func (ts *tableState) addFormerKey(key []string) {
 	sameTypes := func(other []string) bool {
 		return slices.EqualFunc(key, other, func(a, b string) bool { return column(a)[2] == column(b)[2] })
 	}
-	if len(key) > 0 && !sameTypes(ts.keyColumns()) {
+	if p := ts.Fingerprint; len(key) > 0 && !sameTypes(ts.keyColumns()) {
 		p.FormerKeys = append(slices.DeleteFunc(slices.Clone(p.FormerKeys), sameTypes), key)
 	}
 }
