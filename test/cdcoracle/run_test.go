@@ -221,6 +221,11 @@ func (r *run) apply(ctx context.Context) {
 	if len(c.tables) == 0 {
 		return
 	}
+	// A migration may have removed an excluded column already, and a source must not list an unknown one.
+	c.excludedColumns = slices.DeleteFunc(c.excludedColumns, func(name string) bool {
+		table, column, _ := strings.Cut(name, ".")
+		return tables[table] == nil || !slices.Contains(tables[table].names(), column)
+	})
 	r.createNode()
 	if r.startNode(ctx); r.ended() {
 		return
