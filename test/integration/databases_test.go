@@ -31,7 +31,7 @@ func startDatabase(t *testing.T, kind string) *killable {
 	t.Helper()
 	d := &killable{kind: kind}
 	if kind == "postgres" {
-		server, err := servers.StartPostgres("fsync=off")
+		server, err := servers.StartPostgres("fsync=off", "wal_level=logical")
 		servers.Need(t, err)
 		d.process, d.url = server, server.URL
 	} else {
