@@ -90,7 +90,7 @@ func connectionField(body any) string {
 // report converts the findings to problems, or to notes if failures are accepted.
 func (a *attempt) report(problems *resource.Problems, accepted bool) {
 	if a.err != nil {
-		problems.Add(a.declaration.Problem(connectionField(a.declaration.Body), "is invalid: %s", a.err))
+		problems.Add(a.declaration.Problem(connectionField(a.declaration.Body), "cannot be used: %s", a.err))
 		return
 	}
 	for _, f := range a.found {
@@ -99,7 +99,7 @@ func (a *attempt) report(problems *resource.Problems, accepted bool) {
 		}
 		switch {
 		case f.Code == errs.Invalid:
-			problems.Add(a.declaration.Problem(connectionField(a.declaration.Body), "is invalid: %s", f))
+			problems.Add(a.declaration.Problem(connectionField(a.declaration.Body), "cannot be used: %s", f))
 		case f.Code == "" && !f.unreachable:
 		case accepted, f.unreachable && isExternal(a.declaration.Body): // other nodes can run the resource
 			a.answer.Notes = append(a.answer.Notes, f.String())

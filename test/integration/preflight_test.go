@@ -57,7 +57,7 @@ func TestPreflightRunsOnEveryNode(t *testing.T) {
 		t.Error(notes, err)
 	}
 	for file, want := range map[string]string{
-		"{file: a.db, table: a, node_id: n3}": "the table is odd",
+		"{file: a.db, table: a, node_id: n3}": "to.sqlite cannot be used: the table is odd",
 		"{file: a.db, table: a, node_id: n4}": "one of: n1, n2, n3",
 		"{file: a.db, table: a}":              "the node that stores the sink's SQLite file",
 	} {
