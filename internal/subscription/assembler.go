@@ -35,12 +35,14 @@ type splitTransaction struct {
 	first, last uint64
 	// recorded is the recorded time of the event at first.
 	recorded int64
+	// oversized is set once the transaction has been cut at a limit. Joining its remaining parts would only cost memory.
+	oversized bool
 	sourceCheckpoint
 }
 
-// continuesAfter reports whether the transaction has begun at an offset and has not ended.
-func (t *splitTransaction) continuesAfter(offset uint64) bool {
-	return t.first <= offset && (t.last == 0 || offset < t.last)
+// joinsAfter reports whether the transaction has begun at an offset, has not ended, and is still being joined.
+func (t *splitTransaction) joinsAfter(offset uint64) bool {
+	return !t.oversized && t.first <= offset && (t.last == 0 || offset < t.last)
 }
 
 // commitOf returns the value of Event.Commit for an event of a batch whose commits begin at the given offsets. If the
@@ -106,8 +108,8 @@ func (a *assembler) add(events []Event, upTo uint64) (complete []Event) {
 	for i := 1; i < len(events); i++ {
 		events[i].joined = events[i].Commit == events[i-1].Commit
 	}
-	if len(a.split) == 0 && len(a.pending) == 0 {
-		return events
+	if len(a.pending) == 0 && !slices.ContainsFunc(a.split, func(t *splitTransaction) bool { return !t.oversized }) {
+		complete, events = events, nil
 	}
 	for len(events) > 0 {
 		commit := leadingCommit(events)
@@ -116,7 +118,12 @@ func (a *assembler) add(events []Event, upTo uint64) (complete []Event) {
 		for i := range commit {
 			size += len(commit[i].Recorded)
 		}
-		if commit[0].joined = a.joins(commit, size); !commit[0].joined {
+		if len(a.pending) > 0 && (a.events+len(commit) > a.maxEvents || a.bytes+size > a.maxBytes) {
+			for _, t := range a.split {
+				t.oversized = t.oversized || t.joinsAfter(commit[0].View.Offset-1)
+			}
+		}
+		if commit[0].joined = a.joins(&commit[0]); !commit[0].joined {
 			complete = a.flush(complete)
 		}
 		a.pending, a.events, a.bytes = append(a.pending, commit), a.events+len(commit), a.bytes+size
@@ -128,11 +135,10 @@ func (a *assembler) add(events []Event, upTo uint64) (complete []Event) {
 	return complete
 }
 
-// joins reports whether a commit of the given size belongs to the pending unit. A definition does not if the unit has
-// an earlier event of the same table, because a mirror applies definitions first.
-func (a *assembler) joins(commit []Event, size int) bool {
-	first := &commit[0]
-	if len(a.pending) == 0 || a.openAt(first.View.Offset-1) == nil || a.events+len(commit) > a.maxEvents || a.bytes+size > a.maxBytes {
+// joins reports whether the commit that begins with an event belongs to the pending unit. A definition does not if the
+// unit has an earlier event of the same table, because a mirror applies definitions first.
+func (a *assembler) joins(first *Event) bool {
+	if len(a.pending) == 0 || a.openAt(first.View.Offset-1) == nil {
 		return false
 	}
 	return !first.isDefinition() || !a.hasTable(first.Table)
@@ -155,10 +161,10 @@ func isSameTable(a, b *tabledef.Table) bool {
 	return a.Topic == b.Topic && a.KeyPrefix == b.KeyPrefix || a.Name == b.Name && a.Schema == b.Schema && a.Source == b.Source
 }
 
-// openAt returns a split transaction that continues after an offset, or nil.
+// openAt returns a split transaction that joins the commit after an offset, or nil.
 func (a *assembler) openAt(offset uint64) *splitTransaction {
 	for _, t := range a.split {
-		if t.continuesAfter(offset) {
+		if t.joinsAfter(offset) {
 			return t
 		}
 	}

@@ -255,6 +255,20 @@ func TestCopiedPartMetadata(t *testing.T) {
 	})
 }
 
+// TestPartsAfterTheLimitAreNotWithheld checks that only the first unit of an oversized transaction is held in memory.
+func TestPartsAfterTheLimitAreNotWithheld(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, large := newMemLog(), strings.Repeat("x", 12<<20)
+		_, table := newCopy(t, log, upsertSpec)
+		for number := 1; number <= 3; number++ {
+			log.part(number, false, change{topic: "shop.orders", key: "1", typ: "Large", data: large})
+		}
+		table.wantSizes(t, 2, 1)
+		log.part(4, false, row("shop.orders", "2"))
+		table.wantSizes(t, 1)
+	})
+}
+
 // TestPartsBeyondTheLimit uses parts that are larger than the lane's memory budget.
 func TestPartsBeyondTheLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -263,7 +277,7 @@ func TestPartsBeyondTheLimit(t *testing.T) {
 			log.part(number, number == 8, change{topic: "shop.orders", key: "1", typ: "Large", data: large})
 		}
 		_, table := newCopy(t, log, upsertSpec)
-		table.wantSizes(t, maxJoinedBytes/len(large), 8-maxJoinedBytes/len(large))
+		table.wantSizes(t, maxJoinedBytes/len(large), 1, 1)
 	})
 }
 
