@@ -177,20 +177,26 @@ func (c *Core) Wants() bool {
 }
 
 // Read adds the next matching events to the window, in whole units. upTo is the position up to which the log has been
-// scanned.
+// scanned. The core takes ownership of the events.
 func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.Position) {
 	if c.now = now; epoch != c.epoch {
 		return
 	}
 	c.window.begun = true
-	for _, e := range events {
+	items := make([]item, len(events))
+	var key HoldKey
+	for i := range events {
+		e, it := &events[i], &items[i]
 		if !e.joined {
 			c.window.units++
 		}
-		s := c.window.stream(HoldKey{Topic: string(e.View.Topic), Key: string(e.View.Key)})
+		if key.Key = string(e.View.Key); key.Topic != string(e.View.Topic) {
+			key.Topic = string(e.View.Topic)
+		}
+		s := c.streamOf(key)
 		s.items++
 		c.window.bytes += len(e.Recorded)
-		it := &item{event: e, stream: s, unit: c.window.units}
+		*it = item{event: e, stream: s, unit: c.window.units}
 		if slices.Contains(c.cursor.Ahead, e.View.Offset) {
 			it.state = done
 		}
@@ -203,6 +209,15 @@ func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.P
 		c.cursor.Position.History, c.cursor.Position.Shard = upTo.History, upTo.Shard
 	}
 	c.advancePosition()
+}
+
+// streamOf returns the stream state for a new item. A mirror delivers in log order, so its items need not share the
+// state of a stream without a hold.
+func (c *Core) streamOf(key HoldKey) *stream {
+	if c.set.Mirror && c.window.streams[key] == nil {
+		return &stream{key: key}
+	}
+	return c.window.stream(key)
 }
 
 // advancePosition moves the checkpoint position to the edge and drops the window items before it.
@@ -314,7 +329,7 @@ func (c *Core) send(d *Delivery) {
 			it.event.Late, it.event.Failures = d.replay.key.Alone != 0, c.cursor.Holds[d.replay.key].Tries
 		}
 		c.sent = max(c.sent, it.offset())
-		d.Events = append(d.Events, it.event)
+		d.Events = append(d.Events, *it.event)
 	}
 	if len(d.items) > 0 {
 		c.counts.Attempts++

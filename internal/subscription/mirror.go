@@ -18,7 +18,7 @@ import (
 // and the window holds the next batch while one is in flight.
 func (s *Settings) forMirror() {
 	s.Mirror, s.Strict = true, false
-	s.Batch, s.BatchBytes = 16_384, 8<<20
+	s.Batch, s.BatchBytes = 8192, 8<<20
 	s.Window, s.WindowBytes = 2*s.Batch, 2*s.BatchBytes
 	if s.OnError != StopAll {
 		s.OnError = WaitForIt
@@ -115,7 +115,7 @@ func (c *Core) mirrorRemedy() string {
 	if len(unit) == 0 || c.health.last.Fault == FaultSink || c.health.last.Fault == FaultTransient {
 		return ""
 	}
-	first, skip := &unit[0].event, fmt.Sprintf("`gesta subscriptions skip %s --lane %d`", c.set.Name, c.set.Lane)
+	first, skip := unit[0].event, fmt.Sprintf("`gesta subscriptions skip %s --lane %d`", c.set.Name, c.set.Lane)
 	if len(unit) == 1 && first.isDefinition() {
 		return fmt.Sprintf("; the definition of table %s cannot be applied and blocks all later changes; fix the cause in the "+
 			"target database, because the table's later rows need it", first.Table.QualifiedName())

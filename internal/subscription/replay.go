@@ -26,8 +26,8 @@ func (c *Core) Replayed(now time.Time, ask StreamRead, events []Event, more bool
 	}
 	r.read, r.more = ioDone, more
 	s := c.window.stream(ask.HoldKey.Stream())
-	for _, e := range events {
-		r.queue = append(r.queue, &item{event: e, stream: s})
+	for i := range events {
+		r.queue = append(r.queue, &item{event: &events[i], stream: s})
 	}
 	if len(r.queue) == 0 {
 		c.continueReplay(r)

@@ -28,7 +28,7 @@ func newWindow(at *Cursor) window {
 
 // item is an event that has been read from the log.
 type item struct {
-	event  Event
+	event  *Event
 	stream *stream
 	unit   uint64 // equal for the items that are delivered together; 0 in a replay
 	state  state
