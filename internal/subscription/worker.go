@@ -262,8 +262,10 @@ func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error)
 // deliver passes events to the sink and returns the result.
 func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	defer d.cancel()
-	if err := w.throttle.Acquire(ctx, w.src.Lane.Shard); err != nil {
-		return err
+	if !w.core.set.Mirror { // the queued appends are usually the changes that a mirror has to keep up with
+		if err := w.throttle.Acquire(ctx, w.src.Lane.Shard); err != nil {
+			return err
+		}
 	}
 	events, err := dropDeleted(ctx, w.log, d.Events, w.isRebuildable())
 	if err != nil {
