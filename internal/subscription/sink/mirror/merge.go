@@ -1,6 +1,8 @@
 package mirror
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"slices"
 
@@ -36,8 +38,10 @@ func (b *batch) merge() error {
 type merger struct {
 	*tableBatch
 	binding *binding
-	// byKey indexes changes, and byValues the first indexed elements of added.
-	byKey    map[string]*change
+	// byKey indexes changes. It is nil while their identities ascend, as in most snapshots, and highest is the last one.
+	byKey   map[string]*change
+	highest []byte
+	// byValues indexes the first indexed elements of added.
 	byValues map[string][]int
 	indexed  int
 
@@ -52,7 +56,7 @@ func newMerger(t *tableBatch) *merger {
 		return &merger{tableBatch: t, byValues: map[string][]int{}}
 	}
 	t.changes = make([]*change, 0, len(t.events))
-	return &merger{tableBatch: t, byKey: make(map[string]*change, len(t.events)), spare: make([]change, len(t.events))}
+	return &merger{tableBatch: t, spare: make([]change, len(t.events))}
 }
 
 func (m *merger) run() error {
@@ -113,12 +117,29 @@ func (m *merger) newRow() tabledef.Row {
 // changeOf returns the change of the row with the given key. It is new unless seen is set.
 func (m *merger) changeOf(key tabledef.Row) (c *change, seen bool) {
 	m.identity = appendIdentity(m.identity[:0], key)
-	if c, seen = m.byKey[string(m.identity)]; !seen {
-		c, m.spare = &m.spare[0], m.spare[1:]
-		c.origin = key
-		m.byKey[string(m.identity)], m.changes = c, append(m.changes, c)
+	if m.byKey == nil && cmp.Or(cmp.Compare(len(m.identity), len(m.highest)), bytes.Compare(m.identity, m.highest)) > 0 {
+		m.highest = append(m.highest[:0], m.identity...)
+	} else if c = m.index()[string(m.identity)]; c != nil {
+		return c, true
 	}
-	return c, seen
+	c, m.spare = &m.spare[0], m.spare[1:]
+	if c.origin, m.changes = key, append(m.changes, c); m.byKey != nil {
+		m.byKey[string(m.identity)] = c
+	}
+	return c, false
+}
+
+// index returns byKey, and builds it on the first call.
+func (m *merger) index() map[string]*change {
+	if m.byKey == nil {
+		m.byKey = make(map[string]*change, len(m.events))
+		var identity []byte
+		for _, c := range m.changes {
+			identity = appendIdentity(identity[:0], c.values[:m.keys])
+			m.byKey[string(identity)] = c
+		}
+	}
+	return m.byKey
 }
 
 func (m *merger) mergeKeyed(i int) error {
@@ -208,7 +229,7 @@ func (m *merger) moveValues(i int, c *change) error {
 		return err
 	}
 	c.origin, c.moved = old[:m.keys], true
-	if former := m.byKey[string(appendIdentity(nil, c.origin))]; former != nil {
+	if former := m.index()[string(appendIdentity(nil, c.origin))]; former != nil {
 		fillUnchanged(c.values, former.values)
 		c.origin = former.origin
 	}
