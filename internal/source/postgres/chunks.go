@@ -49,7 +49,7 @@ func (s *snapshotter) read(ctx context.Context, t *table) error {
 		if last == nil {
 			return nil
 		}
-		after, limit = last, min(2*max(limit, 1), maxChunkRows, max(1, chunkBytes*count/max(size, 1)))
+		after, limit = last, min(4*max(limit, 1), maxChunkRows, max(1, chunkBytes*count/max(size, 1)))
 	}
 }
 
@@ -90,6 +90,7 @@ func (s *snapshotter) chunk(ctx context.Context, t *table, r keyRange) (found *c
 		return nil, 0, err
 	}
 	found = &chunk{table: t, rel: l.rel, version: version, seen: seen, keys: l.key.indexes(l.rel)}
+	found.rows = make([][]Cell, 0, r.limit)
 	size, cut, err := s.collectRows(ctx, r.query(ctx, s.sql, t, l.rel, l.where), found)
 	if err != nil {
 		return nil, 0, err
@@ -160,9 +161,14 @@ func (s *snapshotter) write(ctx context.Context, found *chunk) (err error) {
 	}
 	name := found.table.String()
 	b, size, at := source.Batch{}, 0, &changePos{lsn: s.at.At}
+	change := &Change{Op: opRead, Relation: found.rel, Refused: found.unsendableReason}
 	for i, row := range found.rows {
 		before := len(b.Events)
-		b.Events = s.translator.Append(b.Events, &Change{Op: opRead, Relation: found.rel, New: row, Refused: found.unsendableReason}, at)
+		if before == 0 {
+			b.Events = slices.Grow(b.Events, min(len(found.rows)-i, cdc.SnapshotEvents))
+		}
+		change.New = row
+		b.Events = s.translator.Append(b.Events, change, at)
 		for n := before; n < len(b.Events); n++ {
 			size += cdc.SizeOf(&b.Events[n])
 		}

@@ -158,7 +158,7 @@ func (t *transactions) split(count int) error {
 	}
 	t.part = next
 	events, rest := t.events[:count:count], t.events[count:]
-	t.events = append(make([]source.Event, 0, count), rest...)
+	t.events = append(make([]source.Event, 0, len(t.events)), rest...)
 	cdc.MarkPart(events, t.commit.String(), next.Number, false)
 	return t.emit(source.Batch{Events: events, Patch: t.withLost(patch{"at": t.at, "part": next})}, t.at)
 }

@@ -118,6 +118,9 @@ func (m *merger) merge(mark int) *chunk {
 		}
 		changed[n.key] = n
 	}
+	if len(changed) == 0 {
+		return c
+	}
 	c.rows = slices.DeleteFunc(c.rows, func(row []Cell) bool {
 		n, ok := changed[c.rel.NameOf(row)]
 		return ok && !n.keepOmitted(c.rel, row)
