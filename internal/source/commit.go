@@ -68,7 +68,8 @@ func (b *builder) forTables() {
 // newID returns a new event ID.
 func (b *builder) newID() string {
 	b.ids++
-	return b.prefix + strconv.FormatUint(b.ids, 36)
+	var room [64]byte
+	return string(strconv.AppendUint(append(room[:0], b.prefix...), b.ids, 36))
 }
 
 const (
@@ -98,8 +99,19 @@ func (b *builder) build(w *Write) (*event.Commit, error) {
 			return nil, err
 		}
 	}
-	c.AlreadyStored = b.verbatim
+	// Generated IDs are unique, and the checkpoint's revision prevents a repeated write, so the shard need not look them up.
+	c.AlreadyStored = b.verbatim || !hasUpstreamIDs(w.Events)
 	return b.addErasures(w, events, c.With(events)), nil
+}
+
+// hasUpstreamIDs reports whether any of the events has an ID of its own.
+func hasUpstreamIDs(events []Event) bool {
+	for i := range events {
+		if events[i].ID != "" {
+			return true
+		}
+	}
+	return false
 }
 
 // addErasures adds to c an erasure for each stream whose tombstone asks for the earlier events to be removed.
