@@ -22,12 +22,14 @@ type appliedState struct {
 	lastTime   int64  // recorded time of the newest entry, in Unix nanoseconds
 	segment    uint64 // the segment of the newest entry
 	schemas    uint64 // newest schema version; a leader already raises it when it proposes one
+
+	scratch []index.Event // empty; reused for the events of each entry
 }
 
 // applyRecords decodes a committed entry and adds its contents to the index, the caches and the removal state. It fails
 // if the entry's term, first offset or time contradicts the values for which the leader validated it.
 func (a *appliedState) applyRecords(e replica.Entry) error {
-	f := Fold{Shard: a.shard, LastOffset: a.lastOffset, LastTime: a.lastTime}
+	f := Fold{Shard: a.shard, LastOffset: a.lastOffset, LastTime: a.lastTime, Events: a.scratch}
 	if err := f.Entry(e); err != nil {
 		return err
 	}
@@ -44,6 +46,8 @@ func (a *appliedState) applyRecords(e replica.Entry) error {
 	a.recordLastEvent(f.Events)
 	a.recordSchemaVersion(f.Schemas)
 	a.lastOffset, a.lastTime = f.LastOffset, f.LastTime
+	clear(f.Events) // they point into the entry
+	a.scratch = f.Events[:0]
 	return nil
 }
 

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"slices"
+	"sync"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
@@ -19,6 +20,15 @@ type builder struct {
 	lastOffset uint64
 	lastTime   int64
 	firstReply int // replies from this index on were validated against this entry
+}
+
+// builders holds the builders of proposed entries. Their buffers can be reused, because Raft copies a proposal.
+var builders = sync.Pool{New: func() any { return new(builder) }}
+
+// release returns the builder to the pool.
+func (b *builder) release() {
+	*b = builder{data: b.data[:0]}
+	builders.Put(b)
 }
 
 // recordOverhead is the size of a record's headers and numbers, which excludes the event's own bytes and names.
@@ -63,10 +73,11 @@ func (c *Core) newBuilder(need int) *builder {
 		need += t.encodedSize()
 	}
 	p := &c.proposed
-	b := &builder{shard: uint64(c.cfg.Number), lastOffset: p.lastOffset, lastTime: p.lastTime, firstReply: len(c.confirms.replies), proposal: &proposal{index: c.rep.Next()}}
+	b := builders.Get().(*builder)
+	*b = builder{data: b.data, shard: uint64(c.cfg.Number), lastOffset: p.lastOffset, lastTime: p.lastTime, firstReply: len(c.confirms.replies), proposal: &proposal{index: c.rep.Next()}}
 	p.lastTime = max(c.now.UnixNano(), p.lastTime)
 	b.prelude = event.Prelude{Term: c.rep.Status().Term, FirstOffset: p.lastOffset + 1, Recorded: p.lastTime}
-	b.data = make([]byte, 0, need+2*recordOverhead)
+	b.data = slices.Grow(b.data, need+2*recordOverhead)
 	b.start = len(b.data)
 	b.data = event.AppendPrelude(seglog.BeginRecord(b.data, byte(event.KindPrelude)), &b.prelude)
 	return b
@@ -188,6 +199,7 @@ func (c *Core) propose(b *builder) {
 	if b == nil {
 		return
 	}
+	defer b.release()
 	head := event.AppendPrelude(b.data[:b.start+seglog.RecordHeader], &b.prelude)
 	seglog.EndRecord(b.data[:len(head)], b.start, b.shard, b.proposal.index)
 	index, term, err := c.rep.Propose(b.data)

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"bytes"
+	"slices"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/errs"
@@ -20,7 +21,7 @@ type Fold struct {
 	LastTime   int64
 	// Settings is set once an entry with the shard's settings has been decoded.
 	Settings *event.Settings
-	// Events, Commands, States and Begins describe the last entry decoded.
+	// Events, Commands, States and Begins describe the last entry decoded. Entry reuses the array of Events.
 	Events   []index.Event
 	Commands []Command
 	States   []State
@@ -69,7 +70,7 @@ func (f *Fold) Entry(e replica.Entry) error {
 	case p.Recorded < f.LastTime:
 		return errInconsistent(e, "has an earlier recorded time than the previous entry")
 	}
-	f.Events, f.Commands, f.States, f.Begins, f.statesSeen, f.commandsSeen = make([]index.Event, 0, p.Events), nil, nil, nil, 0, 0
+	f.Events, f.Commands, f.States, f.Begins, f.statesSeen, f.commandsSeen = slices.Grow(f.Events[:0], int(p.Events)), nil, nil, nil, 0, 0
 	f.entry, f.Removal, f.LastOffset = e.Index, nil, p.FirstOffset-1
 	for walk.Next() {
 		if err := f.record(e, &walk); err != nil {

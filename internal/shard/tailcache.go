@@ -16,6 +16,7 @@ type tailCache struct {
 	mu      sync.Mutex
 	limit   int // maximum of bytes
 	bytes   int // total size of entries
+	evicted int // total size of the evicted entries that the array of entries may still refer to
 	entries []tailEntry
 	last    uint64        // the newest applied offset
 	grown   chan struct{} // closed and replaced when events are added
@@ -49,9 +50,13 @@ func (t *tailCache) add(e replica.Entry, first, last uint64) {
 	n := 0
 	for t.bytes > t.limit && n < len(t.entries)-1 {
 		t.bytes -= len(t.entries[n].data)
+		t.evicted += len(t.entries[n].data)
 		n++
 	}
-	t.entries = t.entries[n:]
+	// Readers share the array, so evicted entries cannot be cleared. Only a new array releases them.
+	if t.entries = t.entries[n:]; t.evicted > t.limit/8 {
+		t.entries, t.evicted = append(make([]tailEntry, 0, len(t.entries)*5/4), t.entries...), 0
+	}
 	close(t.grown)
 	t.grown = make(chan struct{})
 }
