@@ -2,7 +2,10 @@ package node
 
 import (
 	"os"
+	"runtime"
 	"runtime/debug"
+	runtimemetrics "runtime/metrics"
+	"sync"
 
 	"github.com/gesta-db/gesta/internal/limits"
 )
@@ -19,10 +22,14 @@ const (
 	inFlightShare = 2
 	// deliveryShare divides the memory limit to give the budget for events that are being delivered to sinks.
 	deliveryShare = 8
-	// gcPercent lets garbage grow to twice the live heap before a collection. Appends produce much short-lived garbage
+	// maxGCPercent lets garbage grow to twice the live heap before a collection. Appends produce much short-lived garbage
 	// on a small heap, and the default would spend a tenth of the time marking. The runtime collects sooner near the
 	// memory limit.
-	gcPercent = 200
+	maxGCPercent = 200
+	// minGCPercent limits the rate of collections on a large heap.
+	minGCPercent = 25
+	// smallHeap is the size up to which the heap may fill with garbage regardless of how cheap a collection is.
+	smallHeap = 208 * limits.MiB
 )
 
 // memoryLimit returns the soft memory limit for the Go runtime.
@@ -43,6 +50,29 @@ func (c *Config) TuneMemory() {
 		debug.SetMemoryLimit(c.memoryLimit())
 	}
 	if os.Getenv("GOGC") == "" {
-		debug.SetGCPercent(gcPercent)
+		startPacing()
 	}
+}
+
+// startPacing adjusts the GC percentage after each collection, for the lifetime of the process.
+var startPacing = sync.OnceFunc(func() { pace(0) })
+
+// pace sets the GC percentage for the current heap, and schedules itself to run after the next collection. current is
+// the percentage in force.
+func pace(current int) {
+	heap := []runtimemetrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/heap:bytes"}}
+	runtimemetrics.Read(heap)
+	percent := gcPercent(int64(heap[0].Value.Uint64()), int64(heap[1].Value.Uint64()))
+	if percent != current {
+		debug.SetGCPercent(percent)
+	}
+	runtime.AddCleanup(new(*byte), pace, percent) // an object without pointers could share its allocation with a live one
+}
+
+// gcPercent returns the GC percentage for a live heap, of which scannable bytes contain pointers. Most of a large heap
+// is the index and the events, which have no pointers and cost nothing to mark. The garbage that may accumulate is
+// therefore proportional to the scannable part.
+func gcPercent(live, scannable int64) int {
+	garbage := max(smallHeap-live, scannable)
+	return int(min(max(100*garbage/max(live, 1), minGCPercent), maxGCPercent))
 }
