@@ -60,7 +60,7 @@ demo: build ## start a node, import a sample history and query it (ARGS=--exit s
 test: PACKAGE_TIMEOUT = 10m
 test: format-check ## run the quick tests: a few minutes, no root, no external servers
 	go vet -trimpath ./...
-	$(TEST) -short -p 4 ./...
+	$(TEST) -short -p 4 $$(go list ./... | grep -vE '$(CHAOS)')
 
 test-all: test lint test-integration test-chaos deploy release-test ## run every test; needs root and tools/servers
 

@@ -10,6 +10,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func testParser(t *testing.T) *kong.Kong {
@@ -99,6 +100,7 @@ func TestServeAcceptsFormerSettingFlags(t *testing.T) {
 }
 
 func TestHelpHidesFormerNames(t *testing.T) {
+	testkit.Slow(t, "renders the help of every command")
 	root := testParser(t).Model.Node
 	var help bytes.Buffer
 	walk(root, nil, func(path []string, _ *kong.Node) {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // restartable is a server that can be stopped and restarted at the same address.
@@ -96,6 +97,7 @@ func TestImportSurvivesServerRestart(t *testing.T) {
 }
 
 func TestFollowerWaitsForTopicAndServer(t *testing.T) {
+	testkit.Slow(t, "waits for a timeout")
 	server := newRestartable(t)
 	addr := server.config.GRPC
 	r := run(t, nil, "lost its connection", "read", "t", "--follow", "--from", "end", "--cursor", "c", "-o", "json", "--addr", addr)

@@ -11,12 +11,10 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
-
-	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var (
-	seedsFlag = flag.Int("seeds", 0, "number of seeds to run (default 1000, or a tenth with -short)")
+	seedsFlag = flag.Int("seeds", 0, "number of seeds to run (default 1000, or 30 with -short)")
 	first     = flag.Uint64("seed", 1, "the first seed")
 	soak      = flag.Duration("soak", 0, "how long TestSoak runs all scenarios with new seeds")
 	steps     = flag.Int("steps", 8000, "number of actions in the fault phase of a run")
@@ -271,4 +269,9 @@ func TestFailedMembers(t *testing.T) {
 }
 
 // seeds returns the number of seeds to run for each scenario.
-func seeds() int { return cmp.Or(*seedsFlag, testkit.Scale(1000)) }
+func seeds() int {
+	if testing.Short() {
+		return cmp.Or(*seedsFlag, 30)
+	}
+	return cmp.Or(*seedsFlag, 1000)
+}

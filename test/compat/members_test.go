@@ -11,11 +11,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestSerializedNames checks the names that reach disk, another node or another program, without running anything.
 // Many structs have no JSON tags, so renaming one of their Go fields would change a format.
 func TestSerializedNames(t *testing.T) {
+	testkit.Slow(t, "type-checks the module")
 	t.Parallel()
 	tree := loadSource(t, "../..")
 	structs, literals := jsonStructs(t, tree), stringLiterals(tree)

@@ -4,10 +4,13 @@ import (
 	_ "embed"
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestResourceSession replays the commands and requests for resources, access control, schemas and deletion.
 func TestResourceSession(t *testing.T) {
+	testkit.Slow(t, "runs hundreds of commands")
 	t.Parallel()
 	everyReleaseWithResources(t, func(t *testing.T, r release) {
 		was := r.read(t, "resources.json")

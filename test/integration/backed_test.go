@@ -244,6 +244,7 @@ func TestBackedTopicRestrictions(t *testing.T) {
 // A node that starts paused, such as a restored copy, neither reads from nor writes to Kafka until the topic is
 // resumed.
 func TestBackedTopicsCanBePaused(t *testing.T) {
+	testkit.Slow(t, "waits for a timeout")
 	conf, exists := testConfig(t, t.TempDir()), newFakeKafka()
 	n := start(t, conf, exists.option())
 	if err := applyText(t, n, backedTopic); err != nil {

@@ -16,6 +16,7 @@ import (
 // TestCompaction checks that compaction can be enabled for a new topic, but not for one that has keyless events or a
 // handler. Superseded events are then deleted, and no handler can attach to the kind.
 func TestCompaction(t *testing.T) {
+	testkit.Slow(t, "waits for retention")
 	now := clock.NewManual(time.Now())
 	n := start(t, testConfig(t, t.TempDir()), node.WithClock(now))
 	db := clientOf(t, n)

@@ -19,6 +19,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // counter is a handler for counter entities that implements the wire protocol directly, without an SDK.
@@ -370,6 +371,7 @@ func TestMalformedCommands(t *testing.T) {
 // A state query without a handler reports that reason, even if its deadline is shorter than the server's wait for a
 // handler.
 func TestStateQueryWithoutHandler(t *testing.T) {
+	testkit.Slow(t, "waits for a timeout")
 	c := clientOf(t, start(t, testConfig(t, t.TempDir())))
 	for _, limit := range []time.Duration{2 * time.Second, 600 * time.Millisecond} {
 		ctx, cancel := context.WithTimeout(t.Context(), limit)

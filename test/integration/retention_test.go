@@ -99,6 +99,7 @@ const fourThousand = "kind: topic\nname: beats\nkeep: {events: 4000}\n"
 // TestRetentionByCount checks that retention waits for a paused subscription, and deletes events once they have been
 // delivered. Subscriptions continue after a restart, even if their checkpoints were in the deleted part of the log.
 func TestRetentionByCount(t *testing.T) {
+	testkit.Slow(t, "waits for retention")
 	k := newRetentionFixture(t)
 	k.write(0, 50)
 	k.follow()
@@ -133,6 +134,7 @@ func TestRetentionByCount(t *testing.T) {
 // whether or not it had received any before. The subscription then stops with an explanation, and can be restarted to
 // continue with the remaining events.
 func TestRetentionHoldExpires(t *testing.T) {
+	testkit.Slow(t, "waits for retention")
 	for _, had := range []int{50, 0} {
 		t.Run(fmt.Sprint(had, " events"), func(t *testing.T) {
 			k := newRetentionFixture(t)

@@ -14,11 +14,13 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // Every type of long-lived call is opened, and its permission is then withdrawn in each possible way. Each call must
 // end with the right error.
 func TestOpenCallsEndWhenPermissionIsLost(t *testing.T) {
+	testkit.Slow(t, "waits for a timeout")
 	for name, cause := range map[string]struct {
 		take   func(*enforcedNode, *clock.Manual)
 		code   client.Code

@@ -19,6 +19,7 @@ import (
 // snapshot for commands (with a new handler and after a restart), state queries and a subscription with states. Earlier
 // revisions are trimmed, and a handler that cannot read the snapshot is rejected.
 func TestSnapshotBasedRetention(t *testing.T) {
+	testkit.Slow(t, "waits for retention")
 	const commands, each = 400, 250
 	now, c := clock.NewManual(time.Now()), testConfig(t, t.TempDir())
 	c.Limits.CommitEvents = each

@@ -15,6 +15,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // stray appends an event directly to an account's stream, bypassing its handler.
@@ -29,6 +30,7 @@ func stray(t *testing.T, n *node.Node, key string, e client.Event) {
 // An unreadable event that was appended by mistake blocks only its own entity, and does not prevent a handler from
 // attaching. A handler that ignores the event can serve that entity too.
 func TestUnreadableEventBlocksOnlyItsEntity(t *testing.T) {
+	testkit.Slow(t, "waits for a timeout")
 	n := start(t, testConfig(t, t.TempDir()))
 	stop := handler(t, n)
 	c := clientOf(t, n)

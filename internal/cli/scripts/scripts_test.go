@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -30,11 +31,17 @@ func TestMain(m *testing.M) {
 	})
 }
 
+// quickScripts are the scripts that also run under -short. Each command is a process, so all scripts take a minute.
+var quickScripts = []string{"script-append", "script-entities", "script-topics"}
+
 // TestScripts runs each script against the real command, with its own server.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
 		Setup: func(env *testscript.Env) error {
+			if testing.Short() && !slices.Contains(quickScripts, filepath.Base(env.WorkDir)) {
+				env.T().Skip("not in the quick tier")
+			}
 			env.Setenv("COLUMNS", "80")
 			env.Setenv("GESTA_ADDR", "127.0.0.1:1") // unreachable; each script starts its own server
 			env.Values[serverKey{}] = &runningServer{}

@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/seglog"
 	"github.com/gesta-db/gesta/internal/sim/simnet"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // script runs a fixed scenario instead of random faults, followed by all checks.
@@ -125,6 +126,7 @@ func TestRemovalKeepsAQuorum(t *testing.T) {
 // When two nodes are removed concurrently, each removal sees the other node as present. The remaining nodes must still
 // have a quorum.
 func TestTwoAreRemovedAtOnce(t *testing.T) {
+	testkit.Slow(t, "simulates whole nodes for minutes")
 	script(t, func(w *world) {
 		n4 := w.fourth()
 		w.sleep(3 * time.Second) // until the groups have settled
@@ -144,6 +146,7 @@ func TestTwoAreRemovedAtOnce(t *testing.T) {
 // A voter that lost the end of its log may be waiting for the node that is to be removed. That node must stay until the
 // voter has caught up.
 func TestRemovalWaitsForVoterInDoubt(t *testing.T) {
+	testkit.Slow(t, "simulates whole nodes for minutes")
 	script(t, func(w *world) {
 		decides := w.fourth()
 		w.newMachine("n5", true).start()
@@ -197,6 +200,7 @@ func (m *machine) doubt(t *testing.T, dir string) {
 // A single-replica shard is moved, and its old node is removed as early as possible. The removal must wait until the
 // shard no longer needs the node.
 func TestRemoveNodeDuringShardMove(t *testing.T) {
+	testkit.Slow(t, "simulates whole nodes for minutes")
 	script(t, func(w *world) {
 		w.until(20*time.Second, "three nodes serve", w.allReady)
 		gw := w.machines[0].running().gateway()
@@ -230,6 +234,7 @@ func TestRemoveNodeDuringShardMove(t *testing.T) {
 
 // After a shard has moved, its old node frees the space, and can host the shard again later.
 func TestSpaceOfAMovedShard(t *testing.T) {
+	testkit.Slow(t, "simulates whole nodes for minutes")
 	script(t, func(w *world) {
 		w.until(20*time.Second, "three nodes serve", w.allReady)
 		n4 := w.fourth()
@@ -280,6 +285,7 @@ func (m *machine) segments(dir string) (n int) {
 // A shard is reduced to one replica while the node that would keep it is removed. The shard must keep a quorum in
 // either order.
 func TestRemoveLastRemainingReplica(t *testing.T) {
+	testkit.Slow(t, "simulates whole nodes for minutes")
 	for _, after := range []time.Duration{0, time.Millisecond, 3 * time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 30 * time.Millisecond, 300 * time.Millisecond} {
 		t.Run(after.String(), func(t *testing.T) { script(t, func(w *world) { theOnlyOneThatStaysGoes(w, after) }) })
 	}
@@ -306,6 +312,7 @@ func theOnlyOneThatStaysGoes(w *world, after time.Duration) {
 
 // A node that misses the notification of its removal detects it, although its outgoing connections still work.
 func TestARemovedNodeFindsOut(t *testing.T) {
+	testkit.Slow(t, "simulates whole nodes for minutes")
 	script(t, func(w *world) {
 		n4 := w.fourth()
 		w.sleep(3 * time.Second) // until the groups have settled
@@ -325,6 +332,7 @@ func TestARemovedNodeFindsOut(t *testing.T) {
 
 // The same holds for a node that is removed before it has learned the membership.
 func TestARemovedNewcomerFindsOut(t *testing.T) {
+	testkit.Slow(t, "simulates whole nodes for minutes")
 	script(t, func(w *world) {
 		w.until(20*time.Second, "three nodes serve", w.allReady)
 		n4 := w.newMachine("n4", true)
@@ -348,6 +356,7 @@ func TestARemovedNewcomerFindsOut(t *testing.T) {
 // A shard is created and immediately moved, and its first node is removed before the node that approves removals knows
 // about the move. The shard must stay available.
 func TestRemoveNodeRightAfterShardMove(t *testing.T) {
+	testkit.Slow(t, "simulates whole nodes for minutes")
 	script(t, func(w *world) {
 		n4 := w.fourth()
 		w.sleep(8 * time.Second) // until no node counts as recently started

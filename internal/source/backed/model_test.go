@@ -21,6 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/kafka"
 	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var (
@@ -408,7 +409,7 @@ func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
 // TestSimulation checks the package's guarantees in simulations with leader changes, broker failures, lost responses and
 // another producer.
 func TestSimulation(t *testing.T) {
-	first, count := uint64(1), *seeds
+	first, count := uint64(1), testkit.Scale(*seeds)
 	if *seed != 0 {
 		first, count = *seed, 1
 	}

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // python runs the programs of the Python test application.
@@ -68,6 +70,7 @@ func (p python) listens(t *testing.T, program string) (port int) {
 
 // TestPythonApplication runs a Python write handler and client with their own generated stubs, over gRPC and then HTTP.
 func TestPythonApplication(t *testing.T) {
+	testkit.Slow(t, "installs a Python application")
 	p := installPython(t)
 	t.Run("gRPC", func(t *testing.T) {
 		conn := startWith(t, settings("127.0.0.1", p.listens(t, "handler.py")))
