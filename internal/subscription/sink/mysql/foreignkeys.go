@@ -17,7 +17,8 @@ var _ sqlsink.ForeignKeyEnforcer[*session] = (*dialect)(nil)
 // ForeignKeys returns the foreign keys between the tables of the target table's database.
 func (d *dialect) ForeignKeys(ctx context.Context, s *session) (target string, all []sqlsink.ForeignKey, _ error) {
 	results, err := s.query(ctx, "select table_name from information_schema.tables"+d.whereTable()+`;
-		select constraint_name, table_name, referenced_table_name, delete_rule not in ('RESTRICT', 'NO ACTION')
+		select constraint_name, table_name, referenced_table_name, delete_rule not in ('RESTRICT', 'NO ACTION'),
+			update_rule not in ('RESTRICT', 'NO ACTION') and not unique_constraint_name <=> 'PRIMARY'
 		from information_schema.referential_constraints
 		where constraint_schema = `+text(d.database)+" and unique_constraint_schema = "+text(d.database))
 	if err != nil || len(results[0]) == 0 {
@@ -25,7 +26,7 @@ func (d *dialect) ForeignKeys(ctx context.Context, s *session) (target string, a
 	}
 	for _, row := range results[1] {
 		all = append(all, sqlsink.ForeignKey{Name: row[0].String, Table: row[1].String, References: row[2].String,
-			ActsOnDelete: row[3].String == "1"})
+			ActsOnDelete: row[3].String == "1", ActsOnUpdate: row[4].String == "1"})
 	}
 	return results[0][0][0].String, all, nil
 }

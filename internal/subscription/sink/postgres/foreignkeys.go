@@ -16,14 +16,15 @@ var _ sqlsink.ForeignKeyEnforcer[*session] = (*dialect)(nil)
 func (d *dialect) ForeignKeys(ctx context.Context, s *session) (target string, all []sqlsink.ForeignKey, _ error) {
 	results, err := s.run(ctx, query{sql: "select to_regclass($1)::text", params: []param{text(d.target())}}, query{sql: `
 		select conname, conrelid::regclass::text, confrelid::regclass::text, confdeltype not in ('a', 'r'),
-			(select bool_and(attnotnull) from pg_attribute where attrelid = conrelid and attnum = any(conkey))
+			(select bool_and(attnotnull) from pg_attribute where attrelid = conrelid and attnum = any(conkey)),
+			confupdtype not in ('a', 'r') and not (select indisprimary from pg_index where indexrelid = conindid)
 		from pg_constraint where contype = 'f' and conparentid = 0 order by 2, 1`})
 	if err != nil {
 		return "", nil, err
 	}
 	for _, row := range results[1].Rows {
 		all = append(all, sqlsink.ForeignKey{Name: string(row[0]), Table: string(row[1]), References: string(row[2]),
-			ActsOnDelete: string(row[3]) == "t", Required: string(row[4]) == "t"})
+			ActsOnDelete: string(row[3]) == "t", Required: string(row[4]) == "t", ActsOnUpdate: string(row[5]) == "t"})
 	}
 	return string(results[0].Rows[0][0]), all, nil
 }
@@ -38,12 +39,13 @@ func (*dialect) ViolatedForeignKey(err error) string {
 }
 
 // SuspendForeignKeys sets session_replication_role, unless that would change which of the user's triggers and rules
-// fire.
+// fire. Deferrable unique and exclusion constraints are implemented as triggers, so they count too.
 func (d *dialect) SuspendForeignKeys(ctx context.Context, s *session) error {
 	result, err := s.flush(ctx, query{params: []param{text(d.target())}, sql: `
 		select set_config('session_replication_role', 'replica', true)
 		from (select $1::regclass::oid || array(select relid::oid from pg_partition_tree($1::regclass)) oids) t
-		where not exists (select from pg_trigger where tgrelid = any(oids) and tgenabled in ('O', 'R') and not tgisinternal)
+		where not exists (select from pg_trigger where tgrelid = any(oids) and tgenabled in ('O', 'R')
+				and not exists (select from pg_constraint c where c.oid = tgconstraint and c.contype = 'f'))
 			and not exists (select from pg_rewrite where ev_class = any(oids) and ev_enabled in ('O', 'R'))`})
 	var dbErr *pgconn.PgError
 	switch {
@@ -51,8 +53,8 @@ func (d *dialect) SuspendForeignKeys(ctx context.Context, s *session) error {
 		return sqlsink.Unsuspendable(fmt.Sprintf("it lacks the privilege; as a superuser of PostgreSQL 15 or later, run: "+
 			"GRANT SET ON PARAMETER session_replication_role TO %s", quote(d.pool.user)))
 	case err == nil && len(result.Rows) == 0:
-		return sqlsink.Unsuspendable("that would also suspend the triggers or rules of " + d.target() +
-			"; disable those, or set them to ENABLE ALWAYS")
+		return sqlsink.Unsuspendable("that would also suspend the triggers, rules or deferrable constraints of " + d.target() +
+			"; make the constraints NOT DEFERRABLE, and disable the others or set them to ENABLE ALWAYS")
 	}
 	return err
 }

@@ -16,15 +16,18 @@ func TestForeignKeyCycles(t *testing.T) {
 
 // TestCycleThatCannotBeSuspended checks that only a copy that can never get a row is refused in advance.
 func TestCycleThatCannotBeSuspended(t *testing.T) {
-	for _, cause := range []string{"triggers", "GRANT SET"} {
+	for _, cause := range []string{"triggers", "deferrable", "GRANT SET"} {
 		db := fresh(t)
 		suite, url := &sqlsinktest.Database{T: t, DB: openSQL(t, db.url)}, db.url
 		suite.CreateCycle("not null", "", "store", "staff")
 		suite.CreateCycle("null", "", "a", "b")
-		if cause == "triggers" {
+		switch cause {
+		case "triggers":
 			db.exec(`create trigger same before update on store for each row execute function suppress_redundant_updates_trigger();
 				create trigger same before update on a for each row execute function suppress_redundant_updates_trigger()`)
-		} else {
+		case "deferrable":
+			db.exec("alter table store add unique (id, next) deferrable; alter table a add unique (id, next) deferrable")
+		default:
 			role := db.Config().Database + "_copier"
 			db.exec("create role " + role + " login; grant all on schema public to " + role + "; grant all on store, a to " + role)
 			url = strings.Replace(url, "//postgres@", "//"+role+"@", 1)

@@ -19,6 +19,8 @@ type ForeignKey struct {
 	Name, Table, References string
 	// ActsOnDelete is set if deleting a referenced row changes the referencing rows.
 	ActsOnDelete bool
+	// ActsOnUpdate is set if an update of a referenced row that keeps its primary key can change the referencing rows.
+	ActsOnUpdate bool
 	// Required is set if every row must reference another. A dialect that can always suspend the checks may omit it.
 	Required bool
 }
@@ -83,8 +85,10 @@ func (s *Sink[C]) retryOnCycle(ctx context.Context, c C, b *Batch, failed error,
 	i := slices.IndexFunc(all, func(k ForeignKey) bool {
 		return k.Name == name && (k.Table == target || k.References == target) && k.onCycle(all)
 	})
-	cascades := slices.ContainsFunc(all, func(k ForeignKey) bool { return k.References == target && k.ActsOnDelete })
-	if i < 0 || cascades && b.deletes() { // suspending the checks would also suspend the action
+	cascades := slices.ContainsFunc(all, func(k ForeignKey) bool {
+		return k.References == target && (k.ActsOnUpdate || k.ActsOnDelete && b.deletes())
+	})
+	if i < 0 || cascades { // suspending the checks would also suspend the action
 		return failed
 	}
 	err = write(func() error { return db.SuspendForeignKeys(ctx, c) })

@@ -74,6 +74,10 @@ func (d *Database) CheckForeignKeys() {
 	a.Write(Linked("RowDeleted", 1, 1))
 	d.Expect("select id from leaf", "")
 
+	d.Exec("alter table c add unique (next)")
+	d.Exec("create table follower (next int, foreign key (next) references c (next) on update cascade)")
+	d.Worker(CopyTo("c"), "c").wantRejected(Linked("RowInserted", 1, 7)) // an update would not cascade
+
 	d.Worker(`{"table": "b", "upsert": {"id": "data.id"}, "columns": {"next": "data.next"}}`, "projection").
 		wantRejected(Event{"Linked", "1", `{"id": 1, "next": 1}`})
 }
