@@ -101,7 +101,7 @@ func TestMirrorPrivileges(t *testing.T) {
 	w.Write(mt.Read(def, "2", "3"))
 }
 
-// BenchmarkMirrorLoad measures an initial load, in batches of 16,384 rows.
+// BenchmarkMirrorLoad measures an initial load, in batches of 8,192 rows.
 func BenchmarkMirrorLoad(b *testing.B) {
 	s, err := new(Pools).Open(definition(resource.Table{Mirror: true}), fresh(b).url)
 	if err != nil {
@@ -112,7 +112,7 @@ func BenchmarkMirrorLoad(b *testing.B) {
 	row, err := s.Load(b.Context(), lane)
 	def := mt.Define("orders", 1, mt.Column("id", mt.Bigint), mt.Column("customer", mt.Varchar), mt.Column("total", mt.Numeric),
 		mt.Column("at", native(tabledef.TimestampTZ, "timestamp with time zone")), mt.Column("note", mt.Text))
-	const rows = 16384
+	const rows = 8192
 	for n := 0; err == nil && b.Loop(); n += rows {
 		b.StopTimer()
 		var events []mt.Event
