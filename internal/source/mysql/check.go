@@ -144,7 +144,7 @@ func (f checker) unmatchedPatterns(found map[string]*table) (notes []string) {
 // checkExcludedTables compares exclude_tables with the tables that the source's user can see.
 func (f checker) checkExcludedTables(ctx context.Context) (notes []string, err error) {
 	cn := f.connector
-	if len(cn.resource.MySQL.ExcludeTables) == 0 {
+	if cn.resource == nil || len(cn.resource.MySQL.ExcludeTables) == 0 {
 		return nil, nil
 	}
 	all, err := queryRows(ctx, f.sql, "select table_schema, table_name from information_schema.tables where table_type <> 'VIEW' order by 1, 2")

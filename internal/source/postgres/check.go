@@ -135,7 +135,7 @@ func (f *feed) checkWarnings(ctx context.Context) (notes []string, err error) {
 
 // checkExcludedTables compares exclude_tables with the tables that a pattern can select.
 func (f *feed) checkExcludedTables(ctx context.Context) (notes []string, err error) {
-	if f.connector.outbox || len(f.connector.source.Postgres.ExcludeTables) == 0 {
+	if f.connector.source == nil || len(f.connector.source.Postgres.ExcludeTables) == 0 {
 		return nil, nil
 	}
 	all, err := f.sql.query(ctx, candidatesSQL)
