@@ -3,6 +3,7 @@ package kafka
 import (
 	"context"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,47 +13,80 @@ import (
 const writeTimeout = 30 * time.Second
 
 // Writer writes records without transactions, for brokers that lack them. It is not safe for concurrent use.
-type Writer struct{ client *kgo.Client }
+type Writer struct {
+	client *kgo.Client
+	queue  *batchQueue
+}
+
+// batchQueue counts the records that the library has yet to add to a partition's batch.
+type batchQueue struct {
+	pending atomic.Int64
+	empty   chan struct{}
+}
+
+// OnProduceRecordPartitioned implements kgo.HookProduceRecordPartitioned.
+func (q *batchQueue) OnProduceRecordPartitioned(*kgo.Record, int32) {
+	if q.pending.Add(-1) == 0 {
+		select {
+		case q.empty <- struct{}{}:
+		default:
+		}
+	}
+}
 
 // Write returns a Writer, which connects on first use.
 func (c *Cluster) Write(options ...kgo.Opt) (*Writer, error) {
+	queue := &batchQueue{empty: make(chan struct{}, 1)}
 	client, err := c.Client(append([]kgo.Opt{
 		kgo.ManualFlushing(), kgo.MaxBufferedRecords(1 << 20), kgo.ProducerBatchMaxBytes(maxBatch), kgo.RecordDeliveryTimeout(writeTimeout),
-		kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1), kgo.UnknownTopicRetries(2),
+		kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1), kgo.UnknownTopicRetries(2), kgo.WithHooks(queue),
 	}, options...)...)
 	if err != nil {
 		return nil, err
 	}
-	return &Writer{client}, nil
+	return &Writer{client, queue}, nil
 }
 
-// Write writes records. Those for one partition form a single atomic batch, so that no record overtakes a failed one.
-// After an error, some partitions may have been written.
+// Write writes records. None is sent until all are batched, so that no record overtakes a rejected one in its partition.
+// After an error, some records may have been written, and the Writer must be closed.
 func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
-	var mu sync.Mutex
-	var all []error
-	var wait sync.WaitGroup
-	wait.Add(len(records))
+	if len(records) == 0 {
+		return nil
+	}
+	failed := make(chan error, 1) // the first error
+	var done sync.WaitGroup
+	done.Add(len(records))
+	w.queue.pending.Store(int64(len(records)))
 	for _, r := range records {
 		w.client.Produce(ctx, r, func(_ *kgo.Record, err error) {
+			defer done.Done()
 			if err != nil {
-				mu.Lock()
-				all = append(all, err)
-				mu.Unlock()
+				select {
+				case failed <- err:
+				default:
+				}
 			}
-			wait.Done()
 		})
 	}
-	flushed := w.client.Flush(ctx)
-	if flushed != nil {
-		w.client.UnsafeAbortBufferedRecords()
+	// Records for a topic whose metadata is not loaded yet are batched later. Flushing now would send them one by one.
+	select {
+	case <-w.queue.empty:
+	case err := <-failed:
+		return err
+	case <-ctx.Done():
+		return ctx.Err()
 	}
-	wait.Wait()
-	if len(all) > 0 {
-		return all[0]
+	if err := w.client.Flush(ctx); err != nil {
+		return err
 	}
-	return flushed
+	done.Wait()
+	select {
+	case err := <-failed:
+		return err
+	default:
+		return nil
+	}
 }
 
-// Close closes the Writer's connections.
+// Close discards unsent records and closes the Writer's connections.
 func (w *Writer) Close() { w.client.Close() }

@@ -3,6 +3,7 @@ package kafka
 import (
 	"errors"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -35,6 +36,25 @@ func TestWithoutTransactions(t *testing.T) {
 	}
 	if got := texts(k.records(topic)); got != "a=1 a=3 b=4 c=5" {
 		t.Error(got)
+	}
+}
+
+// TestFirstDeliveryIsOneBatch checks that a new client, which still has to load the topic's metadata, does not send part of
+// a delivery while it is batching the rest.
+func TestFirstDeliveryIsOneBatch(t *testing.T) {
+	k, topic := shared(t), fresh()
+	r, err := Open(k.subscription("topic: "+topic+", partitions: 1, compression: none, exactly_once: false"), plainText)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer r.Sink.Close()
+	facts := append(slices.Repeat([]fact{{"A", "a", "1"}}, 2000), fact{"A", "a", strings.Repeat("x", 1<<20)})
+	var f *subscription.Failure
+	if err := r.Sink.Deliver(t.Context(), (&sink{t: t}).events(facts...)); !errors.As(err, &f) || f.Fault != subscription.FaultSize {
+		t.Errorf("got %v, want a size failure", err)
+	}
+	if n := len(k.records(topic)); n > 0 {
+		t.Errorf("%d records of a rejected delivery were written", n)
 	}
 }
 
