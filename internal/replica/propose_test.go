@@ -1,0 +1,29 @@
+package replica
+
+import (
+	"bytes"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/seglog"
+)
+
+// TestProposeCopiesData guards the shards' reuse of proposal buffers against a Raft version that no longer copies them.
+func TestProposeCopiesData(t *testing.T) {
+	a, b := newMember(t, 1, 1, 2), newMember(t, 2, 1, 2)
+	a.elect(a, b)
+	data := seglog.AppendRecord(nil, 1, a.r.Next(), 1, []byte("entry"))
+	want := bytes.Clone(data)
+	if _, _, err := a.r.Propose(data); err != nil {
+		t.Fatal(err)
+	}
+	clear(data)
+	for _, m := range a.ready() {
+		for _, e := range m.GetEntries() {
+			if !bytes.Equal(e.GetData(), want) {
+				t.Errorf("the entry changed with the caller's buffer: got %q, want %q", e.GetData(), want)
+			}
+			return
+		}
+	}
+	t.Fatal("the leader sent no entry")
+}
