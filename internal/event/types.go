@@ -36,8 +36,8 @@ type Commit struct {
 	// NewLife lists the topics in which the commit may recreate deleted streams, because the entity kind allows it or
 	// the commit copies such streams.
 	NewLife [][]byte
-	// AlreadyStored means that the events are already stored in another system. They are written unconditionally, even
-	// if their IDs are duplicates.
+	// AlreadyStored skips the check for duplicate event IDs. It is set for events that are already stored in another
+	// system, and for those whose IDs were just generated. Expectations are still checked.
 	AlreadyStored bool
 	// FreesSpace means that the commit makes events deletable, so it is accepted even when the disk is too full for
 	// other commits.
