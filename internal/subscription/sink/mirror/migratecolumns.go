@@ -3,6 +3,7 @@ package mirror
 import (
 	"errors"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/tabledef"
@@ -148,7 +149,7 @@ func (m *migration[C]) retype(l *link, c *tabledef.Column, to string) error {
 		return nil
 	}
 	snapshotFollows := inSource && !lengthened(&l.Source.Type, &c.Type)
-	if !snapshotFollows && typeName(target.Type) != typeName(l.Type) {
+	if !snapshotFollows && (typeName(target.Type) != typeName(l.Type) || inSource && longEnough(target.Type, to)) {
 		return nil
 	}
 	err := m.step(Step{Op: RetypeColumn, Column: l.Target, Type: to})
@@ -182,6 +183,20 @@ func lengthened(was, now *tabledef.Type) bool {
 	name, _, _ := strings.Cut(was.Native, "(")
 	return slices.Contains([]string{"varchar", "varbinary", "character varying"}, name) &&
 		was.Length > 0 && was.Length < now.Length && withoutLength(was) == withoutLength(now)
+}
+
+// longEnough reports whether a string type allows the length that another one specifies.
+func longEnough(sqlType, other string) bool {
+	have, need := typeLength(sqlType), typeLength(other)
+	return need > 0 && (have == 0 || have >= need)
+}
+
+// typeLength returns the number in the parentheses of a SQL type, or 0.
+func typeLength(sqlType string) int {
+	_, rest, _ := strings.Cut(sqlType, "(")
+	digits, _, _ := strings.Cut(rest, ")")
+	n, _ := strconv.Atoi(digits)
+	return n
 }
 
 // typeName returns the first word of a SQL type, in lowercase.
