@@ -50,10 +50,10 @@ func (d *dialect) SuspendForeignKeys(ctx context.Context, s *session) error {
 	var dbErr *pgconn.PgError
 	switch {
 	case errors.As(err, &dbErr) && dbErr.Code == "42501":
-		return sqlsink.Unsuspendable(fmt.Sprintf("it lacks the privilege; as a superuser of PostgreSQL 15 or later, run: "+
+		return sqlsink.CannotSuspendError(fmt.Sprintf("it lacks the privilege; as a superuser of PostgreSQL 15 or later, run: "+
 			"GRANT SET ON PARAMETER session_replication_role TO %s", quote(d.pool.user)))
 	case err == nil && len(result.Rows) == 0:
-		return sqlsink.Unsuspendable("that would also suspend the triggers, rules or deferrable constraints of " + d.target() +
+		return sqlsink.CannotSuspendError("that would also suspend the triggers, rules or deferrable constraints of " + d.target() +
 			"; make the constraints NOT DEFERRABLE, and disable the others or set them to ENABLE ALWAYS")
 	}
 	return err

@@ -31,15 +31,15 @@ type ForeignKeyEnforcer[C Conn] interface {
 	ForeignKeys(ctx context.Context, c C) (target string, all []ForeignKey, err error)
 	// ViolatedForeignKey returns the name of the foreign key that caused an unclassified error, or "".
 	ViolatedForeignKey(err error) string
-	// SuspendForeignKeys disables the checks for the rest of the transaction. It returns an Unsuspendable error if that
+	// SuspendForeignKeys disables the checks for the rest of the transaction. It returns a CannotSuspendError if that
 	// is not permitted, or would disable anything else.
 	SuspendForeignKeys(ctx context.Context, c C) error
 }
 
-// Unsuspendable explains why foreign key checks cannot be suspended.
-type Unsuspendable string
+// CannotSuspendError explains why foreign key checks cannot be suspended.
+type CannotSuspendError string
 
-func (u Unsuspendable) Error() string { return string(u) }
+func (e CannotSuspendError) Error() string { return string(e) }
 
 // copiesTable reports whether the plan copies columns of a captured table.
 func (p *Plan) copiesTable() bool {
@@ -60,7 +60,7 @@ func (k ForeignKey) onCycle(all []ForeignKey) bool {
 }
 
 // cycleRemedy describes how to proceed if the checks cannot be suspended.
-func (k ForeignKey) cycleRemedy(why Unsuspendable) string {
+func (k ForeignKey) cycleRemedy(why CannotSuspendError) string {
 	return fmt.Sprintf("foreign key %s of table %s is part of a cycle, and the sink cannot suspend its checks because %s; "+
 		"alternatively, drop that foreign key in the target, or copy all tables in one subscription with `mirror: true`",
 		k.Name, k.Table, why)
@@ -92,7 +92,7 @@ func (s *Sink[C]) retryOnCycle(ctx context.Context, c C, b *Batch, failed error,
 		return failed
 	}
 	err = write(func() error { return db.SuspendForeignKeys(ctx, c) })
-	var why Unsuspendable
+	var why CannotSuspendError
 	var f *subscription.Failure
 	if errors.As(err, &why) && errors.As(s.dialect.Failure(failed), &f) {
 		f.Message += "; " + all[i].cycleRemedy(why)
@@ -130,7 +130,7 @@ func (s *Sink[C]) checkCycles(ctx context.Context, c C) error {
 	if rows, err := table.List(ctx, 1); err != nil || len(rows) > 0 {
 		return err
 	}
-	var why Unsuspendable
+	var why CannotSuspendError
 	if err = db.SuspendForeignKeys(ctx, c); errors.As(err, &why) {
 		return &subscription.Failure{Fault: subscription.FaultSink, Message: "no row can be inserted: " + all[i].cycleRemedy(why)}
 	}
