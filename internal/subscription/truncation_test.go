@@ -85,7 +85,7 @@ func TestTruncationStopsAtRowsWithoutEvents(t *testing.T) {
 	}
 }
 
-func TestTruncationWithoutAlarm(t *testing.T) {
+func TestTruncationDoesNotStop(t *testing.T) {
 	first, keyless := row("shop.orders", "1"), define("shop.orders", "", 1)
 	keyless.data = strings.Replace(keyless.data, `["id"]`, `[]`, 1)
 	for name, c := range map[string]struct {
