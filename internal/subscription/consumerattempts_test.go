@@ -235,6 +235,7 @@ func TestDeletedWithConsumers(t *testing.T) {
 			t.Errorf("the consumer got %v", err)
 		}
 		<-time.After(time.Minute)
+		synctest.Wait()
 		if hubs, totals := len(s.local.groups.hubs), len(s.local.totals); hubs+totals != 0 {
 			t.Errorf("%d hubs and %d totals are left", hubs, totals)
 		}

@@ -51,6 +51,7 @@ func TestStates(t *testing.T) {
 		}
 		served.Store(true)
 		<-time.After(time.Minute)
+		synctest.Wait()
 		got := map[string]string{}
 		for i := range hook.got {
 			e := &hook.got[i]
@@ -75,6 +76,7 @@ func TestLargeStates(t *testing.T) {
 		_, stop := start(t, ordersOf(Source{Sink: countBatches{hook, &limit}, State: fold}), log)
 		defer stop()
 		<-time.After(time.Hour)
+		synctest.Wait()
 		if len(hook.got) != 200 || limit > 32 {
 			t.Fatalf("%d events, up to %d at once", len(hook.got), limit)
 		}

@@ -87,6 +87,7 @@ func TestSlowStartAfterOutage(t *testing.T) {
 		sink.unreachable, sink.widest = false, nil
 		sink.mu.Unlock()
 		<-time.After(time.Minute)
+		synctest.Wait()
 		var first time.Time
 		for at := range sink.widest {
 			first = earliest(first, at)
