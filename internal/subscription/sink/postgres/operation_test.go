@@ -19,10 +19,15 @@ func TestLockedTable(t *testing.T) {
 	s := open(t, db.url, orders)
 	s.Write(event{"", "a", `{}`})
 	db.exec("begin; lock table orders")
-	db.exec("set lock_timeout = '1s'") // for this session, not the sink's
-	ctx, cancel := context.WithTimeout(t.Context(), time.Second/2)
+	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	if err := s.Commit(ctx, s.Lane, s.Row, []byte("x"), s.Events(event{"", "a", `{}`})); !errors.Is(err, subscription.ErrUnknown) {
+	events, result := s.Events(event{"", "a", `{}`}), make(chan error, 1)
+	go func() { result <- s.Commit(ctx, s.Lane, s.Row, []byte("x"), events) }()
+	for len(result) == 0 && db.rows("select pid from pg_locks where relation = 'orders'::regclass and not granted") == "[]" {
+		<-time.After(10 * time.Millisecond)
+	}
+	cancel() // the batch and its COMMIT have been sent
+	if err := <-result; !errors.Is(err, subscription.ErrUnknown) {
 		t.Fatalf("the table is locked: %v", err)
 	}
 	db.exec("rollback")
