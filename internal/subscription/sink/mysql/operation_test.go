@@ -163,7 +163,7 @@ func TestALockThatIsHeld(t *testing.T) {
 // TestADeadLeader checks that the server ends a silent session that has locked the checkpoint row.
 func TestADeadLeader(t *testing.T) {
 	onBoth(t, func(t *testing.T, db *database) {
-		s := with(t, db.url, orders, "wait_timeout", "2")
+		s := open(t, db.url, orders)
 		dead, err := s.dialect.Connect(t.Context())
 		if err != nil {
 			t.Fatal(err)
@@ -171,6 +171,11 @@ func TestADeadLeader(t *testing.T) {
 		defer dead.Release()
 		if _, err := s.dialect.lock(t.Context(), dead, s.Lane, false); err != nil {
 			t.Fatal(err)
+		}
+		// The timeout is shortened last, so that it cannot end the session before it has the lock.
+		results, err := dead.query(t.Context(), "select @@wait_timeout; set wait_timeout = 1")
+		if err != nil || results[0][0][0].String != fmt.Sprint(idleTransaction) {
+			t.Fatalf("wait_timeout is %v (error %v), want %d", results, err, idleTransaction)
 		}
 		next := open(t, db.url, orders)
 		next.Write(event{"", "a", `{}`})
