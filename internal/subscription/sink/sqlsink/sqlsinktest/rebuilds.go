@@ -67,7 +67,8 @@ func testRebuildIsBehind(t *testing.T, db *Database) {
 	var switching sync.WaitGroup
 	switching.Go(r.keepReplacing)
 	<-time.After(200 * time.Millisecond) // gives a premature switch its chance; the result does not depend on it
-	r.Advance(Event{"", "b", `{}`})
+	// Loading the checkpoint afterwards would inspect the shadow table while the switch drops it.
+	r.commitWithCursor(Event{"", "b", `{}`})
 	switching.Wait()
 	db.Expect("select id from orders order by id", "a; b")
 

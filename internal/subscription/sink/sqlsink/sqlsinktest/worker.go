@@ -120,15 +120,21 @@ func (w *Worker) Write(all ...Event) {
 	}
 }
 
-// Advance commits a batch with a real cursor, which a rebuild can compare with another.
+// Advance commits a batch with a real cursor, which a rebuild can compare with another, and reloads the checkpoint.
 func (w *Worker) Advance(all ...Event) {
+	w.t.Helper()
+	w.commitWithCursor(all...)
+	w.Reload()
+}
+
+// commitWithCursor is like Advance, but does not reload the checkpoint.
+func (w *Worker) commitWithCursor(all ...Event) {
 	w.t.Helper()
 	events := w.Events(all...)
 	at := subscription.Cursor{Position: position.Position{Shard: 1, History: 1, Offset: w.Offset}, Reached: w.Offset}
 	if err := w.sink.Commit(w.t.Context(), w.Lane, w.Row, at.Encode(), events); err != nil {
 		w.t.Fatal(err)
 	}
-	w.Reload()
 }
 
 // wantMoved asserts that a batch fails with ErrMoved.
