@@ -9,6 +9,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/testkit"
@@ -30,7 +31,7 @@ const maxGrowth = 256 << 20
 func TestLargeTransactionsAndRows(t *testing.T) {
 	testkit.Chaos(t)
 	w := &testbed{t: t, from: database(t, "wal_level=logical")}
-	run(t, w.from, "create table large(id bigint primary key, note text)")
+	run(t, w.from, "create table large(id bigint primary key, note text); insert into large values (-1, 'first')")
 	w.start(1)
 	w.apply(fmt.Sprintf(largeSource, w.from.URL))
 	c, err := client.New(client.Options{Addrs: w.nodes.Addrs()})
@@ -44,8 +45,8 @@ func TestLargeTransactionsAndRows(t *testing.T) {
 		must(t, err)
 		return client.Clone(e)
 	}
-	run(t, w.from, "insert into large values (-1, 'first')")
 	awaitEvent("data.key.id == -1")
+	awaitStreaming(t, c, "large") // a row that is inserted during the snapshot can have two events
 	rest := memory(t, "VmRSS")
 
 	run(t, w.from, fmt.Sprintf("insert into large select n, repeat('x', 100) from generate_series(1, %d) n", *rows))
@@ -66,6 +67,20 @@ func TestLargeTransactionsAndRows(t *testing.T) {
 	must(t, err)
 	if want := uint64(*rows + 4); topic.Events != want {
 		t.Errorf("there are %d events, not %d", topic.Events, want)
+	}
+}
+
+// awaitStreaming waits until a source has finished its snapshot.
+func awaitStreaming(t *testing.T, c *client.Client, source string) {
+	t.Helper()
+	for deadline := time.Now().Add(settleTimeout); ; pause(t.Context(), 20*time.Millisecond) {
+		all, err := c.Sources(t.Context(), source)
+		if len(all) == 1 && all[0].Phase == "streaming" {
+			return
+		}
+		if time.Now().After(deadline) {
+			t.Fatalf("source %s is not streaming: %+v, %v", source, all, err)
+		}
 	}
 }
 
