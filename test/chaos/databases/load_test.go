@@ -55,7 +55,8 @@ func (s *shop) work(ctx context.Context, rnd *rand.Rand) {
 				continue
 			}
 		}
-		if s.transact(ctx, db, rnd) != nil {
+		// A canceled transaction could still commit after work has returned.
+		if s.transact(context.WithoutCancel(ctx), db, rnd) != nil {
 			_ = db.Close(context.Background())
 			continue
 		}
