@@ -47,20 +47,25 @@ func execute(t *testing.T, db *sql.DB, statements string) {
 }
 
 // content returns the result of a query as text.
-func content(t *testing.T, db *sql.DB, query string) string {
-	t.Helper()
+func content(db *sql.DB, query string) (string, error) {
 	found, err := db.Query(query)
-	must(t, err)
+	if err != nil {
+		return "", err
+	}
 	defer found.Close()
 	names, err := found.Columns()
-	must(t, err)
+	if err != nil {
+		return "", err
+	}
 	var b strings.Builder
 	for found.Next() {
 		row, into := make([]sql.NullString, len(names)), make([]any, len(names))
 		for i := range row {
 			into[i] = &row[i]
 		}
-		must(t, found.Scan(into...))
+		if err := found.Scan(into...); err != nil {
+			return "", err
+		}
 		for i, v := range row {
 			if v.Valid {
 				fmt.Fprintf(&b, "%s=%q ", names[i], v.String)
@@ -68,20 +73,22 @@ func content(t *testing.T, db *sql.DB, query string) string {
 		}
 		b.WriteByte('\n')
 	}
-	must(t, found.Err())
-	return b.String()
+	return b.String(), found.Err()
 }
 
-// awaitEqual waits until two queries return the same non-empty result.
+// awaitEqual waits until two queries return the same non-empty result. The query got may fail until the sink has created
+// its table and columns.
 func awaitEqual(t *testing.T, db *sql.DB, want, got string) {
 	t.Helper()
 	for deadline := time.Now().Add(settleTimeout); ; pause(t.Context(), 200*time.Millisecond) {
-		there, here := content(t, db, want), content(t, db, got)
-		if there == here && there != "" {
+		source, err := content(db, want)
+		must(t, err)
+		target, err := content(db, got)
+		if err == nil && source == target && source != "" {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("source:\n%s\ntarget:\n%s", there, here)
+			t.Fatalf("source:\n%s\ntarget (error %v):\n%s", source, err, target)
 		}
 	}
 }
@@ -101,9 +108,6 @@ func TestTutorialWithMySQL(t *testing.T) {
 		execute(t, db, "use shop; "+files["shop.sql"])
 		w.apply(strings.NewReplacer("postgres://postgres@localhost:5432", url, "postgres:", "mysql:", "public.*", "shop.*").Replace(files["shop.yaml"]))
 		const shop, report = "select * from shop.orders order by id", "select * from reports.orders order by id"
-		for deadline := time.Now().Add(settleTimeout); time.Now().Before(deadline) && content(t, db, "show tables in reports like 'orders'") == ""; {
-			pause(t.Context(), 100*time.Millisecond)
-		}
 		awaitEqual(t, db, shop, report)
 		execute(t, db, "use shop; "+files["busy.sql"])
 		awaitEqual(t, db, shop, report)
