@@ -136,6 +136,27 @@ func TestCommitsStayWhole(t *testing.T) {
 	}
 }
 
+// TestEventAfterSplitResults verifies that the position within an event whose results need two commits does not apply
+// to the next event.
+func TestEventAfterSplitResults(t *testing.T) {
+	log := newMemLog(1)
+	log.topic("orders", 1)
+	const large = 3 * targetEvents // the second commit is full, so it ends before the next event
+	log.append(1, placed("7", `{"items": [`+strings.Repeat("1,", large-1)+`1]}`))
+	log.append(1, placed("8", `{"items": [2, 3]}`))
+	w := derive(t, log, "topic: made\nevents: {topic: orders, split: data.items}\n", 0, 1)
+	w.lim.CommitEvents = 2 * targetEvents
+	w.mustOpen()
+	for w.behind() {
+		if _, err := w.next(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if got := len(w.events()); got != large+2 {
+		t.Errorf("got %d results, want %d", got, large+2)
+	}
+}
+
 // TestStreamContinuesAfterDeletion verifies that a tombstone is the last event of its stream in a commit.
 func TestStreamContinuesAfterDeletion(t *testing.T) {
 	log := newMemLog(1)
@@ -260,6 +281,35 @@ func howFarItIs(t *testing.T) {
 	if due != 3 {
 		t.Errorf("the checkpoint was due %d times in 3 hours", due)
 	}
+}
+
+// TestReaderRestartKeepsUnsentResults verifies that no result is lost if the hourly restart of a reader interrupts a
+// follower that is waiting for the worker.
+func TestReaderRestartKeepsUnsentResults(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := newMemLog(1)
+		log.topic("orders", 1)
+		var want, got []string
+		for n := range 50 {
+			want = append(want, fmt.Sprint(n))
+			log.append(1, placed("7", want[n]))
+		}
+		w := derive(t, log, everything, 0, 1)
+		w.lim.CommitEvents = 4 // some chunks end within a batch of the reader
+		w.mustOpen()
+		for w.behind() {
+			<-time.After(dueAfter + time.Minute)
+			if _, err := w.next(); err != nil {
+				t.Fatal(err)
+			}
+		}
+		for _, e := range w.events() {
+			got = append(got, string(e.Data))
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
 }
 
 // TestWiderScope adds an input topic to a source. The new topic starts at its scope's position, and the old one

@@ -70,17 +70,22 @@ func (r *follower) processBatch(ctx context.Context, b *event.Batch) error {
 		if err := r.processEvent(ctx, recorded, &v, here); err != nil {
 			return err
 		}
-		r.next.at.Position = here
+		r.next.at = progress{Position: here}
 	}
 	r.next.at, r.next.live = progress{Position: b.Position}, b.Live
 	return r.flush(ctx)
 }
 
-// flush sends the current chunk to the feed and starts a new one.
+// flush sends the current chunk to the feed and starts a new one. If that fails, the follower keeps its position, so
+// that the next reader derives the chunk again.
 func (r *follower) flush(ctx context.Context) error {
 	p := r.next
-	p.part, r.at, r.next = r.part, p.at, &chunk{at: p.at, recorded: p.recorded}
-	return r.send(ctx, p)
+	p.part = r.part
+	if err := r.send(ctx, p); err != nil {
+		return err
+	}
+	r.at, r.next = p.at, &chunk{at: p.at, recorded: p.recorded}
+	return nil
 }
 
 func (r *follower) send(ctx context.Context, p *chunk) error {
