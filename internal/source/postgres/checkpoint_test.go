@@ -39,6 +39,12 @@ func (j *journal) awaitSlot() {
 	j.commits = nil
 }
 
+// awaitStream waits until the feed's stream holds the slot.
+func (j *journal) awaitStream() {
+	j.t.Helper()
+	eventually(j.t, "the stream has started", func() bool { return j.feed.(*feed).stream.Load() != nil })
+}
+
 // A transaction that is too large for one commit is split. Each change is captured once, wherever a crash occurs
 // between the parts.
 func TestLargeTransactionIsSplit(t *testing.T) {
@@ -118,10 +124,13 @@ func TestOnlyCommittedIsConfirmed(t *testing.T) {
 		return run(t, sql, "select confirmed_flush_lsn from pg_replication_slots where slot_name = "+literal(j.origin.name))[0][0]
 	}
 	before := confirmed()
+	run(t, sql, "select pg_create_logical_replication_slot('reference', 'pgoutput', temporary => true)")
 	run(t, sql, "insert into items values (1, 'one')")
 	b, err := j.next()
 	must(t, err)
-	end := run(t, sql, "select pg_current_wal_lsn()")[0][0]
+	// The last message is the commit. The end of the WAL can be later, because the server writes records of its own.
+	end := run(t, sql, `select max(lsn) from pg_logical_slot_peek_binary_changes('reference', null, null,
+		'proto_version', '1', 'publication_names', `+literal(j.origin.name)+")")[0][0]
 	st := j.feed.(*feed).stream.Load()
 	must(t, st.status(true))
 	must(t, st.status(true))
@@ -167,6 +176,7 @@ func TestAServerCanStop(t *testing.T) {
 	url, sql := dedicatedServer(t)
 	run(t, sql, "create table items(id int primary key); create table others(id int)")
 	j := newJournal(t, settings{url: url.URL, tables: []tableName{{"public", "items"}}, fromEnd: true})
+	j.origin.watchInterval = time.Hour // the watcher would end the feed when it loses its session
 	must(t, j.open())
 	j.awaitSlot()
 	run(t, sql, "insert into items values (0)") // a table's first row needs the catalog, which a shutdown closes
@@ -179,15 +189,10 @@ func TestAServerCanStop(t *testing.T) {
 		url.Halt()
 		stopped <- time.Since(began)
 	}()
-	for {
-		b, err := j.next()
-		if err != nil {
-			break
-		}
-		j.write(b)
-	}
-	if took := <-stopped; took > 4*time.Second {
-		t.Fatalf("the server took %s to stop", took)
+	// Without a confirmation, either the source gives up, or the server does after senderTimeout.
+	err := j.fails()
+	if took := <-stopped; strings.Contains(err.Error(), "waiting for the source to confirm") || took > 30*time.Second {
+		t.Fatalf("the server took %s to stop, and the feed ended with: %v", took, err)
 	}
 	j.expect("I items >1", "-")
 }

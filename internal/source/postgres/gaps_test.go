@@ -134,6 +134,7 @@ func TestRemoveReportsManualCleanup(t *testing.T) {
 // A role with more privileges is reading from the slot.
 func TestSlotHeldByAnotherRole(t *testing.T) {
 	j, sql := items(t)
+	j.awaitStream()
 	run(t, sql, "drop role if exists capturer; create role capturer login replication; grant select on items to capturer")
 	other := newJournal(t, j.origin.settings)
 	other.origin.config.User = "capturer"

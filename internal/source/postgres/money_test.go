@@ -26,7 +26,7 @@ func TestMoneyKeepsItsScale(t *testing.T) {
 		}
 	}
 	t.Setenv("LOCPATH", dir)
-	server, _ := dedicatedServer(t, "fsync=off")
+	server, _ := dedicatedServer(t)
 	for locale, want := range map[string]string{"zero": "Y1,234", "two": "$1,234.00"} {
 		t.Run(locale, func(t *testing.T) {
 			sql := sessionAt(t, server.URL)

@@ -38,6 +38,10 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
+// logical holds the settings of a server that a source can use. Autovacuum is off, because its transactions and WAL
+// would appear at arbitrary points in tests that compare positions or wait for open transactions.
+var logical = []string{"wal_level=logical", "fsync=off", "autovacuum=off"}
+
 func startServer(settings ...string) (*servers.Postgres, error) {
 	pristine.once.Do(func() {
 		if pristine.Postgres, pristine.err = servers.StartPostgres(); pristine.err == nil {
@@ -54,8 +58,8 @@ func startServer(settings ...string) (*servers.Postgres, error) {
 func database(t testing.TB) (url string, sql session) {
 	t.Helper()
 	shared.once.Do(func() {
-		shared.Postgres, shared.err = startServer("wal_level=logical", "max_wal_senders=32", "max_replication_slots=64", "fsync=off",
-			"max_prepared_transactions=4")
+		shared.Postgres, shared.err = startServer(append(logical, "max_wal_senders=32", "max_replication_slots=64",
+			"max_prepared_transactions=4")...)
 	})
 	servers.Need(t, shared.err)
 	name := strings.ToLower(strings.NewReplacer("/", "_", "-", "_").Replace(t.Name()))
@@ -69,7 +73,7 @@ func database(t testing.TB) (url string, sql session) {
 // dedicatedServer starts a server that the test may stop.
 func dedicatedServer(t *testing.T, settings ...string) (*servers.Postgres, session) {
 	t.Helper()
-	p, err := startServer(append([]string{"wal_level=logical"}, settings...)...)
+	p, err := startServer(append(logical, settings...)...)
 	servers.Need(t, err)
 	t.Cleanup(p.Stop)
 	return p, sessionAt(t, p.URL)

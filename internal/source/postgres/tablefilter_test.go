@@ -105,6 +105,8 @@ func TestUnpublishedColumnStaysOutAfterASwap(t *testing.T) {
 	r.mustCatchUp()
 	r.exec("alter table users rename note to password")
 	exclusionScenarios["during_snapshot"](r)
+	r.close() // if the snapshot finished before the swap, only the next feed reads the rows under the new names
+	r.mustCatchUp()
 	if !strings.Contains(strings.Join(r.lines(), "\n"), `"password":"bob"`) {
 		t.Fatal("the published column was not captured under its new name")
 	}

@@ -126,6 +126,7 @@ func TestSlotNameInUse(t *testing.T) {
 // A source's new session displaces its old one on a partitioned node.
 func TestNewSessionDisplacesOld(t *testing.T) {
 	j, sql := items(t)
+	j.awaitStream()
 	second := newJournal(t, j.origin.settings)
 	second.cursor = j.cursor
 	must(t, second.open())

@@ -32,13 +32,18 @@ func (j *journal) fails() error {
 // A migration drops the key of a published table. The application's updates fail only briefly.
 func TestDroppedKeyDoesNotBlockUpdates(t *testing.T) {
 	j, sql := items(t)
-	watchful(j)
+	j.close()
+	// A comparison of the tables could end the feed before the watcher has moved the table, and leave that to the next.
+	j.origin.watchInterval, j.origin.tablesInterval = 20*time.Millisecond, time.Hour
+	must(t, j.open())
 	run(t, sql, "insert into items values (1, 'one'); alter table items drop constraint items_pkey")
 	eventually(t, "updates work", func() bool {
 		_, err := sql.run(t.Context(), "update items set name = 'two'")
 		return err == nil
 	})
-	_ = j.fails()
+	if _, err := (&watcher{feed: j.feed.(*feed), sql: sql}).compareSelection(t.Context()); !errors.As(err, new(restartError)) {
+		t.Fatalf("got %v, want a restart", err)
+	}
 	watchful(j)
 	j.until("R items >1,two")
 	eventually(t, "the warning appears", func() bool { return j.warns("public.items has no primary key") })
@@ -71,12 +76,16 @@ func TestWALLimit(t *testing.T) {
 	holder := sessionAt(t, j.origin.url)
 	run(t, holder, "begin")
 	run(t, holder, "insert into others values (1)")
-	write := "insert into others select n, repeat('x', 1000) from generate_series(1, 20000) n"
-	run(t, sql, write)
+	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 20000) n")
 	b, err := j.next()
 	must(t, err)
 	j.write(b)
-	j.disconnect(sql) // closing confirms the position
+	must(t, j.feed.(*feed).stream.Load().status(false))
+	eventually(t, "the position is confirmed", func() bool {
+		return len(run(t, sql, "select from pg_replication_slots where slot_name = "+literal(j.origin.name)+
+			" and confirmed_flush_lsn = "+literal(j.cursor["at"].(string)))) > 0
+	})
+	j.disconnect(sql)
 	j.origin.walLimit = 18 << 20
 	watchful(j)
 	eventually(t, "the warning identifies the transaction", func() bool {
@@ -84,9 +93,10 @@ func TestWALLimit(t *testing.T) {
 	})
 	run(t, holder, "commit")
 	run(t, sql, "insert into items values (1)")
-	run(t, sql, write)
 	_, err = j.next() // the batch is not committed
 	must(t, err)
+	// The slot is dropped only if more than half of its WAL is unconfirmed, so this must exceed the first insert.
+	run(t, sql, "insert into others select n, repeat('x', 1000) from generate_series(1, 25000) n")
 	for err == nil {
 		_, err = j.next()
 	}
