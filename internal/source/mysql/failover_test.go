@@ -12,20 +12,25 @@ import (
 // After a replica is promoted, the source continues there unless the replica lacks captured transactions.
 func TestFailover(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
-		replica, err := servers.StartMySQL(d.kind, "--server-id=2", "--log-slave-updates=ON")
+		replica, err := servers.StartMySQL(d.kind, append(noSync, "--server-id=2", "--log-slave-updates=ON")...)
 		servers.Need(t, err)
 		t.Cleanup(replica.Stop)
 		r := &database{DB: connect(t, replica.URL), t: t, kind: d.kind, name: d.name, url: replica.URL}
 		primary, err := address.Parse(d.url)
 		must(t, err)
 		start, end := "start replica", "stop replica"
+		// The replica starts here, so that it does not have to replay the binlog of all earlier tests.
+		executed := map[string]string{kindMySQL: "gtid_executed", kindMariaDB: "gtid_binlog_pos"}[d.kind]
+		skipped := map[string]string{kindMySQL: "gtid_purged", kindMariaDB: "gtid_slave_pos"}[d.kind]
+		position, err := queryRows(t.Context(), d, "select @@global."+executed)
+		must(t, err)
+		r.run("create database "+quoted(d.name), resets[d.kind], "set global "+skipped+" = '"+position[0][0]+"'")
 		d.run("create table items(id int primary key)", "insert into items values (0)")
-		r.run("drop database shop", "drop user gesta@'127.0.0.1'") // these are replicated from the primary
 		if d.kind == kindMySQL {
-			r.run(resets[d.kind], "change replication source to source_host = '127.0.0.1', source_port = "+primary.Port+", source_user = 'gesta', source_password = 'gesta', "+
+			r.run("change replication source to source_host = '127.0.0.1', source_port = " + primary.Port + ", source_user = 'gesta', source_password = 'gesta', " +
 				"source_auto_position = 1, get_source_public_key = 1")
 		} else {
-			r.run(resets[d.kind], "change master to master_host = '127.0.0.1', master_port = "+primary.Port+", master_user = 'gesta', master_password = 'gesta', "+
+			r.run("change master to master_host = '127.0.0.1', master_port = " + primary.Port + ", master_user = 'gesta', master_password = 'gesta', " +
 				"master_use_gtid = slave_pos")
 		}
 		r.run(start)

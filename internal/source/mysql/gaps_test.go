@@ -98,6 +98,7 @@ func TestReusedGTIDs(t *testing.T) {
 		j.close()
 		d.run(resets[d.kind])
 		j.expectGap("is missing transaction")
+		d.run("set timestamp = 1000000000") // MariaDB logs whole seconds, and this may still be the same one
 		for i := range 20 {
 			d.run("replace into items values (" + string(rune('2'+i%8)) + ")")
 		}

@@ -38,10 +38,11 @@ func TestKeylessSnapshotsAreExact(t *testing.T) {
 	})
 }
 
-// writeKeyless changes a table with many duplicate rows until ctx is done.
+// writeKeyless changes a table with many duplicate rows until ctx is done. The number of changes is limited, because
+// the replica slows down as the table grows, and might never catch up.
 func writeKeyless(ctx context.Context, t *testing.T, db *sql.DB, table string, random *rand.Rand) {
 	statements := []string{"insert into %s values (%d, 0)", "update %s set b = b + 1 where a = %d limit 1", "delete from %s where a = %d limit 1"}
-	for retry.Sleep(ctx, time.Duration(random.IntN(2000))*time.Microsecond) == nil {
+	for n := 0; n < 1000 && retry.Sleep(ctx, time.Duration(random.IntN(2000))*time.Microsecond) == nil; n++ {
 		_, err := db.Exec(fmt.Sprintf(statements[random.IntN(4)%3], table, random.IntN(5)))
 		if err != nil && errorNumber(err) != 1213 { // a deadlock
 			t.Error(err)

@@ -39,8 +39,8 @@ func (j *journal) finishSnapshot(name string) bool {
 func TestXA(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key")
-		j.origin.bounds.Events = 3
 		j.close()
+		j.origin.bounds.Events = 3
 		must(t, j.open())
 		xa := func(name, end string, ids string) {
 			d.run("xa start '"+name+"'", "insert into items values "+ids, "xa end '"+name+"'")
@@ -91,8 +91,8 @@ func TestXAPreparedBeforeStart(t *testing.T) {
 func TestLargeTransactions(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
 		j := d.following("id int primary key")
-		j.origin.bounds.Events = 2
 		j.close()
+		j.origin.bounds.Events = 2
 		must(t, j.open())
 		d.run("insert into items values (1), (2), (3), (4), (5)")
 		j.until("I items >2")
