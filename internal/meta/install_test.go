@@ -5,6 +5,7 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -16,7 +17,8 @@ import (
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
-// trio is a group of three connected members, one of which may be cut off.
+// trio is a group of three connected members, one of which may be cut off. Its tests run in virtual time, so that a
+// stalled machine causes no election or timeout.
 type trio struct {
 	mu    sync.Mutex
 	metas map[uint64]*Meta
@@ -56,57 +58,59 @@ func (g *trio) leader() *Meta {
 // snapshot and follow again, also after a restart.
 func TestFarBehind(t *testing.T) {
 	t.Parallel()
-	g := &trio{metas: map[uint64]*Meta{}}
-	disks := map[uint64]*crashfs.FS{}
-	var notified atomic.Bool
-	for id := uint64(1); id <= 3; id++ {
-		disks[id] = crashfs.New(id)
-		g.start(t, id, disks[id], func() { notified.Store(true) })
-	}
-	defer func() {
-		for _, m := range g.metas {
-			_ = m.Close()
+	synctest.Test(t, func(t *testing.T) {
+		g := &trio{metas: map[uint64]*Meta{}}
+		disks := map[uint64]*crashfs.FS{}
+		var notified atomic.Bool
+		for id := uint64(1); id <= 3; id++ {
+			disks[id] = crashfs.New(id)
+			g.start(t, id, disks[id], func() { notified.Store(true) })
 		}
-	}()
-	testkit.Eventually(t, "a leader", func() bool { return g.leader() != nil })
-	slow := uint64(1)
-	if g.leader().o.Replica == slow {
-		slow = 2
-	}
-	g.deaf.Store(slow)
-	n := 0
-	add := func() {
-		t.Helper()
-		n++
-		name := fmt.Sprintf("topic-%d", n)
-		testkit.Eventually(t, name, func() bool {
-			l := g.leader()
-			if l == nil {
-				return false
+		defer func() {
+			for _, m := range g.metas {
+				_ = m.Close()
 			}
-			_, err := l.EnsureTopic(t.Context(), name, Layout{})
-			return err == nil
-		})
-	}
-	m := g.metas[slow]
-	for g.leader().disk.Log.First() < 20 {
+		}()
+		testkit.Eventually(t, "a leader", func() bool { return g.leader() != nil })
+		slow := uint64(1)
+		if g.leader().o.Replica == slow {
+			slow = 2
+		}
+		g.deaf.Store(slow)
+		n := 0
+		add := func() {
+			t.Helper()
+			n++
+			name := fmt.Sprintf("topic-%d", n)
+			testkit.Eventually(t, name, func() bool {
+				l := g.leader()
+				if l == nil {
+					return false
+				}
+				_, err := l.EnsureTopic(t.Context(), name, Layout{})
+				return err == nil
+			})
+		}
+		m := g.metas[slow]
+		for g.leader().disk.Log.First() < 20 {
+			add()
+		}
+		notified.Store(false)
+		g.deaf.Store(0)
+		testkit.Eventually(t, "it caught up", func() bool { return m.Count() == n })
+		testkit.Eventually(t, "Changed is called", notified.Load)
 		add()
-	}
-	notified.Store(false)
-	g.deaf.Store(0)
-	testkit.Eventually(t, "it caught up", func() bool { return m.Count() == n })
-	testkit.Eventually(t, "Changed is called", notified.Load)
-	add()
-	testkit.Eventually(t, "it follows", func() bool { return m.Count() == n })
-	if err := m.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if first := m.disk.Log.First(); first < 10 {
-		t.Fatalf("its log begins with %d: it caught up by entries, and this tests nothing", first)
-	}
-	add()
-	m = g.start(t, slow, disks[slow], nil)
-	testkit.Eventually(t, "it caught up after a restart", func() bool { return m.Count() == n })
+		testkit.Eventually(t, "it follows", func() bool { return m.Count() == n })
+		if err := m.Close(); err != nil {
+			t.Fatal(err)
+		}
+		if first := m.disk.Log.First(); first < 10 {
+			t.Fatalf("its log begins with %d: it caught up by entries, and this tests nothing", first)
+		}
+		add()
+		m = g.start(t, slow, disks[slow], nil)
+		testkit.Eventually(t, "it caught up after a restart", func() bool { return m.Count() == n })
+	})
 }
 
 // TestInstallThroughEveryCrash simulates a power failure at every operation. The directory must open with either the

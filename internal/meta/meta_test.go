@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/google/go-cmp/cmp"
@@ -320,28 +321,30 @@ func TestSnapshotCorruption(t *testing.T) {
 }
 
 // TestFailedSyncStops fails a sync. That change has an unknown outcome, later ones fail immediately, and the group
-// reports that it has stopped.
+// reports that it has stopped. In virtual time, the log cannot become idle and sync a mark before that change.
 func TestFailedSyncStops(t *testing.T) {
-	disk := crashfs.New(1)
-	faults := faultfs.New(disk)
-	m := open(t, options(faults))
-	if _, err := m.EnsureTopic(t.Context(), "a", Layout{}); err != nil {
-		t.Fatal(err)
-	}
-	faults.Fail(faultfs.Rule{Op: faultfs.SyncData})
-	_, err := m.EnsureTopic(t.Context(), "b", Layout{})
-	wantCode(t, err, errs.UnknownOutcome)
-	_, err = m.EnsureTopic(t.Context(), "c", Layout{})
-	wantCode(t, err, errs.Unavailable)
-	if ready, why := m.Ready(); ready || why == "" {
-		t.Fatal("a stopped group reports that it is ready")
-	}
-	_ = m.Close()
-	m = open(t, options(disk.Crash()))
-	defer m.Close()
-	if _, ok := m.Topic("a"); !ok {
-		t.Fatal("an acknowledged topic is lost")
-	}
+	synctest.Test(t, func(t *testing.T) {
+		disk := crashfs.New(1)
+		faults := faultfs.New(disk)
+		m := open(t, options(faults))
+		if _, err := m.EnsureTopic(t.Context(), "a", Layout{}); err != nil {
+			t.Fatal(err)
+		}
+		faults.Fail(faultfs.Rule{Op: faultfs.SyncData})
+		_, err := m.EnsureTopic(t.Context(), "b", Layout{})
+		wantCode(t, err, errs.UnknownOutcome)
+		_, err = m.EnsureTopic(t.Context(), "c", Layout{})
+		wantCode(t, err, errs.Unavailable)
+		if ready, why := m.Ready(); ready || why == "" {
+			t.Fatal("a stopped group reports that it is ready")
+		}
+		_ = m.Close()
+		m = open(t, options(disk.Crash()))
+		defer m.Close()
+		if _, ok := m.Topic("a"); !ok {
+			t.Fatal("an acknowledged topic is lost")
+		}
+	})
 }
 
 // TestRaftInvariantStopsReplica checks that a violated Raft invariant stops only the meta replica, which reports the

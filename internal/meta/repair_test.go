@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/replica"
@@ -88,90 +89,92 @@ func (h *logBuffer) reset() {
 // from the others.
 func TestCorruptionWithPeers(t *testing.T) {
 	t.Parallel()
-	g := &trio{metas: map[uint64]*Meta{}}
-	disks := map[uint64]*crashfs.FS{}
-	for id := uint64(1); id <= 3; id++ {
-		disks[id] = crashfs.New(id)
-		g.start(t, id, disks[id], nil)
-	}
-	defer func() {
-		for _, m := range g.metas {
-			_ = m.Close()
+	synctest.Test(t, func(t *testing.T) {
+		g := &trio{metas: map[uint64]*Meta{}}
+		disks := map[uint64]*crashfs.FS{}
+		for id := uint64(1); id <= 3; id++ {
+			disks[id] = crashfs.New(id)
+			g.start(t, id, disks[id], nil)
 		}
-	}()
-	n := 0
-	add := func() {
-		t.Helper()
-		n++
-		name := fmt.Sprintf("topic-%d-%s", n, strings.Repeat("x", 200))
-		testkit.Eventually(t, name, func() bool {
-			l := g.leader()
-			if l == nil {
-				return false
+		defer func() {
+			for _, m := range g.metas {
+				_ = m.Close()
 			}
-			_, err := l.EnsureTopic(t.Context(), name, Layout{})
-			return err == nil
-		})
-	}
-	for range 20 {
-		add()
-	}
-	ill := uint64(0)
-	for id := range g.metas {
-		if id != g.leader().o.Replica {
-			ill = id
+		}()
+		n := 0
+		add := func() {
+			t.Helper()
+			n++
+			name := fmt.Sprintf("topic-%d-%s", n, strings.Repeat("x", 200))
+			testkit.Eventually(t, name, func() bool {
+				l := g.leader()
+				if l == nil {
+					return false
+				}
+				_, err := l.EnsureTopic(t.Context(), name, Layout{})
+				return err == nil
+			})
 		}
-	}
-	disk := disks[ill]
-	var log logBuffer
-	open := func() (m *Meta) {
-		t.Helper()
-		o := small(disk)
-		o.Replica, o.Voters, o.Send, o.Logger = ill, []uint64{1, 2, 3}, g.send, slog.New(slog.NewTextHandler(&log, nil))
-		m = open(t, o)
-		g.mu.Lock()
-		g.metas[ill] = m
-		g.mu.Unlock()
-		return m
-	}
-	follows := func(m *Meta, what string) {
-		t.Helper()
-		testkit.Eventually(t, what, func() bool { return m.Count() == n })
-	}
-	for _, name := range []string{"newest header", "entry", "snapshot", "a file"} {
-		m := g.metas[ill]
-		// the log may be trimmed until the replica is closed
-		for closed := false; !closed || len(segments(t, disk)) < 2; closed = true {
-			if closed {
-				m = open()
+		for range 20 {
+			add()
+		}
+		ill := uint64(0)
+		for id := range g.metas {
+			if id != g.leader().o.Replica {
+				ill = id
 			}
-			for follows(m, name); len(segments(t, disk)) < 2; follows(m, name) {
-				add()
+		}
+		disk := disks[ill]
+		var log logBuffer
+		open := func() (m *Meta) {
+			t.Helper()
+			o := small(disk)
+			o.Replica, o.Voters, o.Send, o.Logger = ill, []uint64{1, 2, 3}, g.send, slog.New(slog.NewTextHandler(&log, nil))
+			m = open(t, o)
+			g.mu.Lock()
+			g.metas[ill] = m
+			g.mu.Unlock()
+			return m
+		}
+		follows := func(m *Meta, what string) {
+			t.Helper()
+			testkit.Eventually(t, what, func() bool { return m.Count() == n })
+		}
+		for _, name := range []string{"newest header", "entry", "snapshot", "a file"} {
+			m := g.metas[ill]
+			// the log may be trimmed until the replica is closed
+			for closed := false; !closed || len(segments(t, disk)) < 2; closed = true {
+				if closed {
+					m = open()
+				}
+				for follows(m, name); len(segments(t, disk)) < 2; follows(m, name) {
+					add()
+				}
+				if err := m.Close(); err != nil {
+					t.Fatal(err)
+				}
+			}
+			log.reset()
+			corruptions(t, disk)[name](disk)
+			m = open()
+			if ready, why := m.Ready(); !ready && !strings.Contains(why, "corrupt") || !log.contains("moving it aside") {
+				t.Fatalf("%s: readiness reason %q, log %q", name, why, log.b.String())
+			}
+			follows(m, name+": it recovers the state")
+			add()
+			follows(m, name+": it follows again")
+			if ready, why := m.Ready(); !ready {
+				t.Fatalf("%s: %s", name, why)
 			}
 			if err := m.Close(); err != nil {
 				t.Fatal(err)
 			}
+			log.reset()
+			if follows(open(), name+": after a restart, too"); log.contains("corrupt") {
+				t.Fatalf("%s: %s", name, log.b.String())
+			}
 		}
-		log.reset()
-		corruptions(t, disk)[name](disk)
-		m = open()
-		if ready, why := m.Ready(); !ready && !strings.Contains(why, "corrupt") || !log.contains("moving it aside") {
-			t.Fatalf("%s: readiness reason %q, log %q", name, why, log.b.String())
-		}
-		follows(m, name+": it recovers the state")
-		add()
-		follows(m, name+": it follows again")
-		if ready, why := m.Ready(); !ready {
-			t.Fatalf("%s: %s", name, why)
-		}
-		if err := m.Close(); err != nil {
-			t.Fatal(err)
-		}
-		log.reset()
-		if follows(open(), name+": after a restart, too"); log.contains("corrupt") {
-			t.Fatalf("%s: %s", name, log.b.String())
-		}
-	}
+	})
 }
 
 // TestSnapshotNotNeeded corrupts the snapshot of a sole member whose log is still complete. Nothing may be lost.
@@ -196,25 +199,28 @@ func TestSnapshotNotNeeded(t *testing.T) {
 
 // TestCorruptionWithoutPeers corrupts a sole member. It must fail to open and report the location and the remedy.
 func TestCorruptionWithoutPeers(t *testing.T) {
-	made := crashfs.New(1)
-	m := open(t, small(made))
-	for i := 0; i < 20 || len(segments(t, made)) < 2; i++ {
-		if _, err := m.EnsureTopic(t.Context(), fmt.Sprintf("topic-%d-%s", i, strings.Repeat("x", 200)), Layout{}); err != nil {
+	synctest.Test(t, func(t *testing.T) {
+		made := crashfs.New(1)
+		m := open(t, small(made))
+		for i := 0; i < 20 || len(segments(t, made)) < 2; i++ {
+			if _, err := m.EnsureTopic(t.Context(), fmt.Sprintf("topic-%d-%s", i, strings.Repeat("x", 200)), Layout{}); err != nil {
+				t.Fatal(err)
+			}
+			synctest.Wait() // the log is trimmed after the change is acknowledged
+		}
+		if err := m.Close(); err != nil {
 			t.Fatal(err)
 		}
-	}
-	if err := m.Close(); err != nil {
-		t.Fatal(err)
-	}
-	for name, damage := range corruptions(t, made) {
-		disk := made.Clone()
-		damage(disk)
-		_, err := Open(small(disk))
-		wantCode(t, err, errs.Corrupt)
-		if e := errs.As(err); e.Details["file"] == "" || !strings.Contains(e.Message, "restore the directory") {
-			t.Fatalf("%s: %v, %v", name, err, e.Details)
+		for name, damage := range corruptions(t, made) {
+			disk := made.Clone()
+			damage(disk)
+			_, err := Open(small(disk))
+			wantCode(t, err, errs.Corrupt)
+			if e := errs.As(err); e.Details["file"] == "" || !strings.Contains(e.Message, "restore the directory") {
+				t.Fatalf("%s: %v, %v", name, err, e.Details)
+			}
 		}
-	}
+	})
 }
 
 // TestRepairThroughEveryCrash simulates a power failure at every operation of a repair. The directory must open, in
