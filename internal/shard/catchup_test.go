@@ -5,15 +5,17 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
 	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
@@ -75,22 +77,17 @@ func (c *cluster) close(id uint64) {
 }
 
 // leader waits until a connected replica leads.
-func (c *cluster) leader() *Shard {
+func (c *cluster) leader() (leader *Shard) {
 	c.t.Helper()
-	end, tick := time.After(20*time.Second), time.NewTicker(5*time.Millisecond)
-	defer tick.Stop()
-	for {
+	testkit.Eventually(c.t, "a leader", func() bool {
 		for id, s := range c.shards {
 			if id != c.deaf.Load() && s.Status().Serving {
-				return s
+				leader = s
 			}
 		}
-		select {
-		case <-end:
-			c.t.Fatal("no leader was elected")
-		case <-tick.C:
-		}
-	}
+		return leader != nil
+	})
+	return leader
 }
 
 // dirSource serves segments from a directory on the real disk.
@@ -130,11 +127,16 @@ func TestRunningShardsShip(t *testing.T) {
 	add := func() {
 		t.Helper()
 		n++
-		ctx, done := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, done := context.WithTimeout(t.Context(), testkit.Timeout)
 		defer done()
-		if _, err := c.leader().Append(ctx, one("a", "k", event.Expect{}, fmt.Sprint("id-", n))); err != nil {
-			t.Fatal(err)
-		}
+		testkit.Eventually(t, "the append succeeds", func() bool {
+			_, err := c.leader().Append(ctx, one("a", "k", event.Expect{}, fmt.Sprint("id-", n)))
+			// A stalled machine causes elections and a sealing backlog.
+			if err != nil && !slices.Contains([]errs.Code{errs.NoLeader, errs.UnknownOutcome, errs.Busy}, errs.CodeOf(err)) {
+				t.Fatal(err)
+			}
+			return err == nil
+		})
 	}
 	for sealed(c.leader()) < 6 {
 		add()
@@ -163,9 +165,7 @@ func TestRunningShardsShip(t *testing.T) {
 	c.open(slow)
 	c.leader().ReportSnapshot(slow, true)
 	add()
-	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
-	defer cancel()
-	h, _, err := c.shards[slow].Head(ctx, []byte("a"), []byte("k"))
+	h, _, err := c.shards[slow].Head(t.Context(), []byte("a"), []byte("k"))
 	if err != nil || h.Revision != uint64(n) {
 		t.Fatalf("revision %d, want %d, %v", h.Revision, n, err)
 	}

@@ -28,6 +28,11 @@ func (r *rig) holdSyncs() *gate {
 	if err := errors.Join(r.s.disk.Log.Prepare(), r.s.disk.Mark(r.s.disk.Log.Last())); err != nil {
 		r.t.Fatal(err)
 	}
+	return r.blockSyncs()
+}
+
+// blockSyncs blocks all syncs that start from now on.
+func (r *rig) blockSyncs() *gate {
 	g := &gate{held: make(chan struct{}, 100), opened: make(chan struct{})}
 	r.faults.Fail(faultfs.Rule{Op: faultfs.SyncData, Block: func() {
 		select {
@@ -107,8 +112,8 @@ func TestConflictWaitsForItsCause(t *testing.T) {
 	r.pass()
 	none(t, conflict, "a conflict with an uncommitted append")
 	r.faults.Heal()
-	r.faults.FailNth(1)
-	g.open() // the blocked sync succeeds, and all later ones fail
+	defer r.blockSyncs().open()
+	g.open() // the blocked sync succeeds, and no later one does
 	if err := await(t, first).Err; err != nil {
 		t.Fatal(err)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // follower reads in the background and records the IDs that it receives and when it becomes live.
@@ -320,7 +321,7 @@ func TestFollowAfterAFullBatch(t *testing.T) {
 				}
 			}
 			more(5)
-			ctx, done := context.WithTimeout(t.Context(), 10*time.Second)
+			ctx, done := context.WithTimeout(t.Context(), testkit.Timeout)
 			defer done()
 			var got []string
 			for len(got) < 100 {

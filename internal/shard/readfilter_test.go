@@ -44,6 +44,8 @@ func TestSparseReadsUseTheIndex(t *testing.T) {
 	if n := r.s.Status().Segments; n < 5 {
 		t.Fatalf("only %d segments", n)
 	}
+	// Sealing reads the disk too.
+	until(t, "the full segments are sealed", func() bool { return len(unsealed(r.s.disk.Log, r.s.ix)) == 1 })
 	for _, c := range []struct {
 		name string
 		spec event.ReadSpec

@@ -60,6 +60,7 @@ func TestOnlyMatchingWatchersWake(t *testing.T) {
 func TestQuietFollowerSleeps(t *testing.T) {
 	r := newRig(t).open()
 	defer r.close()
+	r.s.progressInterval = time.Hour // a progress report would also wake the reader
 	r.fill("old", 2)
 	r.mustAppend(one("a", "quiet", event.Expect{}, "first"))
 	got, err := r.s.Read(t.Context(), event.ReadSpec{Scope: event.ScopeStream, Topic: []byte("a"), Key: []byte("quiet"), Follow: true})

@@ -1,7 +1,6 @@
 package shard
 
 import (
-	"path/filepath"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/event"
@@ -47,13 +46,7 @@ func TestOneSegmentFails(t *testing.T) {
 	r.fill("x", recentSegments+4)
 	eventually(t, func() bool { return len(r.s.ix.Ingested()) > recentSegments+1 })
 	marks := r.s.ix.Ingested()[:3]
-	bad := r.s.Segments()[0]
-	// At most one flip hits a batch header, which is not needed.
-	for _, at := range []int64{bad.Bytes / 2, bad.Bytes/2 + 64} {
-		if err := r.disk.Flip(filepath.Join(r.o.Dir, bad.Name), at); err != nil {
-			t.Fatal(err)
-		}
-	}
+	r.corruptEvent(r.s.Segments()[0])
 	err := r.s.Remove(t.Context(), func(next *event.Removal) error {
 		next.Losses = []event.Loss{{Topic: "filler", Offset: marks[2].LastOffset}}
 		for _, m := range marks {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"path/filepath"
 	"runtime"
 	"testing"
 	"time"
@@ -22,6 +23,8 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
@@ -67,7 +70,7 @@ func newRig(t fataler) *rig {
 			Number: 1, Cluster: "test", Replica: 1, Limits: smallLimits(), NewHistory: func() uint64 { return 7 },
 			Logger: slog.New(slog.DiscardHandler), Listener: &Listener{},
 		},
-		Dir: "shard", IndexDir: "index", Voters: []uint64{1}, Clock: r.clock,
+		Dir: "shard", IndexDir: "index", Voters: []uint64{1}, Clock: r.clock, ReadTimeout: testkit.Timeout,
 		tune: func(o *index.Options) { o.FS = r.mem },
 	}
 	r.use(r.disk)
@@ -219,6 +222,20 @@ func (r *rig) fill(name string, segments int) (ids []string) {
 		ids = append(ids, id)
 	}
 	return ids
+}
+
+// corruptEvent flips a bit in the payload of a segment's last event. A fixed offset could hit a mark instead, which the
+// log writes whenever it is idle.
+func (r *rig) corruptEvent(segment seglog.Segment) {
+	r.t.Helper()
+	name := filepath.Join(r.o.Dir, segment.Name)
+	b, err := r.disk.Bytes(name)
+	if err == nil {
+		err = r.disk.Flip(name, int64(bytes.LastIndex(b, []byte(`{"id":`))))
+	}
+	if err != nil {
+		r.t.Fatal(err)
+	}
 }
 
 // drain returns all events of a non-following reader and its final position.

@@ -304,9 +304,7 @@ func TestSuspect(t *testing.T) {
 	eventually(t, func() bool { return r.s.Segments()[1].Sealed })
 	copied, first := r.disk.Clone(), r.s.Segments()[1]
 	r.close()
-	if err := r.disk.Flip(filepath.Join(r.o.Dir, first.Name), first.Bytes-30); err != nil {
-		t.Fatal(err)
-	}
+	r.corruptEvent(first)
 	var b *Scrubber
 	r.o.Listener.Damaged = func(err error) { b.Suspect(err) }
 	r.open()
