@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // mustErase executes a request and fails the test if it is rejected.
@@ -206,7 +207,7 @@ func TestRequestsOfOneCall(t *testing.T) {
 		t.Errorf("%v are left, although one of the two erasures was invalid", got)
 	}
 	x.w.Log = &pairingLog{Log: x.s, both: make(chan struct{})}
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), testkit.Timeout)
 	defer cancel()
 	if all, err := s.executeLocal(ctx, &place, []eraseRequest{{Topic: "a", Key: "1"}, {Topic: "a", Key: "2"}}); err != nil || len(all) != 2 {
 		t.Errorf("%+v, %v", all, err)

@@ -39,7 +39,7 @@ func newRig(t *testing.T) *rig {
 	r.o = shard.Options{
 		Config: shard.Config{Number: 1, Cluster: "test", Replica: 1, Limits: l, NewHistory: func() uint64 { return 7 }, Logger: slog.New(slog.DiscardHandler),
 			Listener: &shard.Listener{}},
-		FS: vfs.OS(), Dir: t.TempDir(), IndexDir: t.TempDir(), Voters: []uint64{1}, Clock: r.clock,
+		FS: vfs.OS(), Dir: t.TempDir(), IndexDir: t.TempDir(), Voters: []uint64{1}, Clock: r.clock, ReadTimeout: testkit.Timeout,
 	}
 	t.Cleanup(func() { r.close() })
 	return r.open()
