@@ -336,13 +336,13 @@ func TestTLSOnBothListeners(t *testing.T) {
 }
 
 func TestExposedListenerLogsWarning(t *testing.T) {
-	var out strings.Builder
+	var out output // the node keeps logging after it has started
 	c := testConfig(t, t.TempDir())
 	c.GRPC, c.Insecure = "0.0.0.0:0", true
 	start(t, c, WithLogger(slog.New(slog.NewTextHandler(&out, nil))))
 	for _, want := range []string{"without TLS", "new data directory", "settings", "insecure=true"} {
-		if !strings.Contains(out.String(), want) {
-			t.Errorf("no %q in %s", want, out.String())
+		if !out.has(want) {
+			t.Errorf("no %q in the log", want)
 		}
 	}
 }
