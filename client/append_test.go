@@ -291,7 +291,10 @@ func TestManyCallers(t *testing.T) {
 	if len(f.log) != callers*each {
 		t.Errorf("%d events are in the log", len(f.log))
 	}
-	if l := c.appends.defaultLane; l.live != 0 || l.inFlightBytes != 0 || len(l.queue) != 0 {
+	l := c.appends.defaultLane
+	l.mu.Lock() // the sender checks the queue again after its last frame
+	defer l.mu.Unlock()
+	if l.live != 0 || l.inFlightBytes != 0 || len(l.queue) != 0 {
 		t.Errorf("left over: %d calls, %d bytes, %d queued", l.live, l.inFlightBytes, len(l.queue))
 	}
 }

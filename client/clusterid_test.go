@@ -22,6 +22,8 @@ func TestAClientDoesNotMixClusters(t *testing.T) {
 	testkit.Eventually(t, "the client knows its cluster", func() bool { return put() == nil && cl.affinity.cluster.Load() != nil })
 
 	c.kill("n3")
+	// If n3 was the leader, a slow election could otherwise outlast clusterSwitchTimeout.
+	testkit.Eventually(t, "the other two have a leader", func() bool { return put() == nil })
 	c.forceRecovery("n3")
 	c.start("n3")
 	alone := newClient(t, Options{Addrs: []string{c.nodes["n3"].addr}})

@@ -14,6 +14,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // startProxy starts an HTTP CONNECT proxy that requires a password.
@@ -73,7 +75,7 @@ func TestProxy(t *testing.T) {
 
 func TestProxyErrorNamesProxy(t *testing.T) {
 	rejecting := startProxy(t)
-	unreachable := &url.URL{Scheme: "http", Host: unusedAddr(t)}
+	unreachable := &url.URL{Scheme: "http", Host: testkit.FreeAddr(t)}
 	for want, proxy := range map[string]*url.URL{"407 Proxy Authentication Required": rejecting, "connection refused": unreachable} {
 		_, err := dialVia(t.Context(), proxy, "db.example.org:7070")
 		message := hint("db.example.org:7070", status.New(codes.Unavailable, "connection error"), &connError{errors.New("x"), err})
@@ -84,17 +86,6 @@ func TestProxyErrorNamesProxy(t *testing.T) {
 			t.Errorf("%v does not wrap its cause", err)
 		}
 	}
-}
-
-// unusedAddr returns an address with no listener.
-func unusedAddr(t *testing.T) string {
-	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer l.Close()
-	return l.Addr().String()
 }
 
 // A custom dialer receives the address exactly as it was configured.

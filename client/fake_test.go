@@ -106,6 +106,8 @@ func newClient(t testing.TB, o Options, fakes ...*fake) *Client {
 	}
 	if testkit.IsVirtual(t) {
 		o.Dial = testkit.Dialer(t)
+	} else if o.Timeout == 0 {
+		o.Timeout = longEnough
 	}
 	c, err := New(o)
 	if err != nil {

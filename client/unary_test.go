@@ -166,6 +166,9 @@ func TestAStartingNodeIsWaitedFor(t *testing.T) {
 	}
 }
 
+// promptly limits the real time that a call may take if it must not be retried until its timeout, longEnough.
+const promptly = longEnough / 4
+
 // everyCall makes one call of each kind, and checks that each fails promptly with the given hint.
 func everyCall(t *testing.T, name string, o Options, substring string) {
 	t.Helper()
@@ -181,7 +184,7 @@ func everyCall(t *testing.T, name string, o Options, substring string) {
 			t.Errorf("%s, call %d: %v", name, i, err)
 		}
 	}
-	if took := time.Since(began); took > 5*time.Second {
+	if took := time.Since(began); took > promptly {
 		t.Errorf("%s: took %v to fail", name, took)
 	}
 }

@@ -129,7 +129,7 @@ func TestConnectionErrorsAreDiagnosed(t *testing.T) {
 			} {
 				began := time.Now()
 				err := do()
-				if took := time.Since(began); took > 5*time.Second {
+				if took := time.Since(began); took > promptly {
 					t.Errorf("%s took %v", call, took)
 				}
 				if CodeOf(err) != CodeUnavailable || !strings.Contains(err.Error(), want.advice) {
