@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -15,12 +14,7 @@ func TestTakeFencesPreviousOwner(t *testing.T) {
 	c := cluster(t)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
-	client, err := c.Client()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
-	if _, err := kadm.NewClient(client).CreateTopic(ctx, 2, 1, nil, "t"); err != nil {
+	if err := c.Create(ctx, "t", 2, nil); err != nil {
 		t.Fatal(err)
 	}
 	reader, err := c.Read("t", map[int32]Position{0: Start, 1: Start})
@@ -32,11 +26,7 @@ func TestTakeFencesPreviousOwner(t *testing.T) {
 	one := func(p *Producer, value string) error {
 		return p.Commit([]*kgo.Record{{Topic: "t", Key: []byte("k"), Value: []byte(value)}})
 	}
-	first, _, err := c.Acquire(ctx, "id", parts)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer first.Close()
+	first, _ := takeWithRetry(t, c, parts) // the broker must first create its transaction state topic
 	for _, value := range []string{"a", "b"} {
 		if err := one(first, value); err != nil {
 			t.Fatal(err)

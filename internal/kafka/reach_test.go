@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // announced is a minimal broker that serves only API versions and metadata with the given addresses. It does not
@@ -98,11 +99,7 @@ func announce(t *testing.T, others ...string) *Cluster {
 func TestUnreachableAdvertisedAddress(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
-	closed, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	closed.Close()
+	closed := testkit.FreeAddr(t)
 	c := announce(t)
 	if err := c.Reach(ctx); err != nil {
 		t.Errorf("broker with a valid advertised address: %v", err)
@@ -110,9 +107,9 @@ func TestUnreachableAdvertisedAddress(t *testing.T) {
 	if _, _, err := c.Acquire(ctx, "id", nil); err == nil {
 		t.Error("acquired an ID from a broker without transactions")
 	}
-	c = announce(t, closed.Addr().String())
-	err = c.Reach(ctx)
-	if err == nil || !strings.Contains(err.Error(), "broker 1 at its advertised address "+closed.Addr().String()) ||
+	c = announce(t, closed)
+	err := c.Reach(ctx)
+	if err == nil || !strings.Contains(err.Error(), "broker 1 at its advertised address "+closed) ||
 		!strings.Contains(err.Error(), "advertised.listeners") {
 		t.Errorf("%v", err)
 	}

@@ -58,13 +58,14 @@ func TestReaderNeverJumps(t *testing.T) {
 		r.Close()
 	}
 
-	// Retention overtakes a slow reader that has already read some records.
-	r, err := c.Read(topic, map[int32]Position{0: {4, -1}})
+	// Retention overtakes a slow reader that has already read a record. Each fetch returns one batch, so that a delayed
+	// fetch cannot reach the end of the partition.
+	r, err := c.Read(topic, map[int32]Position{0: {5, -1}}, kgo.FetchMaxPartitionBytes(1))
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer r.Close()
-	if records, err := r.Next(ctx); err != nil || len(records) != 2 {
+	if records, err := r.Next(ctx); err != nil || len(records) != 1 {
 		t.Fatalf("%d records, %v", len(records), err)
 	}
 	library := r.client.(*kgo.Client)
