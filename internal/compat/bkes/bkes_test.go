@@ -14,6 +14,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/compat/bkes"
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
@@ -211,10 +212,21 @@ func TestSecondInstanceTakesOver(t *testing.T) {
 	for i := range uint32(3) {
 		first.mustAdd(t, "k", fmt.Sprint(i), i)
 	}
+	// A server that does not know that it was fenced waits only briefly for the other server's records.
+	takeBack := func(s *server, order uint32) {
+		t.Helper()
+		testkit.Eventually(t, "the other server's records are ingested", func() bool {
+			stored, failure := s.add(t, "k", fmt.Sprint(order), order)
+			if stored == nil && !strings.Contains(failure.GetError(), "there are currently") {
+				t.Fatalf("record %d: %v", order, failure)
+			}
+			return stored != nil
+		})
+	}
 	second.mustAdd(t, "k", "3", 3)
 	second.mustAdd(t, "k", "4", 4)
-	first.mustAdd(t, "k", "5", 5)
-	second.mustAdd(t, "k", "6", 6)
+	takeBack(first, 5)
+	takeBack(second, 6)
 	first.kill()
 	second.mustAdd(t, "k", "7", 7)
 	if got := second.values(t, "k"); got != "0 1 2 3 4 5 6 7" {

@@ -20,6 +20,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/cli"
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/test/servers"
 )
 
@@ -81,9 +82,7 @@ func topicAt(t testing.TB, addr string, partitions int32) *broker {
 	b.Client, err = kgo.NewClient(kgo.SeedBrokers(addr), kgo.MetadataMinAge(10*time.Millisecond))
 	must(t, err)
 	t.Cleanup(b.Close)
-	forever := "-1"
-	_, err = kadm.NewClient(b.Client).CreateTopic(within(t), partitions, 1, map[string]*string{"retention.ms": &forever}, b.topic)
-	must(t, err)
+	kafkatest.CreateTopic(t, kadm.NewClient(b.Client), b.topic, partitions, "retention.ms=-1")
 	return b
 }
 

@@ -12,4 +12,6 @@
 //
 // The processes run in a testing/synctest bubble, and a step ends when all of them are blocked. A seed therefore always
 // produces the same run.
+//
+// CreateTopic, DeleteTopic and AwaitPartitions are for tests that use a real broker instead.
 package kafkatest

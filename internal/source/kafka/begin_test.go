@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -61,6 +62,7 @@ func TestMorePartitions(t *testing.T) {
 	must(t, j.open())
 	_, err := k.admin.CreatePartitions(k.context(), 1, k.topic)
 	must(t, err)
+	kafkatest.AwaitPartitions(t, k.admin, k.topic, 2)
 	k.Client = k.client(kgo.RecordPartitioner(kgo.ManualPartitioner())) // a new client sees the added partitions
 	k.write(0, "b")
 	k.write(1, "c", "d")

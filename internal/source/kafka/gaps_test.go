@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -47,19 +48,9 @@ func (k *rig) deleteRecords(partition int32, before int64) {
 // recreate deletes the topic and creates it again.
 func (k *rig) recreate(partitions int32) {
 	k.t.Helper()
-	if _, err := k.admin.DeleteTopic(k.context(), k.topic); err != nil {
-		k.t.Fatal(err)
-	}
+	kafkatest.DeleteTopic(k.t, k.admin, k.topic)
 	k.Client.PurgeTopicsFromClient(k.topic)
-	for {
-		_, err := k.admin.CreateTopic(k.context(), partitions, 1, nil, k.topic)
-		if err == nil {
-			return
-		}
-		if !strings.Contains(err.Error(), "TOPIC_ALREADY_EXISTS") {
-			k.t.Fatal(err)
-		}
-	}
+	kafkatest.CreateTopic(k.t, k.admin, k.topic, partitions)
 }
 
 // TestRetentionPassesASource verifies that records deleted before they were read are reported, never silently skipped.
@@ -120,7 +111,8 @@ func TestTopicRecreated(t *testing.T) {
 	}
 	must(t, running.open())
 	all := running.take(5)
-	if all[0].Type != typeGap || fmt.Sprint(valuesOf(all[1:])) != "[c d e f]" {
+	// The two partitions may arrive in either order.
+	if got := fmt.Sprint(valuesOf(all[1:])); all[0].Type != typeGap || got != "[c d e f]" && got != "[f c d e]" {
 		t.Errorf("%+v", all)
 	}
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
@@ -76,7 +77,7 @@ func rigAt(t testing.TB, addr string, partitions int32, settings ...string) *rig
 	k := &rig{t: t, addr: addr, topic: strings.NewReplacer("/", ".", "=", "_").Replace(t.Name())}
 	k.Client = k.client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.UnknownTopicRetries(-1))
 	k.admin = kadm.NewClient(k.Client)
-	k.make(partitions, settings...)
+	kafkatest.CreateTopic(t, k.admin, k.topic, partitions, settings...)
 	return k
 }
 
@@ -86,18 +87,6 @@ func (k *rig) client(options ...kgo.Opt) *kgo.Client {
 	must(k.t, err)
 	k.t.Cleanup(c.Close)
 	return c
-}
-
-// make creates the topic. Settings have the form cleanup.policy=compact.
-func (k *rig) make(partitions int32, settings ...string) {
-	k.t.Helper()
-	given := map[string]*string{}
-	for _, s := range settings {
-		name, value, _ := strings.Cut(s, "=")
-		given[name] = &value
-	}
-	_, err := k.admin.CreateTopic(k.context(), partitions, 1, given, k.topic)
-	must(k.t, err)
 }
 
 func (k *rig) context() context.Context {

@@ -18,6 +18,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
@@ -89,13 +90,7 @@ func within(t testing.TB) context.Context {
 // make creates the topic. Settings have the form cleanup.policy=compact.
 func (k *rig) make(partitions int32, settings ...string) {
 	k.t.Helper()
-	given := map[string]*string{}
-	for _, s := range settings {
-		name, value, _ := strings.Cut(s, "=")
-		given[name] = &value
-	}
-	_, err := k.admin.CreateTopic(within(k.t), partitions, 1, given, k.topic)
-	must(k.t, err)
+	kafkatest.CreateTopic(k.t, k.admin, k.topic, partitions, settings...)
 }
 
 func (k *rig) write(key, value string) {
@@ -170,8 +165,10 @@ func (k *rig) read(c *client.Client, o client.ReadOptions) (all []string) {
 // kafkaRecords returns Kafka's committed records, partition by partition.
 func (k *rig) kafkaRecords() (all []string) {
 	k.t.Helper()
-	ends, err := k.admin.ListCommittedOffsets(within(k.t), k.topic)
+	// The last stable offset would not do: it moves only when the markers are written, after a commit is acknowledged.
+	ends, err := k.admin.ListEndOffsets(within(k.t), k.topic)
 	must(k.t, err)
+	must(k.t, ends.Error())
 	byPart, left, from := map[int32][]string{}, map[int32]int64{}, map[int32]kgo.Offset{}
 	ends.Each(func(o kadm.ListedOffset) {
 		if o.Offset > 0 {

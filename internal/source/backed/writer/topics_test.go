@@ -15,6 +15,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source/backed"
@@ -138,10 +139,13 @@ func TestOpenTransaction(t *testing.T) {
 	other := k.client(kgo.TransactionalID(k.topic + "-other"))
 	must(t, other.BeginTransaction())
 	must(t, other.ProduceSync(within(t), &kgo.Record{Topic: k.topic, Key: []byte("2"), Value: []byte("1")}).FirstErr())
-	soon, cancel := context.WithTimeout(t.Context(), 2*time.Second)
-	defer cancel()
 	event := client.Event{ID: "b", Type: "Paid", Data: []byte(`{"id":"b"}`), Metadata: map[string]string{"actor": "ann"}, Tags: []string{"x"}}
-	_, err = c.Append(soon, client.Append{Topic: k.topic, Key: "1", Events: []client.Event{event}, Expect: client.Revision(1)})
+	until(t, "the append is sent to Kafka before its deadline", func() bool {
+		soon, cancel := context.WithTimeout(t.Context(), 2*time.Second)
+		defer cancel()
+		_, err = c.Append(soon, client.Append{Topic: k.topic, Key: "1", Events: []client.Event{event}, Expect: client.Revision(1)})
+		return client.CodeOf(err) != client.CodeBusy
+	})
 	if client.CodeOf(err) != client.CodeUnknownOutcome {
 		t.Errorf("%v", err)
 	}
@@ -166,8 +170,7 @@ func TestTopicIsGone(t *testing.T) {
 	must(t, err)
 	_, err = k.append(c, "1", "a", client.None())
 	must(t, err)
-	_, err = k.admin.DeleteTopics(within(t), k.topic)
-	must(t, err)
+	kafkatest.DeleteTopic(t, k.admin, k.topic)
 	until(t, "appends are rejected immediately", func() bool {
 		soon, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 		defer cancel()

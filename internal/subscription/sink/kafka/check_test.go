@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/test/servers"
@@ -35,14 +36,8 @@ func (k *kafkaFor) check(declared string, text func(resource.Text) (string, erro
 // TestCheck checks that unusable configurations are reported at apply time, and that the check creates nothing.
 func TestCheck(t *testing.T) {
 	k, topic, compacted, small := shared(t), fresh(), fresh(), fresh()
-	for name, settings := range map[string]map[string]*string{
-		compacted: {"cleanup.policy": kadm.StringPtr("compact")},
-		small:     {"max.message.bytes": kadm.StringPtr("1000"), "retention.ms": kadm.StringPtr("3600000")},
-	} {
-		if _, err := k.admin.CreateTopic(t.Context(), 1, 1, settings, name); err != nil {
-			t.Fatal(err)
-		}
-	}
+	kafkatest.CreateTopic(t, k.admin, compacted, 1, "cleanup.policy=compact")
+	kafkatest.CreateTopic(t, k.admin, small, 1, "max.message.bytes=1000", "retention.ms=3600000")
 	for _, c := range []struct{ declared, notes, problem string }{
 		{"topic: " + topic, "isolation.level=read_committed", ""},
 		{"topic: " + topic + ", exactly_once: false", "", ""},

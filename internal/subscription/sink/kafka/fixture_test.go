@@ -80,7 +80,8 @@ func shared(t testing.TB) *kafkaFor {
 
 func at(t testing.TB, address string) *kafkaFor {
 	t.Helper()
-	client, err := kgo.NewClient(kgo.SeedBrokers(address))
+	// By default, the client would remember for five seconds that a topic does not exist.
+	client, err := kgo.NewClient(kgo.SeedBrokers(address), kgo.MetadataMinAge(10*time.Millisecond))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -78,9 +78,7 @@ func TestTopicDeleted(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
 	s.commit(fact{"A", "a", "1"})
-	if _, err := k.admin.DeleteTopic(t.Context(), topic); err != nil {
-		t.Fatal(err)
-	}
+	kafkatest.DeleteTopic(t, k.admin, topic)
 	if err := s.try(fact{"A", "a", "2"}); err == nil {
 		t.Error("an event was written to a deleted topic")
 	}
@@ -107,16 +105,8 @@ func TestTopicRecreated(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic)
 	s.commit(fact{"A", "a", "1"})
-	if _, err := k.admin.DeleteTopic(t.Context(), topic); err != nil {
-		t.Fatal(err)
-	}
-	for {
-		if _, err := k.admin.CreateTopic(t.Context(), 1, 1, nil, topic); err == nil {
-			break
-		} else if !errors.Is(err, kerr.TopicAlreadyExists) {
-			t.Fatal(err)
-		}
-	}
+	kafkatest.DeleteTopic(t, k.admin, topic)
+	kafkatest.CreateTopic(t, k.admin, topic, 1)
 	if err := s.try(fact{"A", "a", "2"}); err == nil {
 		t.Fatal("an event was written to a recreated topic")
 	}
@@ -129,14 +119,7 @@ func TestDeletedAmongSeveral(t *testing.T) {
 	k, topic := shared(t), fresh()
 	s := k.open(`topic: "` + topic + `-{type}"`)
 	s.commit(fact{"a", "k", "1"}, fact{"b", "k", "2"})
-	if _, err := k.admin.DeleteTopic(t.Context(), topic+"-a"); err != nil {
-		t.Fatal(err)
-	}
-	for { // the metadata may list the topic for a short while
-		if all, err := k.admin.ListTopics(t.Context(), topic+"-a"); err != nil || !all.Has(topic+"-a") {
-			break
-		}
-	}
+	kafkatest.DeleteTopic(t, k.admin, topic+"-a")
 	s.load()
 	s.commit(fact{"b", "k", "3"})
 	if s.next != 3 {
