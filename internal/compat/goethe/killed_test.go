@@ -158,10 +158,10 @@ func (a *ackedEvents) count() int {
 	return len(a.ids)
 }
 
-// produce appends events one at a time, on any available node, until ctx is done. It does not retry unacknowledged
-// events.
-func (a *ackedEvents) produce(ctx context.Context, clients []goethepb.GoetheClient, name string) {
-	for i := 0; ctx.Err() == nil; i++ {
+// produce appends events one at a time, on any available node, until stop is done. It does not retry unacknowledged
+// events. It completes the last call, because a canceled append could still be committed later.
+func (a *ackedEvents) produce(ctx, stop context.Context, clients []goethepb.GoetheClient, name string) {
+	for i := 0; stop.Err() == nil; i++ {
 		payload := fmt.Sprint(name, "-", i)
 		e, err := clients[i%len(clients)].Produce(ctx, &goethepb.Event{Topic: &goethepb.Topic{Id: "t"}, Payload: []byte(payload)})
 		if err != nil {
@@ -218,7 +218,7 @@ func TestLeaderFailover(t *testing.T) {
 	defer producers.Wait()
 	defer end()
 	for i, at := range [][]goethepb.GoetheClient{clients[:1], clients[1:2], slices.Clone(clients)} {
-		producers.Go(func() { known.produce(produced, at, fmt.Sprint("p", i)) })
+		producers.Go(func() { known.produce(ctx, produced, at, fmt.Sprint("p", i)) })
 	}
 	reach := func(n int) {
 		for known.count() < n {
