@@ -11,17 +11,13 @@ import (
 	"google.golang.org/grpc/status"
 
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestHandlerReconnects checks that calls to a stopped handler fail immediately and succeed once it starts.
 func TestHandlerReconnects(t *testing.T) {
 	t.Setenv("HTTPS_PROXY", "http://127.0.0.1:1") // a closed port
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	dst := taken.Addr().(*net.TCPAddr)
-	_ = taken.Close()
+	dst := &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1), Port: testkit.FreePorts(t, 1)}
 	conn, err := Handler{Host: "localhost", Port: dst.Port}.Dial(Keepalive{Enabled: true, Time: time.Minute, Timeout: time.Minute})
 	if err != nil {
 		t.Fatal(err)
@@ -39,7 +35,7 @@ func TestHandlerReconnects(t *testing.T) {
 	}
 	back, err := net.Listen("tcp", dst.String())
 	if err != nil {
-		t.Skip("another process took the port meanwhile: ", err)
+		t.Fatal(err)
 	}
 	s := grpc.NewServer()
 	defer s.Stop()

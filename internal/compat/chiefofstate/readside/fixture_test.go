@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -101,6 +102,14 @@ func (h *readHandler) of(entity string) (some []call) {
 		}
 	}
 	return some
+}
+
+// endsWith reports whether the last calls carried the given events. Earlier calls may be redeliveries, because a
+// worker that stops waits only briefly for its checkpoint to be stored.
+func endsWith(calls []call, events ...string) bool {
+	return slices.EqualFunc(calls[max(0, len(calls)-len(events)):], events, func(c call, event string) bool {
+		return string(c.GetEvent().GetValue()) == event
+	})
 }
 
 // stableAddr keeps an address reserved while its server restarts. It closes connections while there is no server.

@@ -91,18 +91,19 @@ func TestManager(t *testing.T) {
 	}
 	d.send("test-id-0", "y")
 	d.send("test-id-1", "y")
-	testkit.Eventually(t, "the resumed tag continues", func() bool { return len(h.of("test-id-1")) == 2 })
+	testkit.Eventually(t, "the resumed tag continues", func() bool { return endsWith(h.of("test-id-1"), "x", "y") })
+	before := len(h.of("test-id-1"))
 	if d.lane("reads", 5).GetState() != subscription.Paused || len(h.of("test-id-0")) != 1 {
 		t.Errorf("other tags are not paused: %v", d.lane("reads", 5))
 	}
 	if r, err := m.RestartReadSideByShard(ctx, &cospb.RestartReadSideByShardRequest{ReadSideId: "reads", ClusterShardNumber: 4}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
 	}
-	testkit.Eventually(t, "the tag restarts", func() bool { return len(h.of("test-id-1")) == 4 })
+	testkit.Eventually(t, "the tag restarts", func() bool { return endsWith(h.of("test-id-1")[before:], "x", "y") })
 	if r, err := m.ResumeReadSide(ctx, &cospb.ResumeReadSideRequest{ReadSideId: "reads"}); err != nil || !r.GetSuccessful() {
 		t.Fatal(r, err)
 	}
-	testkit.Eventually(t, "all tags resume", func() bool { return len(h.of("test-id-0")) == 2 })
+	testkit.Eventually(t, "all tags resume", func() bool { return endsWith(h.of("test-id-0"), "x", "y") })
 	testkit.Eventually(t, "the offset passes the tag's first event", func() bool { return d.offsets("reads")[5] > 1 })
 	one, err := m.GetLatestOffsetByShard(ctx, &cospb.GetLatestOffsetByShardRequest{ReadSideId: "reads", ClusterShardNumber: 5})
 	if err != nil || one.GetOffsets().GetClusterShardNumber() != 5 || one.GetOffsets().GetOffset() != d.offsets("reads")[5] {
@@ -271,7 +272,7 @@ func TestDefinitionsChange(t *testing.T) {
 	d.stop()
 	d.start(reads, waits)
 	d.send("test-id-0", "y")
-	testkit.Eventually(t, "the resumed read side continues", func() bool { return len(h.of("")) == 3 })
+	testkit.Eventually(t, "the resumed read side continues", func() bool { return endsWith(h.of(""), "y") })
 	if s := d.lane("reads", 5).GetState(); s != subscription.Paused {
 		t.Errorf("pause did not survive the restart: %s", s)
 	}

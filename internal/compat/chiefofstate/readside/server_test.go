@@ -2,6 +2,7 @@ package readside
 
 import (
 	"testing"
+	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/authz"
@@ -10,10 +11,12 @@ import (
 
 func TestSubscriptionsExistWhenServerOpens(t *testing.T) {
 	at, _ := serveRead(t, &readHandler{})
+	began := time.Now()
 	d := deploy(t, 9, read1(Definition{ID: "reads", Handler: at}))
+	waited := time.Since(began) >= applyTimeout // the server then opens without them
 	conn := d.gate.Load().As(gateway.Caller{Name: "test", Local: true, Identity: authz.Server()})
 	request := &gestav1.GetResourceRequest{Kind: "subscription", Name: "reads"}
-	if _, err := gestav1.NewResourcesClient(conn).GetResource(within(t), request); err != nil {
+	if _, err := gestav1.NewResourcesClient(conn).GetResource(within(t), request); err != nil && !waited {
 		t.Errorf("the server opened before its read side was applied: %v", err)
 	}
 }

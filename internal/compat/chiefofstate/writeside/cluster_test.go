@@ -76,6 +76,9 @@ func cluster(t *testing.T, a *application, nodes int, change func(*chiefofstate.
 	if t.Failed() {
 		t.FailNow()
 	}
+	for _, m := range members {
+		awaitSettled(t, m.node)
+	}
 	return members
 }
 

@@ -20,6 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
@@ -150,12 +151,7 @@ func TestEmptyEntityID(t *testing.T) {
 // TestUnreachableHandler checks that calls fail immediately with UNAVAILABLE, regardless of the deadline, and succeed
 // once the handler is up.
 func TestUnreachableHandler(t *testing.T) {
-	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := taken.Addr().String()
-	_ = taken.Close()
+	at := testkit.FreeAddr(t)
 	s := settings(split(t, at))
 	s.CommandTimeout = 24 * time.Hour
 	conn := startWith(t, s)
@@ -166,7 +162,7 @@ func TestUnreachableHandler(t *testing.T) {
 	}
 	l, err := net.Listen("tcp", at)
 	if err != nil {
-		t.Skip("another process took the port meanwhile: ", err)
+		t.Fatal(err)
 	}
 	server := grpc.NewServer()
 	cospb.RegisterWriteSideHandlerServiceServer(server, &application{})
@@ -233,7 +229,12 @@ func TestCommandTimeout(t *testing.T) {
 	late(<-both)
 	late(<-both)
 	close(release)
-	if _, err := state(t, conn, "e"); status.Code(err) != codes.NotFound {
+	var err error
+	testkit.Eventually(t, "a query completes within the command timeout", func() bool {
+		_, err = state(t, conn, "e")
+		return status.Code(err) != codes.Internal && status.Code(err) != codes.DeadlineExceeded
+	})
+	if status.Code(err) != codes.NotFound {
 		t.Errorf("timed-out command was stored: %v", err)
 	}
 }

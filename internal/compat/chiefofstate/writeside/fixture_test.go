@@ -178,13 +178,19 @@ func startNode(t testing.TB, s *chiefofstate.Settings, c node.Config, with ...no
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { stopNode(t, n) })
+	awaitSettled(t, n)
+	return &served{dial(t, <-grpcAt), side, "http://" + <-httpAt}
+}
+
+// awaitSettled waits until a new node calls the handler only once for each command.
+func awaitSettled(t testing.TB, n *node.Node) {
+	t.Helper()
 	// Below this level, a command with several events is retried, and so reaches the handler more than once.
 	testkit.Eventually(t, "the feature level is raised", func() bool { return n.Internals().Host.FeatureLevel() >= meta.FeatureResources })
 	// So is the first command, if its topic cannot be marked as used within half a second.
 	testkit.Eventually(t, "the topic is marked as used", func() bool {
 		return n.Internals().Host.Meta().UseTopics(within(t), []string{chiefofstate.Topic}) == nil
 	})
-	return &served{dial(t, <-grpcAt), side, "http://" + <-httpAt}
 }
 
 func stopNode(t testing.TB, n *node.Node) {
