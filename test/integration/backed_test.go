@@ -243,13 +243,12 @@ func TestBackedTopicRestrictions(t *testing.T) {
 
 // A node that starts paused, such as a restored copy, neither reads from nor writes to Kafka until the topic is
 // resumed.
-func TestBackedTopicsCanBePaused(t *testing.T) {
-	testkit.Slow(t, "waits for a timeout")
+func TestBackedTopicsCanBePaused(t *testing.T) { testkit.VirtualTime(t, testBackedTopicsCanBePaused) }
+
+func testBackedTopicsCanBePaused(t *testing.T) {
 	conf, exists := testConfig(t, t.TempDir()), newFakeKafka()
 	n := start(t, conf, exists.option())
-	if err := applyText(t, n, backedTopic); err != nil {
-		t.Fatal(err)
-	}
+	mustApply(t, n, backedTopic)
 	closeNode(t, n)
 	taken := exists.holder
 	conf.Paused = true

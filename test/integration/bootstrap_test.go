@@ -44,6 +44,7 @@ func TestLostInitialMemberIsReplaced(t *testing.T) {
 	if err := c.host("n1").Remove(testContext(t), "n4", false); errs.CodeOf(err) != errs.NotFound {
 		t.Errorf("removing an unknown node: %v", err)
 	}
+	c.leader(1) // a removal waits only briefly for an election
 	if err := c.host("n2").Remove(testContext(t), "n3", false); err != nil {
 		t.Fatal(err)
 	}
@@ -101,7 +102,7 @@ func TestInitialMemberAddressMustMatch(t *testing.T) {
 	if _, err := node.Start(testContext(t), conf); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "initial_members" {
 		t.Fatal(err)
 	}
-	c.start("n1", "n2") // at their listed addresses
+	c.launch("n1", "n2") // at their listed addresses
 	conf.Cluster.PeerListen = testkit.FreeAddr(t)
 	c.drop("n1")
 	c.conf["n1"] = conf

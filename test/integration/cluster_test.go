@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"os"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -32,6 +33,8 @@ type testCluster struct {
 	conf  map[string]node.Config
 	with  map[string]node.Option
 	nodes map[string]*node.Node
+
+	launched bool // a node has been started
 }
 
 // newTestCluster configures nodes that bootstrap a cluster when started. It marks the test as parallel, because cluster
@@ -66,14 +69,44 @@ func unstartedCluster(t *testing.T, names ...string) *testCluster {
 // config creates and returns the configuration of an additional node.
 func (c *testCluster) config(name string) node.Config {
 	conf := testConfig(c.t, c.t.TempDir())
-	conf.Cluster.NodeID, conf.Cluster.PeerListen = name, testkit.FreeAddr(c.t)
+	conf.Cluster.NodeID, conf.Cluster.PeerListen = name, peerAddr(c.t)
 	c.conf[name] = conf
 	return conf
 }
 
-// start starts the named nodes concurrently.
+// peerAddr reserves an address on the test's network.
+func peerAddr(t *testing.T) string {
+	if !testkit.IsVirtual(t) {
+		return testkit.FreeAddr(t)
+	}
+	l := testkit.Listen(t, "")
+	defer l.Close()
+	return l.Addr().String()
+}
+
+// start starts the named nodes concurrently. If they are the first nodes and include all initial members, it waits until
+// the cluster has formed: the members have registered and are in contact, and the first shard exists.
 func (c *testCluster) start(names ...string) {
 	c.t.Helper()
+	first := !c.launched
+	c.launch(names...)
+	if !first || len(names) < len(c.host(names[0]).Identity().Founders) {
+		return
+	}
+	c.until("the cluster has formed", func() bool {
+		return !slices.ContainsFunc(c.all(), func(n *node.Node) bool {
+			return !hasFormed(n) || slices.ContainsFunc(n.Internals().Host.Nodes(), func(n cluster.Node) bool { return n.Silent })
+		})
+	})
+}
+
+// hasFormed reports whether a node knows all initial members and the first shard. The feature level stays 0 until then.
+func hasFormed(n *node.Node) bool { return n.Internals().Host.FeatureLevel() > 0 }
+
+// launch is like start, but does not wait for the cluster to form.
+func (c *testCluster) launch(names ...string) {
+	c.t.Helper()
+	c.launched = true
 	type started struct {
 		name string
 		node *node.Node
@@ -103,10 +136,11 @@ func (c *testCluster) start(names ...string) {
 
 // options returns the options with which a node is started.
 func (c *testCluster) options(name string) []node.Option {
+	with := append(networkOf(c.t), c.logger(name))
 	if o := c.with[name]; o != nil {
-		return []node.Option{c.logger(name), o}
+		return append(with, o)
 	}
-	return []node.Option{c.logger(name)}
+	return with
 }
 
 func (c *testCluster) logger(name string) node.Option {
@@ -177,8 +211,20 @@ func (c *testCluster) leader(shard uint32) (name string) {
 			}
 			name = leader
 		}
-		return true
+		return name != ""
 	})
+	return name
+}
+
+// pinLeader makes a shard's current leader its preferred leader, and returns it. Otherwise leadership may move to the
+// preferred leader two seconds after the election.
+func (c *testCluster) pinLeader(shard uint32) string {
+	c.t.Helper()
+	name := c.leader(shard)
+	if err := c.host(name).TransferShard(testContext(c.t), shard, name); err != nil {
+		c.t.Fatal(err)
+	}
+	c.until(fmt.Sprintf("%s leads shard %d", name, shard), func() bool { return c.leader(shard) == name })
 	return name
 }
 
@@ -186,11 +232,13 @@ func (c *testCluster) leader(shard uint32) (name string) {
 func (c *testCluster) voters(shard uint32, names ...string) {
 	c.t.Helper()
 	c.until(fmt.Sprintf("voters of shard %d: %v", shard, names), func() bool {
+		found := false
 		for _, n := range c.nodes {
 			l := n.Internals().Host.Local(shard)
 			if l == nil {
 				continue // this node has no replica
 			}
+			found = true
 			st := l.Status()
 			if len(st.Conf.Voters) != len(names) || len(st.Conf.VotersOutgoing) > 0 {
 				return false
@@ -202,7 +250,7 @@ func (c *testCluster) voters(shard uint32, names ...string) {
 				}
 			}
 		}
-		return true
+		return found
 	})
 }
 
@@ -314,6 +362,7 @@ func TestANodeIsReplaced(t *testing.T) {
 
 	old := c.host("n3").Identity().Replica
 	c.drop("n3")
+	c.leader(1) // a removal waits only briefly for an election
 	if err := c.host("n2").Remove(testContext(t), "n3", false); err != nil {
 		t.Fatal(err)
 	}
@@ -421,7 +470,12 @@ func TestForeignNodesAreRefused(t *testing.T) {
 
 // A node transfers leadership before it stops, so appends through the other nodes do not fail.
 func TestDrainTransfersLeadership(t *testing.T) {
-	c := newTestCluster(t, "n1", "n2", "n3")
+	testkit.Slow(t, "starts a cluster")
+	testkit.VirtualTime(t, testDrainTransfersLeadership)
+}
+
+func testDrainTransfersLeadership(t *testing.T) {
+	c := unstartedCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 1)
 	was := c.leader(1)

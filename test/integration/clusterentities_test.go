@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/testkit"
 
 	"github.com/gesta-db/gesta/client"
 )
@@ -40,7 +41,7 @@ func clientOf(t *testing.T, nodes ...*node.Node) *client.Client {
 	for _, n := range nodes {
 		addrs = append(addrs, n.Addr())
 	}
-	c, err := client.New(client.Options{Addrs: addrs, Timeout: testTimeout})
+	c, err := client.New(client.Options{Addrs: addrs, Timeout: testTimeout, Dial: testkit.Dialer(t)})
 	if err != nil {
 		t.Fatal(err)
 	}

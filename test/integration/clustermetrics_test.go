@@ -31,7 +31,7 @@ func TestClusterMetrics(t *testing.T) {
 	for name := range c.nodes {
 		c.puts(name, "a", 2) // some of these are forwarded
 	}
-	leader := c.leader(1)
+	leader := c.pinLeader(1)
 	other := map[string]string{"n1": "n2", "n2": "n3", "n3": "n1"}[leader]
 	lost := map[string]string{"n1": "n3", "n2": "n1", "n3": "n2"}[leader]
 	c.until("all cluster metrics are exported", func() bool {

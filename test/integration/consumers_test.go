@@ -132,7 +132,9 @@ func TestVerdicts(t *testing.T) {
 }
 
 // TestPull pulls events with unary calls, and acknowledges one in time and one too late.
-func TestPull(t *testing.T) {
+func TestPull(t *testing.T) { testkit.VirtualTime(t, testPull) }
+
+func testPull(t *testing.T) {
 	n := start(t, testConfig(t, t.TempDir()))
 	applySubscription(t, n, "mails", `{"topic":"orders","from":"start","to":{"consumers":{"ack_timeout":"300ms"}}}`)
 	log, all := dial(t, n), gestav1.NewSubscriptionsClient(n.Connect())

@@ -19,6 +19,7 @@ func TestTopicDeletionRacesWithAppend(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.until("the feature level is raised", func() bool { return c.host("n1").FeatureLevel() == meta.FeatureAutomatic })
+	c.pinLeader(1)
 	deleted, kept := 0, 0
 	for i := range 20 {
 		name := fmt.Sprintf("topic-%d", i)

@@ -370,8 +370,9 @@ func TestMalformedCommands(t *testing.T) {
 
 // A state query without a handler reports that reason, even if its deadline is shorter than the server's wait for a
 // handler.
-func TestStateQueryWithoutHandler(t *testing.T) {
-	testkit.Slow(t, "waits for a timeout")
+func TestStateQueryWithoutHandler(t *testing.T) { testkit.VirtualTime(t, testStateQueryWithoutHandler) }
+
+func testStateQueryWithoutHandler(t *testing.T) {
 	c := clientOf(t, start(t, testConfig(t, t.TempDir())))
 	for _, limit := range []time.Duration{2 * time.Second, 600 * time.Millisecond} {
 		ctx, cancel := context.WithTimeout(t.Context(), limit)

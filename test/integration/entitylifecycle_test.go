@@ -162,7 +162,7 @@ const maxMoveDelay = 2 * time.Second
 func TestEntitiesMovePromptly(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.leader(1)
+	c.pinLeader(1)
 	handler(t, c.nodes["n1"])
 	stop2 := handler(t, c.nodes["n2"])
 	c.awaitServed("account", 2)
@@ -205,7 +205,7 @@ func TestEntitiesMovePromptly(t *testing.T) {
 func TestEntityCatchesUp(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
-	c.leader(1)
+	c.pinLeader(1)
 	handler(t, c.nodes["n2"])
 	c.awaitServed("account", 1)
 	n3 := clientOf(t, c.nodes["n3"])

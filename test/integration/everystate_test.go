@@ -328,7 +328,7 @@ func TestStatesOfOneVersion(t *testing.T) {
 		c := newTestCluster(t, "n1", "n2", "n3")
 		c.start("n1", "n2", "n3")
 		handlersAt := "n1" // must not be the leader
-		if c.leader(1) == handlersAt {
+		if c.pinLeader(1) == handlersAt {
 			handlersAt = "n2"
 		}
 		statesOfOneVersion(t, c.nodes[handlersAt], c.all()...)

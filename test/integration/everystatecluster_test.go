@@ -43,7 +43,7 @@ func TestEveryStateInACluster(t *testing.T) {
 	c.with["n3"] = node.WithFeatureLevel(meta.FeatureAutomatic)
 	c.start(names...)
 	decider := "n1" // not n3, which is restarted
-	if c.leader(1) == decider {
+	if c.pinLeader(1) == decider {
 		decider = "n2"
 	}
 	stop := attachService(t, c.nodes[decider], client.Service{Name: "stocks", Kinds: []client.Kind{stocks("stock", 1)}})

@@ -37,6 +37,7 @@ func TestMixedReleases(t *testing.T) {
 	if _, err := c.host("n1").AddShard(testContext(t), 3); err != nil {
 		t.Fatal(err)
 	}
+	c.until("n3 knows the new shard", func() bool { _, ok := c.host("n3").Meta().Shard(2); return ok })
 	for _, name := range []string{"n1", "n3"} {
 		_, err := topicsOf(c.nodes[name]).CreateTopic(testContext(t), &gestav1.CreateTopicRequest{Name: "wide", Partitions: 2})
 		if e := errs.As(err); err == nil || e.Code != errs.Unsupported || e.Details["node"] != "n3" || !strings.Contains(e.Message, "level 2") {

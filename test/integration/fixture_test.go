@@ -3,8 +3,11 @@ package integration
 import (
 	"context"
 	"io"
+	"net"
 	"net/http"
 	"os"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -45,12 +48,34 @@ func testContext(t *testing.T) context.Context {
 
 func start(t *testing.T, c node.Config, with ...node.Option) *node.Node {
 	t.Helper()
-	n, err := node.Start(testContext(t), c, append([]node.Option{scannedLog()}, with...)...)
+	n, err := node.Start(testContext(t), c, slices.Concat(networkOf(t), []node.Option{scannedLog()}, with)...)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { closeNode(t, n) })
 	return n
+}
+
+// networkOf returns the options that attach a node to the in-memory network of a test in testkit.VirtualTime.
+func networkOf(t *testing.T) []node.Option {
+	if !testkit.IsVirtual(t) {
+		return nil
+	}
+	return []node.Option{node.WithNetwork(virtualNetwork{t})}
+}
+
+// virtualNetwork is the node.Network of a test in testkit.VirtualTime.
+type virtualNetwork struct{ t *testing.T }
+
+func (v virtualNetwork) Listen(addr string) (net.Listener, error) {
+	if strings.HasSuffix(addr, ":0") {
+		addr = ""
+	}
+	return testkit.Listen(v.t, addr), nil
+}
+
+func (v virtualNetwork) Dial(ctx context.Context, addr string) (net.Conn, error) {
+	return testkit.Dialer(v.t)(ctx, addr)
 }
 
 func closeNode(t *testing.T, n *node.Node) {
@@ -64,7 +89,7 @@ func closeNode(t *testing.T, n *node.Node) {
 
 func dial(t *testing.T, n *node.Node) gestav1.LogClient {
 	t.Helper()
-	conn, err := grpc.NewClient(n.Addr(), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	conn, err := grpc.NewClient(n.Addr(), grpc.WithTransportCredentials(insecure.NewCredentials()), grpc.WithContextDialer(testkit.Dialer(t)))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -46,7 +46,7 @@ func TestForwardedCommands(t *testing.T) {
 		c.conf[name] = conf
 	}
 	c.start("n1", "n2", "n3")
-	c.leader(1)
+	c.pinLeader(1)
 	hung := make(chan struct{})
 	attachService(t, c.nodes["n1"], client.Service{Name: "vaults", Kinds: []client.Kind{vault(hung)}})
 	c.awaitServed("vault", 1)

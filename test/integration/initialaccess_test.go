@@ -85,7 +85,7 @@ func TestBootstrapInEnforcedMode(t *testing.T) {
 		conf.InitialAccess = "closed"
 		c.conf[name] = conf
 	}
-	c.start("n1", "n2", "n3")
+	c.launch("n1", "n2", "n3") // access control applies even before the cluster has formed
 	refuses := func(name string) {
 		t.Helper()
 		_, err := gestav1.NewTopicsClient(c.nodes[name].Gate().As(gateway.Caller{})).ListTopics(testContext(t), &gestav1.ListTopicsRequest{})
