@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -20,6 +21,11 @@ func TestDerivedTopicOfAKilledNode(t *testing.T) {
 	if dir := os.Getenv(killedDir); dir != "" {
 		n := start(t, testConfig(t, dir))
 		if err := applyText(t, n, largeItems); err != nil {
+			t.Fatal(err)
+		}
+		// On a slow machine, the workers may append nothing before the node is killed.
+		first := client.Event{Type: "OrderPlaced", Data: []byte(`{"items":[{"sku":"a","price":51,"n":1}]}`)}
+		if _, err := clientOf(t, n).Append(testContext(t), client.Append{Topic: "orders", Key: "first", Events: []client.Event{first}}); err != nil {
 			t.Fatal(err)
 		}
 		fmt.Print(appending)

@@ -103,11 +103,9 @@ func compareTable(t *testing.T, n *node.Node, in *killable) {
 			events = append(events, fmt.Sprint(e.GetEvent().GetId(), " ", e.GetKey(), " ", e.GetRevision()))
 		}
 	}
-	db, rows := in.open(t), []string(nil)
-	testkit.Eventually(t, "the table has all events", func() bool {
-		rows = rowsOf(t, db, "select o.id, o.key, revision from orders o")
-		return len(rows) >= len(events)
-	})
-	compare(t, "the table", rows, events)
+	if err := clientOf(t, n).WaitForSubscription(testContext(t), "order-table", ""); err != nil {
+		t.Fatal(err)
+	}
+	compare(t, "the table", rowsOf(t, in.open(t), "select o.id, o.key, revision from orders o"), events)
 	t.Logf("%d events, each once", len(events))
 }

@@ -243,13 +243,14 @@ func runUntilKilled(t *testing.T, config string) {
 		l, err := files.Open(s)
 		return subscription.Receiver{TxSink: l}, err
 	}
-	start(t, conf, node.WithSinks(sinks))
+	n := start(t, conf, node.WithSinks(sinks))
+	testkit.Eventually(t, "the cluster has formed", func() bool { return hasFormed(n) })
 	fmt.Print(serving)
 	_, _ = io.Copy(io.Discard, os.Stdin)
 }
 
 // appendOrders appends concurrently until stop is called. It ignores errors, because the test treats the log as the
-// source of truth.
+// source of truth. stop lets the appends in flight finish, since a canceled one could still be committed later.
 func appendOrders(t *testing.T, c *client.Client) (stop func()) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var writers sync.WaitGroup
@@ -263,7 +264,7 @@ func appendOrders(t *testing.T, c *client.Client) (stop func()) {
 				case 9:
 					e.Type = "Removed"
 				}
-				_, _ = c.Append(ctx, client.Append{Topic: "orders", Key: fmt.Sprintf("%d-%d", w, i%7), Events: []client.Event{e}})
+				_, _ = c.Append(t.Context(), client.Append{Topic: "orders", Key: fmt.Sprintf("%d-%d", w, i%7), Events: []client.Event{e}})
 			}
 		})
 	}
