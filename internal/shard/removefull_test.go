@@ -18,6 +18,10 @@ func TestRemovalFreesAFullDisk(t *testing.T) {
 		r := newRig(t).open().mustServe()
 		r.fill("before", 6)
 		eventually(t, func() bool { return len(r.s.ix.Ingested()) >= 5 })
+		// A concurrent preallocation could leave the disk over capacity, so that an append waits instead of failing.
+		if err := r.s.disk.Log.Prepare(); err != nil {
+			t.Fatal(err)
+		}
 		r.disk.SetCapacity(r.used() + free)
 		for i, full := 0, error(nil); full == nil; i++ {
 			if _, full = r.append(one("a", "1", event.Expect{}, fmt.Sprint(i))); full != nil {
