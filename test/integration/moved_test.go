@@ -21,6 +21,26 @@ func (c *testCluster) moveTo(seeds func(addrs map[string]string) (initial, join 
 	}
 }
 
+// awaitAddresses waits until every running node has the addresses of the others, and will have them after a restart.
+func (c *testCluster) awaitAddresses() {
+	c.t.Helper()
+	c.until("every node has the new addresses", func() bool {
+		for _, n := range c.nodes {
+			for _, m := range n.Internals().Host.Meta().Members() {
+				if c.nodes[m.Node] != nil && m.Peer != c.conf[m.Node].Cluster.PeerListen {
+					return false
+				}
+			}
+		}
+		return true
+	})
+	// A restarted node applies only the entries that it knows to be committed. The commit index is stored with the next
+	// entry, so each node makes a change that has no effect.
+	for name := range c.nodes {
+		c.until(name+" stores the commit index", func() bool { return c.host(name).DrainNode(testContext(c.t), name, false) == nil })
+	}
+}
+
 // A node registers its new address with a leader, but none can be elected until the moved nodes have found each other.
 func TestMovedNodesFindEachOther(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
@@ -37,16 +57,7 @@ func TestMovedNodesFindEachOther(t *testing.T) {
 			revision++
 		}
 		c.heads("a", revision)
-		c.until("every node has the new addresses", func() bool {
-			for _, n := range c.nodes {
-				for _, m := range n.Internals().Host.Meta().Members() {
-					if c.nodes[m.Node] != nil && m.Peer != c.conf[m.Node].Cluster.PeerListen {
-						return false
-					}
-				}
-			}
-			return true
-		})
+		c.awaitAddresses()
 	}
 
 	for _, name := range all {

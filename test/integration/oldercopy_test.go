@@ -1,12 +1,15 @@
 package integration
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
@@ -30,6 +33,26 @@ func (c *testCluster) putBack(from, to string) {
 	}
 }
 
+// startRecorded starts a stopped node and waits until the running nodes have recorded its new run, in the meta group and
+// in shard 1. Only then can they detect an older copy of its data directory.
+func (c *testCluster) startRecorded(name string) {
+	c.t.Helper()
+	before := map[string][]byte{}
+	for other := range c.nodes {
+		for _, group := range []string{"meta", filepath.Join("shards", "0001")} {
+			file := filepath.Join(c.conf[other].Data, group, "openings")
+			before[file], _ = os.ReadFile(file) // missing if the replica has not been created yet
+		}
+	}
+	c.start(name)
+	for file, was := range before {
+		c.until("the new run of "+name+" is recorded in "+file, func() bool {
+			is, err := os.ReadFile(file)
+			return err == nil && !bytes.Equal(is, was)
+		})
+	}
+}
+
 // An older copy of n1's data directory, or of a part of it, is restored while n2, the only node with all events, is
 // down. n3 remembers that n1 has run since the copy was taken, so the cluster waits for n2 and loses nothing.
 func TestOlderCopyIsDetected(t *testing.T) {
@@ -40,7 +63,7 @@ func TestOlderCopyIsDetected(t *testing.T) {
 			c.puts("n1", "a", 1)
 			c.drop("n1")
 			dir, older := c.copyOf("n1", part)
-			c.start("n1")
+			c.startRecorded("n1")
 			c.leader(1)
 			c.puts("n3", "a", 1)
 			c.drop("n3")
@@ -103,6 +126,18 @@ func reports(n *node.Node, what string) bool {
 	return false
 }
 
+// awaitConnected waits until every node knows all others as members and is in contact with them. All members must be
+// running.
+func (c *testCluster) awaitConnected() {
+	c.t.Helper()
+	for name := range c.nodes {
+		c.until(name+" is in contact with all members", func() bool {
+			members := c.host(name).Nodes()
+			return len(members) == len(c.nodes) && !slices.ContainsFunc(members, func(n cluster.Node) bool { return n.Silent })
+		})
+	}
+}
+
 // Two processes run with copies of one data directory. The one that is not at the node's registered address is
 // rejected, and the cluster keeps working.
 func TestAClonedNode(t *testing.T) {
@@ -113,6 +148,7 @@ func TestAClonedNode(t *testing.T) {
 	_, copied := c.copyOf("n1", ".")
 	c.start("n1")
 	c.leader(1)
+	c.awaitConnected() // a clone is rejected only by nodes that are connected to the original
 	conf := c.config("clone")
 	conf.Cluster.NodeID, conf.Cluster.Initial, conf.Data = "n1", c.conf["n1"].Cluster.Initial, copied
 	c.conf["clone"] = conf

@@ -1,7 +1,6 @@
 package integration
 
 import (
-	"os"
 	"strings"
 	"testing"
 
@@ -34,6 +33,7 @@ func TestANodeFindsTheOthersThoughTheyHaveMoved(t *testing.T) {
 		c.moveTo(func(map[string]string) (string, string) { return initial, "" }, name)
 		c.start(name)
 		c.until(name+" is ready", func() bool { return c.isReady(name) })
+		c.awaitAddresses()
 	}
 	c.start("n3")
 	c.until("n3 is ready", func() bool { return c.isReady("n3") })
@@ -68,11 +68,12 @@ func TestACloneIsNamed(t *testing.T) {
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 1)
 	c.until("n2 is ready", func() bool { return c.isReady("n2") })
+	c.drop("n2") // the files of a running node cannot be copied consistently
+	_, copied := c.copyOf("n2", ".")
+	c.start("n2")
+	c.awaitConnected() // a clone is rejected only by nodes that are connected to the original
 	clone := c.conf["n2"]
-	clone.Data, clone.Cluster.PeerListen = t.TempDir(), testkit.FreeAddr(t)
-	if err := os.CopyFS(clone.Data, os.DirFS(c.conf["n2"].Data)); err != nil {
-		t.Fatal(err)
-	}
+	clone.Data, clone.Cluster.PeerListen = copied, testkit.FreeAddr(t)
 	n, err := node.Start(testContext(t), clone, scannedLog())
 	if err != nil {
 		t.Fatal(err)

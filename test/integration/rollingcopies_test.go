@@ -29,7 +29,7 @@ func TestRestoreBackupsOfAllNodes(t *testing.T) {
 		c.drop(name)
 		dir, older := c.copyOf(name, ".")
 		copies[name] = [2]string{dir, older}
-		c.start(name)
+		c.startRecorded(name)
 		c.leader(1)
 		c.puts([]string{"n2", "n3", "n1"}[i], "a", 2)
 	}
