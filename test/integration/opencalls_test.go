@@ -102,15 +102,18 @@ func (s *service) works(t *testing.T, round int) {
 	if e, err := s.reader.Next(); err != nil || e.Key != key {
 		t.Fatal(round, e, err)
 	}
-	select {
-	case got := <-s.deliveries:
-		if got != key {
-			t.Error(round, got)
+	// The previous round's event is delivered again if the call ended before its acknowledgment arrived.
+	for got := ""; got != key; {
+		select {
+		case got = <-s.deliveries:
+			if got != key && got != fmt.Sprint("k", round-1) {
+				t.Error(round, got)
+			}
+		case err := <-s.consumed:
+			t.Fatal(round, "the consumer exited:", err)
+		case <-testContext(t).Done():
+			t.Fatal(round, "the consumer received nothing")
 		}
-	case err := <-s.consumed:
-		t.Fatal(round, "the consumer exited:", err)
-	case <-testContext(t).Done():
-		t.Fatal(round, "the consumer received nothing")
 	}
 	if _, err := account().Send(testContext(t), s.Client, "x", deposit{1}, key); err != nil {
 		t.Fatal(round, err)

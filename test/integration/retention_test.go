@@ -121,8 +121,9 @@ func TestRetentionByCount(t *testing.T) {
 		t.Errorf("%d events remain during the retention hold", events)
 	}
 	k.resume()
+	testkit.Eventually(t, "the table has all events", func() bool { return k.table.has(12_000) })
 	testkit.Eventually(t, "delivered events are deleted", func() bool { return k.topic().Events < 9000 })
-	if events := k.topic().Events; !k.table.has(12_000) || events < 4000 {
+	if events := k.topic().Events; events < 4000 {
 		t.Errorf("%d events are left", events)
 	}
 	closeNode(t, k.n)

@@ -109,10 +109,10 @@ func TestTableFollowsTheLog(t *testing.T) {
 		put(t, log, "orders", "b")
 	}
 	testkit.Eventually(t, "the table has all events", func() bool { return table.has(41) })
-	lanes, err := n.Internals().Subscriptions.Lanes(t.Context(), "order-table")
-	if err != nil || len(lanes) != 1 || lanes[0].State != subscription.Running || lanes[0].Lag() != 0 {
-		t.Fatalf("%+v %v", lanes, err)
-	}
+	testkit.Eventually(t, "the lane is running and has no lag", func() bool {
+		lanes, err := n.Internals().Subscriptions.Lanes(t.Context(), "order-table")
+		return err == nil && len(lanes) == 1 && lanes[0].State == subscription.Running && lanes[0].Lag() == 0
+	})
 	for e, times := range table.rows {
 		if times != 1 {
 			t.Errorf("event %s was applied %d times", e, times)
@@ -131,9 +131,12 @@ func TestCopiesDeliverNothing(t *testing.T) {
 	paused := func(n *node.Node) {
 		t.Helper()
 		put(t, dial(t, n), "orders", "a")
-		lanes, err := n.Internals().Subscriptions.Lanes(t.Context(), "")
-		if err != nil || len(lanes) != 1 || lanes[0].State != subscription.Paused || !table.has(1) || table.paused() {
-			t.Errorf("%+v %v, paused in the row: %v", lanes, err, table.paused())
+		testkit.Eventually(t, "the lane is paused", func() bool {
+			lanes, err := n.Internals().Subscriptions.Lanes(t.Context(), "")
+			return err == nil && len(lanes) == 1 && lanes[0].State == subscription.Paused
+		})
+		if !table.has(1) || table.paused() {
+			t.Errorf("nothing was delivered: %v, paused in the row: %v", table.has(1), table.paused())
 		}
 		closeNode(t, n)
 	}
