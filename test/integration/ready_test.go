@@ -5,7 +5,9 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/node"
 
@@ -19,26 +21,41 @@ func (c *testCluster) isReady(name string) bool {
 	return ready
 }
 
+// heldClock is stopped until it is released, and then shows the system time.
+type heldClock struct {
+	at       time.Time
+	released atomic.Bool
+}
+
+func (c *heldClock) Now() time.Time {
+	if c.released.Load() {
+		return time.Now()
+	}
+	return c.at
+}
+
 // The first shard is spread over the initial members' zones. A shard without a leader does not make the nodes unready,
 // because that would take the other shards out of service too. The cluster status reports it instead.
 func TestAnUnservedShardLeavesTheNodesReady(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3", "n4", "n5")
+	now := &heldClock{at: time.Now()} // the first shard waits only a few seconds for the nodes to register their zones
 	for i, name := range []string{"n1", "n2", "n3", "n4", "n5"} {
 		conf := c.conf[name]
 		conf.Cluster.Zone = []string{"a", "a", "a", "b", "c"}[i]
-		c.conf[name] = conf
+		c.conf[name], c.with[name] = conf, node.WithClock(now)
 	}
 	c.start("n1", "n2", "n3", "n4", "n5")
 	c.leader(1)
 	c.puts("n1", "a", 1)
+	now.released.Store(true)
 	holders := c.host("n1").Meta().Shards()[0].Replicas
 	for _, name := range []string{"n4", "n5"} {
 		if id, _ := c.memberOf(c.nodes["n1"], name); !contains(holders, id) {
 			t.Errorf("%s is alone in its zone and has no replica of shard 1", name)
 		}
 	}
-	for _, id := range holders[:2] {
-		c.drop(c.host(slices.Collect(maps.Keys(c.nodes))[0]).Name(id))
+	for _, name := range []string{c.host("n1").Name(holders[0]), c.host("n1").Name(holders[1])} {
+		c.drop(name)
 	}
 	left := slices.Collect(maps.Keys(c.nodes))
 	c.until("the status reports that shard 1 has no leader", func() bool {

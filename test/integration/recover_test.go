@@ -73,12 +73,13 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 }
 
 // position returns the position at the end of shard 1.
-func (c *testCluster) position(name string) position.Position {
+func (c *testCluster) position(name string) (p position.Position) {
 	c.t.Helper()
-	_, p, err := shardOf(c.nodes[name], 1).Head(testContext(c.t), []byte("orders"), []byte("a"))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	c.until(name+" returns the end of shard 1", func() bool { // fails during a leadership transfer
+		var err error
+		_, p, err = shardOf(c.nodes[name], 1).Head(testContext(c.t), []byte("orders"), []byte("a"))
+		return err == nil
+	})
 	return p
 }
 

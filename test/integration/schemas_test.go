@@ -32,7 +32,7 @@ func applyAt(t *testing.T, n *node.Node, text string) *gestav1.ApplyResourcesRes
 
 func appendAt(t *testing.T, n *node.Node, data string) error {
 	t.Helper()
-	c, err := client.New(client.Options{Addrs: []string{n.Addr()}})
+	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}

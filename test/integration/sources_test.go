@@ -62,6 +62,7 @@ func (l *fakeUpstream) Open(_ context.Context, at source.Cursor) (source.Feed, e
 	if c.At < l.forgotten {
 		return nil, &source.Gap{Message: fmt.Sprintf("the facts from %d to %d are gone", c.At, l.forgotten), Rereadable: true}
 	}
+	l.forgotten = c.At // a leader can lose its term between a commit and the confirmation
 	return &upstreamFeed{fakeUpstream: l, began: c.At, at: c.At}, l.fail
 }
 
@@ -102,7 +103,7 @@ func (f *upstreamFeed) Next(ctx context.Context) (source.Batch, error) {
 func (f *upstreamFeed) Confirm(number uint64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.forgotten = f.began + int(number)
+	f.forgotten = max(f.forgotten, f.began+int(number)) // a previous leader may confirm late
 }
 
 func (f *upstreamFeed) Status() source.FeedStatus { return source.FeedStatus{Phase: "streaming"} }
@@ -111,7 +112,7 @@ func (f *upstreamFeed) Close() {}
 
 func applyText(t *testing.T, n *node.Node, text string) error {
 	t.Helper()
-	c, err := client.New(client.Options{Addrs: []string{n.Addr()}})
+	c, err := client.New(client.Options{Addrs: []string{n.Addr()}, Timeout: testTimeout})
 	if err != nil {
 		t.Fatal(err)
 	}
