@@ -3,7 +3,6 @@ package integration
 import (
 	"context"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -66,22 +65,17 @@ func TestANodeIsAdded(t *testing.T) {
 	conf := c.config("n4")
 	conf.Cluster.Join, conf.Cluster.JoinWait = c.conf["n1"].Cluster.PeerListen, true
 	c.conf["n4"] = conf
-	came := make(chan *node.Node, 1)
+	logged, came := &output{}, make(chan *node.Node, 1)
 	go func() {
-		n, err := node.Start(testContext(t), conf, c.logger("n4"))
+		n, err := node.Start(testContext(t), conf, node.WithLogger(testkit.ScannedLogger(logged)))
 		if err != nil {
 			t.Errorf("n4: %v", err)
 		}
 		came <- n
 	}()
 	addr := conf.Cluster.PeerListen
-	c.until("n4 listens", func() bool {
-		conn, err := net.DialTimeout("tcp", addr, time.Second)
-		if err == nil {
-			_ = conn.Close()
-		}
-		return err == nil
-	})
+	// The port accepts connections before the data directory is open, but probes are answered only afterward.
+	c.until("n4 waits to join", func() bool { return logged.has("waiting to join a cluster") })
 	if err := c.add("n2", "n9", addr); errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "found node n4") {
 		t.Fatalf("the address of another node: %v", err)
 	}
@@ -90,16 +84,17 @@ func TestANodeIsAdded(t *testing.T) {
 		t.Fatal("n4 joined before it was added")
 	default:
 	}
+	unspecified := fmt.Sprint("0.0.0.0:", testkit.FreePorts(t, 1))
 	for what, want := range map[[2]string]errs.Code{
-		{"n2", testkit.FreeAddr(t)}:              errs.Exists,  // a member's ID
-		{"n5", c.conf["n3"].Cluster.PeerListen}:  errs.Invalid, // another node's address
-		{"n5", "10.0.0.1"}:                       errs.Invalid,
-		{"n/5", addr}:                            errs.Invalid,
-		{"", addr}:                               errs.Invalid,
-		{"n5", ""}:                               errs.Invalid,
-		{"n5", "0.0.0.0:7090"}:                   errs.Invalid,
-		{"n3", c.conf["n3"].Cluster.PeerListen}:  errs.Exists, // already a member
-		{strings.Repeat("n", 64), "127.0.0.1:1"}: errs.Invalid,
+		{"n2", testkit.FreeAddr(t)}:             errs.Exists,  // a member's ID
+		{"n5", c.conf["n3"].Cluster.PeerListen}: errs.Invalid, // another node's address
+		{"n5", "127.0.0.1"}:                     errs.Invalid,
+		{"n/5", addr}:                           errs.Invalid,
+		{"", addr}:                              errs.Invalid,
+		{"n5", ""}:                              errs.Invalid,
+		{"n5", unspecified}:                     errs.Invalid,
+		{"n3", c.conf["n3"].Cluster.PeerListen}: errs.Exists, // already a member
+		{strings.Repeat("n", 64), addr}:         errs.Invalid,
 	} {
 		if err := c.add("n1", what[0], what[1]); errs.CodeOf(err) != want {
 			t.Errorf("add %v: %v, want %s", what, err, want)
@@ -196,6 +191,7 @@ func TestAShardMoves(t *testing.T) {
 	c.conf["n4"] = conf
 	c.start("n4")
 	c.awaitSettled("n2", 1, 1, "n1", "n2", "n3")
+	c.awaitMembers("n3", 4)
 
 	move := func(at, from, to string) error {
 		_, err := clusterOf(c.nodes[at]).MoveShard(testContext(t), &gestav1.MoveShardRequest{Shard: 1, FromNodeId: from, ToNodeId: to})
@@ -273,7 +269,7 @@ func TestAShardHasOneReplicaForAWhile(t *testing.T) {
 			t.Fatalf("%d replicas: %+v %v", factor, p, err)
 		}
 	}
-	leader := c.leader(1)
+	leader := c.pinLeader(1)
 	replicate("n3", 1, 1)
 	c.awaitSettled("n1", 1, 0, leader)
 	replicate("n1", 1, 1)
@@ -349,6 +345,9 @@ func TestMoveSurvivesRestart(t *testing.T) {
 	}
 	c.drop(to) // delays the move
 	m := c.host(from).Meta()
+	if err := m.Refresh(testContext(t)); err != nil { // waits for an election if the stopped node led the meta group
+		t.Fatal(err)
+	}
 	s, _ := m.Shard(2)
 	was := s.Replicas
 	next, _ := c.memberOf(c.nodes[from], to)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -49,7 +50,7 @@ func (w *leadWatch) at(c *testCluster, name string) {
 
 // write appends an event through a worker's leadership handle.
 func write(l router.Lead, node string) error {
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), testTimeout)
 	defer cancel()
 	_, err := l.Append(ctx, leaderCommit(node))
 	return err
@@ -72,21 +73,29 @@ func leaderCommit(node string) *event.Commit {
 	return &event.Commit{Streams: []event.Append{to}, Bytes: size}
 }
 
-// begun waits until a worker is running on the given node, checks that it can write, and returns it.
-func (w *leadWatch) begun(c *testCluster, node string) (l *watchedLead) {
+// begun waits until a worker on one of the given nodes has written, and returns it. A worker's write may fail only if
+// its term is ending.
+func (w *leadWatch) begun(c *testCluster, nodes ...string) (l *watchedLead) {
 	w.t.Helper()
-	c.until("a worker at "+node, func() bool {
+	var failed *watchedLead // must end before another worker is tried
+	c.until(fmt.Sprintf("a worker at one of %v writes", nodes), func() bool {
 		w.mu.Lock()
-		defer w.mu.Unlock()
-		i := slices.IndexFunc(w.leads, func(l *watchedLead) bool { return l.node == node && !l.ended })
-		if i >= 0 {
+		i := slices.IndexFunc(w.leads, func(l *watchedLead) bool { return slices.Contains(nodes, l.node) && !l.ended })
+		found := i >= 0 && (failed == nil || failed.ended)
+		if found {
 			l = w.leads[i]
 		}
-		return i >= 0
+		w.mu.Unlock()
+		if !found {
+			return false
+		}
+		err := write(l.Lead, l.node)
+		if err != nil {
+			w.t.Logf("the worker at %s cannot write in term %d: %v", l.node, l.Term, err)
+			failed = l
+		}
+		return err == nil
 	})
-	if err := write(l.Lead, node); err != nil {
-		w.t.Errorf("the worker at %s cannot write in term %d: %v", node, l.Term, err)
-	}
 	return l
 }
 
@@ -125,17 +134,18 @@ func TestWorkersFollowLeadership(t *testing.T) {
 	c := newTestCluster(t, "n1", "n2", "n3")
 	c.start("n1", "n2", "n3")
 	c.puts("n1", "a", 1)
+	killed := c.pinLeader(1)
 	w := &leadWatch{t: t}
 	for name := range c.nodes {
 		w.at(c, name)
 	}
-	killed := c.leader(1)
 	l := w.begun(c, killed)
 	c.drop(killed)
 	w.ended(c, l, false)
 
-	moved := c.leader(1)
-	l = w.begun(c, moved)
+	others := slices.Collect(maps.Keys(c.nodes))
+	l = w.begun(c, others...)
+	moved := l.node
 	c.start(killed)
 	w.at(c, killed)
 	c.until("leadership is transferred to the restarted node", func() bool {
@@ -148,13 +158,9 @@ func TestWorkersFollowLeadership(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.ended(c, l, true)
-	last := c.leader(1)
-	for last == killed {
-		last = c.leader(1)
-	}
-	l = w.begun(c, last)
-	closeNode(t, c.nodes[last])
-	delete(c.nodes, last)
+	l = w.begun(c, others...)
+	closeNode(t, c.nodes[l.node])
+	delete(c.nodes, l.node)
 	w.ended(c, l, true)
 	w.once()
 }
