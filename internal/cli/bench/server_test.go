@@ -16,6 +16,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // memoryServer is a server with an in-memory log that can be made to misbehave.
@@ -251,20 +252,25 @@ func TestLoad(t *testing.T) {
 	target.Progress = func(p Phase, _, _ uint64) { phases.Store(p, true) }
 	cfg := LoadConfig{Target: target, Streams: 600, Events: 3, Size: 10, Duration: 100 * time.Millisecond, Concurrency: 2}
 	res, err := Load(t.Context(), cfg)
-	if err != nil || !res.Verified || res.Filled != 1800 || res.Loads == 0 || res.P50 <= 0 {
+	if err != nil || !res.Verified || res.Filled != 1800 {
 		t.Errorf("%+v %v", res, err)
 	}
 	if _, ok := phases.Load(Filling); !ok {
 		t.Error("the filling phase was not reported")
 	}
-	if res, err = Load(t.Context(), cfg); err != nil || res.Filled != 0 {
-		t.Errorf("again: %+v %v", res, err)
-	}
+	// A short run may end before its first load on a busy machine.
+	testkit.Eventually(t, "a run loads a stream", func() bool {
+		if res, err = Load(t.Context(), cfg); err != nil || !res.Verified || res.Filled != 0 {
+			t.Fatalf("again: %+v %v", res, err)
+		}
+		return res.Loads > 0 && res.P50 > 0
+	})
 	m.mu.Lock()
 	for name, events := range m.streams {
 		m.streams[name] = events[:2]
 	}
 	m.mu.Unlock()
+	cfg.Duration = testkit.Timeout // the first load ends the run
 	if res, err := Load(t.Context(), cfg); err == nil || res.Verified {
 		t.Errorf("with short streams: %+v %v", res, err)
 	}
