@@ -60,11 +60,12 @@ func asChiefOfState(t *testing.T, port int) cospb.ChiefOfStateServiceClient {
 // address.
 func startAsChiefOfState(t *testing.T, wantText string, environ ...string) (cospb.ChiefOfStateServiceClient, string) {
 	t.Helper()
+	data := filepath.Join(t.TempDir(), "data") // created first, so that it is removed after the server has stopped
 	ctx, stop := context.WithCancel(context.Background())
 	log, output := io.Pipe()
 	ended := make(chan int, 1)
 	go func() {
-		ended <- Run(ctx, []string{"as", "chief-of-state", "run", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", filepath.Join(t.TempDir(), "data")},
+		ended <- Run(ctx, []string{"as", "chief-of-state", "run", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", data},
 			World{Out: io.Discard, Err: output, Environ: append(environ, "COS_ADDRESS=127.0.0.1", "COS_PORT=0")})
 		output.Close()
 	}()

@@ -22,11 +22,10 @@ type restartable struct {
 func newRestartable(t *testing.T) *restartable {
 	t.Helper()
 	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = filepath.Join(t.TempDir(), "data"), "127.0.0.1:0", "127.0.0.1:0"
+	c.Data, c.GRPC, c.HTTP = filepath.Join(t.TempDir(), "data"), testkit.FreeAddr(t), "127.0.0.1:0"
 	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20
 	m := &restartable{config: c}
 	m.start(t)
-	m.config.GRPC = m.node.Addr()
 	t.Cleanup(func() { m.stop(t) })
 	return m
 }
