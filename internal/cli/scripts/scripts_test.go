@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -54,6 +55,7 @@ func TestScripts(t *testing.T) {
 		},
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"exits":    scriptExits,
+			"until":    scriptUntil,
 			"server":   scriptServer,
 			"bytes":    scriptBytes,
 			"handler":  scriptHandler,
@@ -84,6 +86,20 @@ func scriptExits(ts *testscript.TestScript, _ bool, args []string) {
 	if got != want {
 		ts.Fatalf("exit code %d, want %d", got, want)
 	}
+}
+
+// scriptUntil implements "until REGEXP CODE COMMAND…". It is like exits, but repeats the command until its output
+// matches, or with "!" until it does not. Every run must have the exit code.
+func scriptUntil(ts *testscript.TestScript, neg bool, args []string) {
+	pattern, err := regexp.Compile("(?m)" + args[0])
+	ts.Check(err)
+	for deadline := time.Now().Add(testkit.Timeout); time.Now().Before(deadline); <-time.After(50 * time.Millisecond) {
+		scriptExits(ts, false, args[1:])
+		if pattern.MatchString(ts.ReadFile("stdout")+ts.ReadFile("stderr")) != neg {
+			return
+		}
+	}
+	ts.Fatalf("timed out waiting for the expected output")
 }
 
 // scriptBytes implements "bytes CODE COMMAND…". It is like exits, but replaces each % with an invalid UTF-8 byte.
