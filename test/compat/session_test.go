@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/client"
 )
@@ -105,15 +106,32 @@ func unreachableServer(t *testing.T) string {
 func (s *session) play(script []exchange) []exchange {
 	answered := make([]exchange, len(script))
 	for i, x := range script {
-		x.Exit, x.Status, x.Answered, x.Out = 0, 0, nil, nil
-		if x.Request != "" {
-			s.request(&x)
-		} else {
-			s.run(&x)
+		for deadline := time.Now().Add(testTimeout); ; <-time.After(20 * time.Millisecond) {
+			answered[i] = s.answer(x)
+			if !x.readsStatus() || x.Out == nil || firstDifference("", x.Out, answered[i].Out) == "" || time.Now().After(deadline) {
+				break
+			}
 		}
-		answered[i] = x
 	}
 	return answered
+}
+
+// readsStatus reports whether an exchange only reads a status that the server updates in the background. Such an
+// exchange is repeated until the status has the recorded members.
+func (x exchange) readsStatus() bool {
+	lists := len(x.Run) > 1 && (x.Run[1] == "list" || x.Run[1] == "describe")
+	return x.Request == "GET /ready" || x.Shape && (lists || strings.HasPrefix(x.Request, "GET "))
+}
+
+// answer runs an exchange and returns it with the new result.
+func (s *session) answer(x exchange) exchange {
+	x.Exit, x.Status, x.Answered, x.Out = 0, 0, nil, nil
+	if x.Request != "" {
+		s.request(&x)
+	} else {
+		s.run(&x)
+	}
+	return x
 }
 
 func (s *session) fill(text string) string {
