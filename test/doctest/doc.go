@@ -10,6 +10,7 @@
 //	$ gesta serve … &      starts an additional node without waiting for it to be ready
 //	$ go run ./examples/… serve   starts a handler, which runs until the end of the page
 //	$ gesta dev …          starts the page's cluster, which runs until ^C or the end of the page
+//	$ gesta cluster status   is repeated until its output matches, because nodes report their health periodically
 //	dev> LINE              is typed into gesta dev, and completes before the next step
 //	^C                     interrupts the previous command, once its output has appeared, if it has --follow;
 //	                       otherwise interrupts the node, or the cluster if there is no node

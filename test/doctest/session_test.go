@@ -23,7 +23,7 @@ import (
 )
 
 // commandTimeout is how long one command of a page may take on a busy machine.
-const commandTimeout = 30 * time.Second
+const commandTimeout = testkit.Timeout
 
 // session runs the commands of one page.
 type session struct {
@@ -116,6 +116,7 @@ var (
 	startsDev      = regexp.MustCompile(`^(bin/)?gesta dev\b`)
 	startsNode     = regexp.MustCompile(`^(bin/)?gesta serve\b|^(env .*)?\bgesta as\b`)
 	startsHandler  = regexp.MustCompile(`^go run \./examples/\w+ serve\b|^cosbank (write|read)side\b`)
+	showsCluster   = regexp.MustCompile(`^gesta cluster status\b`)
 )
 
 // toActual replaces the documented addresses with the session's. toDocumented does the opposite.
@@ -206,7 +207,23 @@ func (s *session) run(st step) error {
 		return s.startNode(st.command)
 	case startsHandler.MatchString(st.command):
 		return s.startHandler(st)
+	case showsCluster.MatchString(st.command):
+		return s.poll(st)
 	}
+	return s.execute(st)
+}
+
+// poll repeats a command until it prints what the page shows, fails or times out.
+func (s *session) poll(st step) error {
+	for deadline := time.Now().Add(commandTimeout); ; <-time.After(100 * time.Millisecond) {
+		if err := s.execute(st); !errors.Is(err, errOutputDiffers) || time.Now().After(deadline) {
+			return err
+		}
+	}
+}
+
+// execute runs a command to its end.
+func (s *session) execute(st step) error {
 	command := st.command
 	if st.interrupt {
 		command = "exec " + command // replace the shell, which the interrupt would kill
@@ -246,6 +263,9 @@ func (s *session) waitFor(p *process, st step) {
 
 // readyLine matches the line that a node logs when it is ready.
 var readyLine = regexp.MustCompile(`"msg":"ready"|msg=ready`)
+
+// chiefOfStateLine matches the line that a node logs when its Chief of State API opens, after the node itself is ready.
+var chiefOfStateLine = regexp.MustCompile(`serving Chief of State clients"`)
 
 // devReply matches the lines that gesta dev prints when its nodes are ready and when a typed command completes.
 var devReply = regexp.MustCompile(`(?m)^(n\d (was killed|has stopped|is ready again)|\d nodes are ready)`)
@@ -312,10 +332,14 @@ func (s *session) startNode(command string) error {
 	if s.node != nil {
 		return errors.New("a node is already running; the page must interrupt it first")
 	}
+	ready := readyLine
+	if strings.Contains(command, "gesta as chief-of-state") {
+		ready = chiefOfStateLine
+	}
 	s.node = s.start("exec " + command)
 	timeout := time.NewTimer(commandTimeout)
 	defer timeout.Stop()
-	for !readyLine.MatchString(s.node.out.String()) {
+	for !ready.MatchString(s.node.out.String()) {
 		select {
 		case <-s.node.out.grown:
 		case <-s.node.ended:
