@@ -80,8 +80,9 @@ func (p *pipelines) leadFrom(t *testing.T, ctx context.Context, leader, other *l
 	c, name := dialOnly(t, other), leader.ID+"-"+other.ID
 	subscriber := fmt.Sprintf("{kind: subscription, name: %s, topic: load, from: end}", name)
 	gesta(t, other.GRPC, subscriber, "apply", "-")
+	awaitDelivery(t, other.GRPC, "table")
 	for _, args := range [][]string{
-		{"subscriptions", "wait", "table"}, {"subscriptions", "describe", "consumed"}, {"sources", "describe", "copies"},
+		{"subscriptions", "describe", "consumed"}, {"sources", "describe", "copies"},
 		{"schemas", "describe", "loaded"}, {"topics", "describe", loadTopic}, {"access", "status"}, {"tokens", "create", name},
 		{"append", "people/" + name, "Seen"}, {"erase", "people/" + name, "--yes"}, {"erasures", "people/" + name},
 		{"delete", "subscription", name},
@@ -100,6 +101,22 @@ func (p *pipelines) leadFrom(t *testing.T, ctx context.Context, leader, other *l
 		gesta(t, other.GRPC, "", "shards", "replicate", fmt.Sprint(p.w.beats.shard), replicas)
 	}
 	must(t, p.f.Settled(ctx))
+}
+
+// awaitDelivery waits until a subscription on a released server has caught up. Such a server may report not_found while
+// the subscription is being created or started.
+func awaitDelivery(t *testing.T, addr, name string) {
+	t.Helper()
+	const exitNotFound = 6
+	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
+	defer cancel()
+	until(t, ctx, "subscription "+name+" has started", func() bool {
+		r := execute(t, inProcess, []string{"GESTA_ADDR=" + addr}, "", "subscriptions", "wait", name, "--timeout", testTimeout.String())
+		if r.exit != 0 && r.exit != exitNotFound {
+			t.Fatalf("waiting for subscription %s at %s: exit code %d\n%s", name, addr, r.exit, r.stderr)
+		}
+		return r.exit == 0
+	})
 }
 
 // check verifies that every acknowledged event was copied and stored exactly once, and consumed at least once.

@@ -170,22 +170,6 @@ func (r release) buildApp(t *testing.T, oldDir, name string) string {
 	return r.build(t, oldDir+"/"+name)
 }
 
-// awaitDelivery waits until a subscription on a released server has caught up. Such a server may report not_found while
-// the subscription is being created or started.
-func awaitDelivery(t *testing.T, addr, name string) {
-	t.Helper()
-	const exitNotFound = 6
-	ctx, cancel := context.WithTimeout(t.Context(), 2*testTimeout)
-	defer cancel()
-	until(t, ctx, "subscription "+name+" has started", func() bool {
-		r := execute(t, inProcess, []string{"GESTA_ADDR=" + addr}, "", "subscriptions", "wait", name, "--timeout", testTimeout.String())
-		if r.exit != 0 && r.exit != exitNotFound {
-			t.Fatalf("waiting for subscription %s at %s: exit code %d\n%s", name, addr, r.exit, r.stderr)
-		}
-		return r.exit == 0
-	})
-}
-
 // startHandler runs a handler of cosbank until the test ends, and returns its address.
 func startHandler(t *testing.T, bank, role string, args ...string) string {
 	cmd := exec.CommandContext(t.Context(), bank, append([]string{role, "127.0.0.1:0"}, args...)...)

@@ -47,9 +47,7 @@ func TestRollingUpgrade(t *testing.T) {
 			must(t, f.Ready(ctx, n))
 			must(t, f.Settled(ctx))
 			w.awaitProgress(t, ctx, fmt.Sprintf("%d of 3 nodes were today's", i+1))
-			if n := w.upgraded(t, ctx); n != i+1 {
-				t.Fatalf("%d nodes are today's, not %d", n, i+1)
-			}
+			until(t, ctx, n.ID+" has registered its new version", func() bool { return w.upgraded(t, ctx) == i+1 })
 			w.importHistory(t, ctx, i+1 == len(f.Nodes()) || !r.predatesResources())
 			if i+1 < len(f.Nodes()) && r.predatesResources() {
 				w.beats.checkDeletionRejected(t, ctx, f)
