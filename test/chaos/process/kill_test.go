@@ -87,7 +87,7 @@ func serve(t *testing.T, bin, data string, more ...string) *server {
 		s.addr, s.http = at[0], at[1]
 	case <-s.done:
 		t.Fatalf("the server exited:\n%s", s.log)
-	case <-time.After(30 * time.Second):
+	case <-time.After(testkit.Timeout):
 		t.Fatalf("the server is not ready:\n%s", s.log)
 	}
 	return s
@@ -114,7 +114,7 @@ func (s *server) end(t *testing.T, signal os.Signal) {
 	}
 	select {
 	case <-s.done:
-	case <-time.After(30 * time.Second):
+	case <-time.After(testkit.Timeout):
 		t.Fatalf("the server did not exit:\n%s", s.log)
 	}
 }

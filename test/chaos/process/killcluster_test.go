@@ -144,14 +144,14 @@ func (w *killCluster) round(n *killNode, what int) {
 	n.startHandler()
 }
 
-// load sends commands and direct appends until stop is called.
+// load sends commands and direct appends until stop is called. Each client sends at least a few, even on a slow machine.
 func (w *killCluster) load() (stop func()) {
 	ctx, cancel := context.WithCancel(w.t.Context())
 	var group sync.WaitGroup
 	for caller := range 8 {
 		group.Go(func() {
 			rng := rand.New(rand.NewPCG(uint64(caller), 5))
-			for n := 0; ctx.Err() == nil; n++ {
+			for n := 0; ctx.Err() == nil || n < 20; n++ {
 				<-time.After(time.Duration(rng.IntN(5)) * time.Millisecond) // leave CPU time for replication
 				w.command(rng, fmt.Sprint("account-", rng.IntN(8)), fmt.Sprintf("%d-%d", caller, n), rng.IntN(21)-10)
 			}

@@ -85,8 +85,8 @@ func change(t *testing.T, db *pgx.Conn, sql string, args ...any) {
 	}
 }
 
-// foldRows reads until order 100 appears, and returns the latest change count of each order. It checks that no change
-// is missing.
+// foldRows reads until all orders from 0 to 100 have appeared, and returns the latest change count of each. It checks
+// that no change is missing. Order 100 is the last change, but it precedes the other rows if the snapshot is incomplete.
 func foldRows(t *testing.T, addr string) map[string]int {
 	t.Helper()
 	c, err := client.New(client.Options{Addrs: []string{addr}})
@@ -99,7 +99,7 @@ func foldRows(t *testing.T, addr string) map[string]int {
 	r := c.Read(ctx, client.TopicScope("shop"), client.ReadOptions{Follow: true})
 	defer r.Close()
 	rows := map[string]int{}
-	for rows["100"] == 0 {
+	for rows["100"] == 0 || len(rows) <= 100 {
 		e, err := r.Next()
 		if err != nil {
 			t.Fatal(err)

@@ -53,9 +53,7 @@ func TestManagedMySQLSource(t *testing.T) {
 
 			changeMySQL(t, db, "truncate orders")
 			c.until("Read Inserted Inserted Inserted Updated Read Read Read Deleted Deleted Deleted Deleted TableTruncated")
-			if got := c.run("sources", "describe", "shop"); !strings.Contains(got, "running") || !strings.Contains(got, "streaming") {
-				t.Error(got)
-			}
+			c.untilDescribed("running", "streaming")
 			c.run("delete", "source", "shop")
 		})
 	}

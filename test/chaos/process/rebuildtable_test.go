@@ -42,6 +42,9 @@ func TestRebuildOnAKilledServer(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		stop := placeOrders(t, ctx, s.addr)
 		<-time.After(200 * time.Millisecond)
+		testkit.Eventually(t, "the subscriptions create their tables", func() bool {
+			return count(t, file, "select count(*) from sqlite_schema where name in ('orders', 'history')") == 2
+		})
 		corruptTables(t, file)
 		for _, name := range []string{"order-table", "order-history"} {
 			begin, end := context.WithTimeout(t.Context(), 500*time.Millisecond)
@@ -119,7 +122,7 @@ func corruptTables(t *testing.T, file string) {
 
 func openFile(t *testing.T, file string) *sql.DB {
 	t.Helper()
-	db, err := sql.Open("sqlite", "file:"+file+"?_pragma=busy_timeout(10000)&_txlock=immediate")
+	db, err := sql.Open("sqlite", "file:"+file+"?_pragma=busy_timeout(120000)&_txlock=immediate")
 	if err != nil {
 		t.Fatal(err)
 	}

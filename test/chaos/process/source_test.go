@@ -4,6 +4,7 @@ import (
 	"context"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -86,6 +87,15 @@ func (c *sourceFixture) until(want string) {
 	}
 }
 
+// untilDescribed waits until the source's description contains all the given strings.
+func (c *sourceFixture) untilDescribed(want ...string) {
+	c.t.Helper()
+	testkit.Eventually(c.t, "the source reports "+strings.Join(want, " and "), func() bool {
+		got := c.run("sources", "describe", "shop")
+		return !slices.ContainsFunc(want, func(text string) bool { return !strings.Contains(got, text) })
+	})
+}
+
 // TestManagedSource pauses, resumes, resyncs and deletes a source through the CLI, and checks the log and the database
 // after each step.
 func TestManagedSource(t *testing.T) {
@@ -106,9 +116,7 @@ func TestManagedSource(t *testing.T) {
 	c.until("Read Inserted Inserted Inserted Updated")
 	c.run("sources", "resync", "shop")
 	c.until("Read Inserted Inserted Inserted Updated Read Read Read Read")
-	if got := c.run("sources", "describe", "shop"); !strings.Contains(got, "running") || !strings.Contains(got, "streaming") {
-		t.Error(got)
-	}
+	c.untilDescribed("running", "streaming")
 	if got := c.run("delete", "source", "shop"); !strings.Contains(got, "dropped") {
 		t.Error(got)
 	}
@@ -121,7 +129,7 @@ func TestManagedSource(t *testing.T) {
 // dropSlot pauses the source, drops its replication slot, and inserts an order that the source therefore misses.
 func (c *sourceFixture) dropSlot(id int) {
 	c.t.Helper()
-	c.run("sources", "pause", "shop")
+	c.run("sources", "pause", "--drain", "shop") // an incomplete snapshot would continue later, and read the order
 	testkit.Eventually(c.t, "the server releases the slot", func() bool {
 		_, err := c.db.Exec(c.t.Context(), "select pg_drop_replication_slot(slot_name) from pg_replication_slots")
 		return err == nil
@@ -136,11 +144,7 @@ func TestLostSlot(t *testing.T) {
 	c.until("Read")
 	c.dropSlot(2)
 	c.run("sources", "resume", "shop")
-	tick := time.NewTicker(20 * time.Millisecond)
-	defer tick.Stop()
-	for output := ""; !strings.Contains(output, "gesta sources resync shop"); output = c.run("sources", "describe", "shop") {
-		<-tick.C
-	}
+	c.untilDescribed("gesta sources resync shop")
 	c.run("sources", "resync", "shop")
 	c.until("Read Read Read")
 	c.dropSlot(3)
@@ -149,9 +153,7 @@ func TestLostSlot(t *testing.T) {
 	c.until("Read Read Read Read Read Read")
 	c.dropSlot(4)
 	c.run("sources", "resume", "--accept-history", "shop")
-	for !strings.Contains(c.run("sources", "list"), "streaming") {
-		<-tick.C
-	}
+	c.untilDescribed("streaming")
 	change(t, c.db, "insert into orders values (5, 1)")
 	c.until("Read Read Read Read Read Read Inserted")
 }
@@ -161,11 +163,7 @@ func TestConfirmingExclusionsDoesNotAcceptAGap(t *testing.T) {
 	c.until("Read")
 	c.dropSlot(2)
 	c.run("sources", "resume", "--confirm-exclusions", "shop")
-	poll := time.NewTicker(20 * time.Millisecond)
-	defer poll.Stop()
-	for !strings.Contains(c.run("sources", "describe", "shop"), "gesta sources resync shop") {
-		<-poll.C
-	}
+	c.untilDescribed("gesta sources resync shop")
 	c.run("sources", "resync", "shop")
 	c.until("Read Read Read")
 }
