@@ -174,6 +174,10 @@ func (r *run) compareMirror(ctx context.Context, m *mirror, want map[string]*con
 	return "", "", nil
 }
 
+// keepsType reports whether a mirror in the same engine must use a column's type. An enum or set becomes text if the
+// catalog cannot show its labels, which happens when MariaDB converts it to another character set.
+func keepsType(native string) bool { return !strings.Contains(native, "?") }
+
 // diff compares an upstream table with its copy. It returns a description of the difference, or "".
 func (m *mirror) diff(want, got *contents, sameEngine bool) string {
 	if got == nil {
@@ -183,7 +187,7 @@ func (m *mirror) diff(want, got *contents, sameEngine bool) string {
 		upstream := want.columns[name]
 		if target, ok := got.columns[name]; !ok {
 			return fmt.Sprintf("column %s is missing; the columns are %q", name, got.names())
-		} else if sameEngine && !upstream.userDefined && target.native != upstream.native {
+		} else if sameEngine && keepsType(upstream.native) && !upstream.userDefined && target.native != upstream.native {
 			return fmt.Sprintf("column %s has the type %s instead of %s", name, target.native, upstream.native)
 		}
 	}

@@ -58,7 +58,8 @@ var mysqlTypes = slices.Concat(
 	family("bit", "", "bit(1)|bit(9)|bit(64)", true, "0", "1", "257", "18446744073709551615"),
 	family("year", "", "year", true, "2026", "1901", "0"),
 	family("text", "", "char(9)|varchar(20)|varchar(300)|char(100)|varchar(20) collate utf8mb4_bin", true, mysqlStrings...),
-	family("long-text", "", "tinytext|text|mediumtext|longtext", false, append(slices.Clone(mysqlStrings), "repeat('é', 5000)")...),
+	// ALTER TABLE cuts a value to the 255 bytes of tinytext even within a character, and a source refuses the invalid text.
+	family("long-text", "", "tinytext|text|mediumtext|longtext", false, append(slices.Clone(mysqlStrings), "concat('x', repeat('é', 5000))")...),
 	family("single-byte-charset", "", inCharsets("varchar(20)", "latin1 latin2 ascii cp1251 koi8r greek"), true, mysqlStrings...),
 	family("unicode-charset", "", inCharsets("varchar(20)", "utf8mb3 ucs2 utf16 utf16le")+"|"+inCharsets("char(9)", "utf32 utf16"), true, mysqlStrings...),
 	family("asian-charset", "", inCharsets("varchar(20)", "sjis cp932 ujis gbk big5 euckr"), true, mysqlStrings...),
