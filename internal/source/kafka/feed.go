@@ -153,7 +153,7 @@ func (f *feed) poll(ctx context.Context) (idle bool, err error) {
 	defer cancel()
 	f.fetched, err = f.reader.Next(within)
 	f.recordOversized(err)
-	if err != nil && within.Err() != nil && ctx.Err() == nil {
+	if errors.Is(err, context.DeadlineExceeded) && within.Err() != nil && ctx.Err() == nil {
 		return true, nil
 	}
 	if err == nil && !f.idVerified {
