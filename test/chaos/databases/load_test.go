@@ -3,6 +3,8 @@ package databases
 import (
 	"context"
 	"math/rand/v2"
+	"strconv"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -28,14 +30,14 @@ var transactions = []struct {
 		"insert into lines select $1, n, 'article ' || n, random() * $2 from generate_series(1, 3) n on conflict do nothing"}},
 	{20, []string{"update orders set total = total + $2 / 100.0 where id = $1"}},
 	{10, []string{"update orders set notes = repeat(md5($2::text), 100) where id = $1", "update lines set price = price * 2 where order_id = $1"}},
-	{10, []string{"delete from lines where order_id = $1", "delete from orders where id = $1 and $2 >= 0"}},
+	{10, []string{"delete from lines where order_id = $1", "delete from orders where id = $1"}},
 	// The change omits the unchanged TOASTed notes.
-	{5, []string{"update orders set id = -id where id = $1 and $2 >= 0 and not exists(select from orders where id = -$1)"}},
-	{5, []string{"update orders set id = -id where id = -$1 and $2 >= 0 and not exists(select from orders where id = $1)"}},
+	{5, []string{"update orders set id = -id where id = $1 and not exists(select from orders where id = -$1)"}},
+	{5, []string{"update orders set id = -id where id = -$1 and not exists(select from orders where id = $1)"}},
 	{5, []string{"savepoint s", "update orders set total = 0 where id = $1 + 1", "rollback to s", "update orders set customer = 'after ' || $2 where id = $1"}},
 	{5, []string{"delete from orders where id <= $1", "rollback"}},
 	{1, []string{"insert into lines select $1 + 1000000 + n / 100, n % 100, 'much', $2 from generate_series(1, 9000) n on conflict do nothing"}},
-	{1, []string{"delete from lines where order_id > 1000000 and $1 + $2 > 0"}},
+	{1, []string{"delete from lines where order_id > 1000000"}},
 }
 
 // shop is an application that writes to its database and reconnects after an outage.
@@ -77,12 +79,9 @@ func (s *shop) transact(ctx context.Context, db *pgx.Conn, rnd *rand.Rand) error
 		return err
 	}
 	order, number := rnd.IntN(orders), rnd.IntN(100_000)
+	values := strings.NewReplacer("$1", strconv.Itoa(order), "$2", strconv.Itoa(number)) // pgx rejects unused arguments
 	for _, sql := range transactions[which].do {
-		args := []any{pgx.QueryExecModeSimpleProtocol, order, number}
-		if sql == "savepoint s" || sql == "rollback to s" || sql == "rollback" {
-			args = nil
-		}
-		if _, err := db.Exec(ctx, sql, args...); err != nil {
+		if _, err := db.Exec(ctx, values.Replace(sql)); err != nil {
 			return err
 		}
 	}
