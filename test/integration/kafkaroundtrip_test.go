@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	kafkasource "github.com/gesta-db/gesta/internal/source/kafka"
@@ -60,9 +61,7 @@ func TestKafkaRoundTrip(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer k.Close()
-	if _, err := kadm.NewClient(k).CreateTopic(testContext(t), 1, 1, nil, "shop"); err != nil {
-		t.Fatal(err)
-	}
+	kafkatest.CreateTopic(t, kadm.NewClient(k), "shop", 1)
 	ours := []client.Event{
 		{ID: "1", Type: "Placed", Data: []byte(`{"total": 1.50}`), Time: time.Unix(1, 0), Metadata: map[string]string{"actor": "ada", "X-Odd": "ö"}, Tags: []string{"eu"}},
 		{ID: "2", Type: "Signed", ContentType: "application/octet-stream", Data: []byte{0, 0xff}, Time: time.Date(2024, 1, 2, 3, 4, 5, 6000, time.UTC)},

@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/servers"
@@ -90,9 +91,7 @@ type clicks struct {
 func newClicks(t *testing.T, addr string) *clicks {
 	t.Helper()
 	w := &clicks{Client: clicksClient(t, addr)}
-	if _, err := kadm.NewClient(w.Client).CreateTopic(t.Context(), 3, 1, nil, "clicks"); err != nil {
-		t.Fatal(err)
-	}
+	kafkatest.CreateTopic(t, kadm.NewClient(w.Client), "clicks", 3)
 	return w
 }
 
