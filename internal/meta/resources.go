@@ -174,21 +174,18 @@ func (s *state) newResourceID(name, salt string) string {
 		}
 		return r
 	}, strings.ToLower(name[:min(len(name), maxPrefix)]))
-	id := fmt.Sprintf("%s_%d_%s", plain, s.Change, salt)
-	for n := 2; s.hasResourceID(id); n++ { // another name in the same change has the same prefix
-		id = fmt.Sprintf("%s_%d_%d_%s", plain, s.Change, n, salt)
-	}
-	return id
-}
-
-// hasResourceID reports whether any resource has this ID.
-func (s *state) hasResourceID(id string) bool {
+	prefix := fmt.Sprintf("%s_%d_", plain, s.Change)
+	taken := map[string]bool{} // by other names in the same change that have the same prefix
 	for _, r := range s.Resources {
-		if r.ID == id {
-			return true
+		if strings.HasPrefix(r.ID, prefix) {
+			taken[r.ID] = true
 		}
 	}
-	return false
+	id := prefix + salt
+	for n := 2; taken[id]; n++ {
+		id = fmt.Sprintf("%s%d_%s", prefix, n, salt)
+	}
+	return id
 }
 
 // putTopic creates a topic from its resource, or updates its mutable settings.

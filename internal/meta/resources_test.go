@@ -185,3 +185,15 @@ func TestNothingDeclaredLeavesNoTrace(t *testing.T) {
 		t.Errorf("%s %v", b, err)
 	}
 }
+
+func TestResourceIDsWithACommonPrefix(t *testing.T) {
+	s, prefix := &state{Resources: map[ref]resource.Resource{}}, strings.Repeat("a", 32)
+	for i, want := range []string{"_0_salt", "_0_2_salt", "_0_3_salt"} {
+		name := fmt.Sprint(prefix, i)
+		id := s.newResourceID(name, "salt")
+		if id != prefix+want {
+			t.Errorf("the ID of %s is %s, want %s", name, id, prefix+want)
+		}
+		s.Resources[ref{"subscription", name}] = resource.Resource{ID: id}
+	}
+}

@@ -39,7 +39,6 @@ func TestStateFitsInAMessage(t *testing.T) {
 		name := fmt.Sprintf("cursor-%04d", i)
 		s.Cursors[name] = Cursor{Name: name, Position: position, Updated: time.Now()}
 	}
-	// The number comes first, because finding resource IDs for names with a long common prefix is slow.
 	name := func(i int) string { return fmt.Sprintf("t%05d%s", i, strings.Repeat("t", 120)) }
 	for i := 0; ; i += 500 {
 		a := &resource.Application{Time: time.Now(), Actor: "ann"}
