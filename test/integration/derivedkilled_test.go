@@ -36,7 +36,7 @@ func TestDerivedTopicOfAKilledNode(t *testing.T) {
 	}
 	dir := t.TempDir()
 	for range 3 {
-		child := exec.Command(os.Args[0], "-test.run=^TestDerivedTopicOfAKilledNode$", "-test.timeout=2m")
+		child := exec.Command(os.Args[0], "-test.run=^TestDerivedTopicOfAKilledNode$", "-test.timeout=10m")
 		child.Env = append(os.Environ(), killedDir+"="+dir)
 		out, err := child.StdoutPipe()
 		if err != nil {

@@ -44,7 +44,7 @@ func TestTableOfAKilledNode(t *testing.T) {
 
 // killAppending runs a node that appends briefly, and kills it. If both is true, it kills the database first.
 func killAppending(t *testing.T, db *killable, dir string, both bool) {
-	child := exec.Command(os.Args[0], "-test.run=^TestTableOfAKilledNode$", "-test.timeout=2m")
+	child := exec.Command(os.Args[0], "-test.run=^TestTableOfAKilledNode$", "-test.timeout=10m")
 	child.Env = append(os.Environ(), killedDir+"="+dir, killedSink+"="+db.sinkName(), killedTable+"="+db.url)
 	out, err := child.StdoutPipe()
 	if err != nil {

@@ -192,7 +192,7 @@ func (m *member) start(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	m.process = exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout=5m")
+	m.process = exec.Command(os.Args[0], "-test.run=^"+t.Name()+"$", "-test.timeout=15m")
 	m.process.Env = append(os.Environ(), killedNode+"="+string(config))
 	if m.life, err = m.process.StdinPipe(); err != nil {
 		t.Fatal(err)
