@@ -140,12 +140,23 @@ func columnOf(c *catalogColumn) column {
 
 var labelUnescapes = strings.NewReplacer("''", "'", `\\`, `\`, `\0`, "\x00", `\n`, "\n", `\r`, "\r")
 
-// labelsOf parses the labels of a column type such as enum('a','b').
+// labelsOf parses the labels of a column type such as enum('a',x'e9'). MySQL shows a label in hexadecimal if it is not
+// valid text.
 func labelsOf(typ string) (labels [][]byte) {
-	for at := strings.IndexByte(typ, '\''); at >= 0 && at < len(typ) && typ[at] == '\''; at++ {
-		n := skipQuoted(typ[at:])
-		labels = append(labels, []byte(labelUnescapes.Replace(typ[at+1:at+max(n-1, 1)])))
-		at += n
+	_, rest, more := strings.Cut(typ, "(")
+	for more {
+		literal, isHex := strings.CutPrefix(rest, "x")
+		if !strings.HasPrefix(literal, "'") {
+			break
+		}
+		n := skipQuoted(literal)
+		text := literal[1:max(n-1, 1)]
+		label, err := hex.DecodeString(text)
+		if !isHex || err != nil {
+			label = []byte(labelUnescapes.Replace(text))
+		}
+		labels = append(labels, label)
+		rest, more = strings.CutPrefix(literal[n:], ",")
 	}
 	return labels
 }
