@@ -201,7 +201,7 @@ func (t *Table) KeyTexts(key string) []string {
 		if len(texts) > 1 {
 			texts[i] = keyUnescapes.Replace(texts[i])
 		}
-		if !t.columns[column].codec.CanBe(texts[i]) {
+		if c := t.columns[column].codec; !c.CanBe(texts[i]) || c.Key([]byte(texts[i])) != texts[i] {
 			return nil
 		}
 	}

@@ -42,7 +42,7 @@ type Database struct {
 type Codec interface {
 	// Append appends a value as JSON.
 	Append(to, text []byte) []byte
-	// Key returns a value as it appears in a stream key.
+	// Key returns a value as it appears in a stream key. Append and Key must also accept that form.
 	Key(text []byte) string
 	// CanBe reports whether part of a stream key is a valid value of the column. Consumers would fail on a generated
 	// deletion with an invalid key.

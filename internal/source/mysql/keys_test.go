@@ -130,3 +130,28 @@ func TestSnapshotDeletesKeyWithYearZero(t *testing.T) {
 		r.converge()
 	})
 }
+
+// A generated deletion must go to the stream whose key it was built from.
+func TestDeletionsOfTimeKeys(t *testing.T) {
+	const rows = "insert into items values (1, '2026-01-31 12:00:00'), (2, '2026-01-31 12:00:00.25')"
+	each(t, func(t *testing.T, d *database) {
+		for _, c := range []struct{ typ, change string }{
+			{"timestamp(6)", "truncate items"},
+			{"datetime(6)", "truncate items"},
+			{"timestamp(6)", "alter table items modify k datetime(6) not null"},
+			{"datetime(6)", "alter table items modify k timestamp(6) not null"},
+			{"timestamp(6)", "alter table items drop primary key, add primary key (id)"},
+			{"varchar(30)", "drop table items; create table items(id int, k timestamp not null, primary key (id, k))"},
+		} {
+			d.script(fmt.Sprintf("drop table if exists items; create table items(id int, k %s not null, primary key (id, k)); %s", c.typ, rows))
+			if c.typ == "varchar(30)" {
+				d.run(`insert into items values (3, 'say "hi"')`)
+			}
+			r := d.replicate(resource.MySQLSource{})
+			r.converge()
+			d.script(c.change)
+			r.converge()
+			r.close()
+		}
+	})
+}

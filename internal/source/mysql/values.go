@@ -50,16 +50,17 @@ func (c codec) Append(to, text []byte) []byte {
 	return jsonquote.AppendUnvalidated(to, text)
 }
 
+const dateLength, timeLength = len("2026-01-31"), len("2026-01-31 12:00:00")
+
 // appendTime converts a value such as 2026-01-31 12:00:00.5 to RFC 3339. It keeps MySQL's text if the day, month or
-// year is zero.
+// year is zero, and a value from a stream key, which is already converted.
 func (c codec) appendTime(to, text []byte) []byte {
-	const day = len("2026-01-31")
-	date, _, _ := strings.Cut(string(text[:min(day, len(text))]), " ")
-	if len(text) < len("2026-01-31 12:00:00") || strings.HasPrefix(date, "0000") || strings.Contains(date, "-00") {
+	date, _, _ := strings.Cut(string(text[:min(dateLength, len(text))]), " ")
+	if len(text) < timeLength || text[dateLength] == 'T' || strings.HasPrefix(date, "0000") || strings.Contains(date, "-00") {
 		return jsonquote.AppendUnvalidated(to, text)
 	}
-	to = append(append(append(to, '"'), text[:day]...), 'T')
-	if to = append(to, text[day+1:]...); form(c) == asInstant {
+	to = append(append(append(to, '"'), text[:dateLength]...), 'T')
+	if to = append(to, text[dateLength+1:]...); form(c) == asInstant {
 		to = append(to, 'Z')
 	}
 	return append(to, '"')
@@ -87,6 +88,11 @@ func (c codec) CanBe(text string) bool {
 		return cdc.IsNumber([]byte(text)) || text == year0
 	case asBytes:
 		return strings.HasPrefix(text, bytesPrefix)
+	case asLocal, asInstant:
+		if len(text) < timeLength || text[len("2026")] != '-' {
+			return false
+		}
+		return text[dateLength] == ' ' || text[dateLength] == 'T' && strings.HasSuffix(text, "Z") == (form(c) == asInstant)
 	}
 	return true
 }

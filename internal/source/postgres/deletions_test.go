@@ -224,6 +224,7 @@ func TestOldKeyFormatsAreIgnored(t *testing.T) {
 		none bool
 	}{
 		{23, "7", false}, {23, "items/7", true}, {1700, "NaN", false}, {25, "items/7", false},
+		{1184, "2026-01-31T12:00:00.5Z", false}, {1184, "0044-03-15 12:00:00+00 BC", false}, {1184, `say "hi"`, true},
 		{2950, "7", true}, {2950, "5b30857f-0bfa-48b5-ac0b-5c64e28078d1", false},
 	} {
 		rel := &Relation{Schema: "public", Table: "items", Columns: []Column{{Name: "id", Type: c.typ, Key: true}}}
