@@ -159,6 +159,9 @@ func TestAnotherIncarnationGetsNothing(t *testing.T) {
 		t.Error("messages for another incarnation were delivered")
 	}
 	testkit.Eventually(t, "several attempts", func() bool { return a.peer(2).Dropped >= 2 })
+	testkit.Eventually(t, "both log lines", func() bool {
+		return c.logs.count("rejected a peer") > 0 && a.logs.count("peer is unreachable") > 0
+	})
 	if n := c.logs.count("rejected a peer"); n != 1 {
 		t.Errorf("logged %d times", n)
 	}
