@@ -354,12 +354,25 @@ func (n *node) peer(id uint64) Status {
 	return Status{}
 }
 
+// connectTo waits until both lanes to each of the given peers are connected.
 func (n *node) connectTo(t testing.TB, others ...uint64) {
 	t.Helper()
 	n.SetPeers(others)
 	for _, id := range others {
-		testkit.Eventually(t, fmt.Sprintf("%d connected to %d", n.opts.Self.Incarnation, id), func() bool { return n.peer(id).Connected })
+		testkit.Eventually(t, fmt.Sprintf("%d connected to %d", n.opts.Self.Incarnation, id), func() bool { return n.lanesConnected(id) })
 	}
+}
+
+// lanesConnected reports whether both lanes to a peer have a stream. Status.Connected covers only the control lane, and
+// the log lane drops its queue when an attempt to connect fails.
+func (n *node) lanesConnected(id uint64) bool {
+	if !n.peer(id).Connected {
+		return false
+	}
+	lane := n.link(id).log
+	lane.mu.Lock()
+	defer lane.mu.Unlock()
+	return lane.cancel != nil
 }
 
 // beat and app return numbered heartbeat and append messages.

@@ -96,13 +96,14 @@ func TestPeersReportHealthAndTime(t *testing.T) {
 	if got := receive(t, heard); got != "2 well" {
 		t.Fatal(got)
 	}
-	testkit.Eventually(t, "a round trip", func() bool { return a.peer(2).RoundTrip > 0 })
+	// A stall just after a pong arrives distorts that sample, and later samples replace it.
+	testkit.Eventually(t, "a clock offset of one hour, accurate to the round trip", func() bool {
+		s := a.peer(2)
+		return s.RoundTrip > 0 && (s.ClockOffset-time.Hour).Abs() <= s.RoundTrip
+	})
 	s := a.peer(2)
 	if s.Node != "n2" || s.Version != "w" || s.Feature != 3 || string(s.Health) != "well" || s.HealthAt.IsZero() || s.LastHeard.IsZero() || s.Addr != b.addr || s.Reason != "" {
 		t.Errorf("%+v", s)
-	}
-	if off := s.ClockOffset - time.Hour; off.Abs() > s.RoundTrip {
-		t.Errorf("clock offset is %v, with a round trip of %v", s.ClockOffset, s.RoundTrip)
 	}
 }
 
@@ -137,7 +138,7 @@ func TestReconnectsToRestartedPeer(t *testing.T) {
 		t.Error("losses were reported for groups that were sent no entries")
 	}
 	again := start(t, a.book, 2, b.addr)
-	testkit.Eventually(t, "connected", func() bool { return a.peer(2).Connected })
+	testkit.Eventually(t, "connected", func() bool { return a.lanesConnected(2) })
 	a.Send(4, []*raftpb.Message{app(1, 2, 2, 10)})
 	testkit.Eventually(t, "the next message", func() bool { return again.count(4) == 1 })
 }
@@ -281,11 +282,16 @@ func TestOrderOverReconnections(t *testing.T) {
 	a.connectTo(t, 2)
 	number := uint64(0)
 	for range 5 {
-		from := b.count(1)
+		from, lastBeforeCut := b.count(1), number
 		testkit.Eventually(t, "messages come", func() bool {
 			number++
 			a.Send(1, []*raftpb.Message{app(1, 2, number, 10), beat(1, 2, number)})
-			return b.count(1) > from+20
+			b.h.mu.Lock()
+			defer b.h.mu.Unlock()
+			got := b.h.got[1][from:] // the new streams of both lanes must have delivered before the next cut
+			return len(got) > 20 &&
+				slices.ContainsFunc(got, func(m *raftpb.Message) bool { return m.GetIndex() > lastBeforeCut }) &&
+				slices.ContainsFunc(got, func(m *raftpb.Message) bool { return m.GetCommit() > lastBeforeCut })
 		})
 		wire.cut()
 	}

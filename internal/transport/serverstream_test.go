@@ -238,6 +238,8 @@ func TestFetchesResume(t *testing.T) {
 	t.Parallel()
 	a, b := pair(t)
 	wire := startProxy(t, b)
+	a.connectTo(t, 2)
+	connected := a.peer(2).Since
 	src := b.file("4/x", 40*chunkBytes)
 	f, err := a.Fetch(within(t), 2, 4, "x", Resume{})
 	if err != nil {
@@ -281,6 +283,11 @@ func TestFetchesResume(t *testing.T) {
 	if !bytes.Equal(got, src.data) {
 		t.Errorf("%d of %d bytes", len(got), len(src.data))
 	}
+	// The node closes its bulk connection when it notices the disconnect, which would interrupt the requests below.
+	testkit.Eventually(t, "the node has reconnected", func() bool {
+		s := a.peer(2)
+		return s.Connected && s.Since.After(connected)
+	})
 	_, err = a.Fetch(within(t), 2, 4, "x", Resume{Offset: from.Offset, Identity: []byte("another")})
 	wantCode(t, err, errs.Gone)
 	_, err = a.Fetch(within(t), 2, 4, "x", Resume{Offset: size + 1})

@@ -10,6 +10,7 @@ import (
 	"crypto/x509/pkix"
 	"math/big"
 	"net"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -121,7 +122,11 @@ func TestOpenConnectionsAreReauthenticated(t *testing.T) {
 	name := "node-1"
 	only.Store(&name)
 	b.Review(t.Context())
-	testkit.Eventually(t, "the untrusted peer is disconnected", func() bool { return !untrusted.peer(2).Connected })
+	// The peer closes its other connections just after it reports the disconnect, which would interrupt a call.
+	testkit.Eventually(t, "the untrusted peer is disconnected and cannot reconnect", func() bool {
+		s := untrusted.peer(2)
+		return !s.Connected && strings.Contains(s.Reason, "only node-1 is a node")
+	})
 	if _, err := untrusted.Call(within(t), 2, "x", nil); errs.CodeOf(err) != errs.Unavailable {
 		t.Errorf("the untrusted peer is still served: %v", err)
 	}
