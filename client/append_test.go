@@ -97,25 +97,27 @@ func TestBrokenStreamWritesOnce(t *testing.T) {
 }
 
 func TestNextAddressIsTried(t *testing.T) {
-	for _, code := range []Code{CodeNoLeader, CodeUnavailable} {
-		a, b := newFake(t), newFake(t)
-		a.script = func(int, *gestav1.AppendCall) action { return action{refuse: string(code)} }
-		c := newClient(t, Options{}, a, b)
-		for i := range 3 {
-			if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one(strconv.Itoa(i))}); err != nil {
-				t.Errorf("%s: %v", code, err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		for _, code := range []Code{CodeNoLeader, CodeUnavailable} {
+			a, b := newFake(t), newFake(t)
+			a.script = func(int, *gestav1.AppendCall) action { return action{refuse: string(code)} }
+			c := newClient(t, Options{}, a, b)
+			for i := range 3 {
+				if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one(strconv.Itoa(i))}); err != nil {
+					t.Errorf("%s: %v", code, err)
+				}
+			}
+			if len(a.arrivals()) != 1 || len(b.arrivals()) != 3 {
+				t.Errorf("%s: %d and %d calls arrived", code, len(a.arrivals()), len(b.arrivals()))
 			}
 		}
-		if len(a.arrivals()) != 1 || len(b.arrivals()) != 3 {
-			t.Errorf("%s: %d and %d calls arrived", code, len(a.arrivals()), len(b.arrivals()))
+		dead, alive := newFake(t), newFake(t)
+		dead.server.Stop()
+		c := newClient(t, Options{}, dead, alive)
+		if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); err != nil {
+			t.Error(err)
 		}
-	}
-	dead, alive := newFake(t), newFake(t)
-	dead.server.Stop()
-	c := newClient(t, Options{}, dead, alive)
-	if _, err := c.Append(t.Context(), Append{Topic: "t", Events: one("a")}); err != nil {
-		t.Error(err)
-	}
+	})
 }
 
 // The client fails over from an unresponsive node, and resends the unanswered calls with the same IDs.

@@ -264,34 +264,36 @@ func TestHandlerFailsOverFromFrozenNode(t *testing.T) {
 // Calls are queued during a migration until the old node has answered everything. They must be sent even if that node's
 // session breaks instead.
 func TestQueuedCallsSurviveBrokenMigration(t *testing.T) {
-	first, second := newFake(t), newFake(t)
-	arrived := make(chan struct{})
-	first.script = func(int, *gestav1.AppendCall) action { close(arrived); return action{skip: true} }
-	c := newClient(t, Options{}, first, second)
-	outcome := make(chan error, 3)
-	send := func(key string) {
-		_, err := c.Append(t.Context(), Append{Topic: "t", Key: key, Events: one(key)})
-		outcome <- err
-	}
-	go send("a")
-	<-arrived
-	c.nodes.mu.Lock()
-	c.nodes.leader = c.nodes.all[1]
-	c.nodes.mu.Unlock()
-	c.nodes.onLeaderChange()
-	for _, key := range []string{"b", "c"} {
-		go send(key)
-	}
-	for queued := 0; queued < 2; {
-		c.appends.defaultLane.mu.Lock()
-		queued = len(c.appends.defaultLane.queue)
-		c.appends.defaultLane.mu.Unlock()
-		runtime.Gosched()
-	}
-	first.server.Stop()
-	for range 3 {
-		if err := <-outcome; err != nil {
-			t.Error(err)
+	testkit.VirtualTime(t, func(t *testing.T) {
+		first, second := newFake(t), newFake(t)
+		arrived := make(chan struct{})
+		first.script = func(int, *gestav1.AppendCall) action { close(arrived); return action{skip: true} }
+		c := newClient(t, Options{}, first, second)
+		outcome := make(chan error, 3)
+		send := func(key string) {
+			_, err := c.Append(t.Context(), Append{Topic: "t", Key: key, Events: one(key)})
+			outcome <- err
 		}
-	}
+		go send("a")
+		<-arrived
+		c.nodes.mu.Lock()
+		c.nodes.leader = c.nodes.all[1]
+		c.nodes.mu.Unlock()
+		c.nodes.onLeaderChange()
+		for _, key := range []string{"b", "c"} {
+			go send(key)
+		}
+		for queued := 0; queued < 2; {
+			c.appends.defaultLane.mu.Lock()
+			queued = len(c.appends.defaultLane.queue)
+			c.appends.defaultLane.mu.Unlock()
+			runtime.Gosched()
+		}
+		first.server.Stop()
+		for range 3 {
+			if err := <-outcome; err != nil {
+				t.Error(err)
+			}
+		}
+	})
 }

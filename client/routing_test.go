@@ -46,13 +46,14 @@ func (c *testCluster) spreadTopic(cl *Client, name string) (leaderOf func(key st
 		}
 		return "nobody"
 	}
+	pinned := map[uint32]bool{} // otherwise, a shard that happens to have the right leader may move to its preferred one
 	testkit.Eventually(t, "n1 leads shard 1, n2 shard 2, and n3 shard 3", func() bool {
 		shards, err := cl.Shards(t.Context())
 		all := err == nil && len(shards) == 3
 		for _, s := range shards {
-			if node := fmt.Sprint("n", s.Shard); s.Leader != node {
+			if node := fmt.Sprint("n", s.Shard); s.Leader != node || !pinned[s.Shard] {
 				all = false
-				_ = cl.TransferShard(t.Context(), s.Shard, node) // retried until it takes effect
+				pinned[s.Shard] = cl.TransferShard(t.Context(), s.Shard, node) == nil // retried until it takes effect
 			}
 		}
 		return all
@@ -84,12 +85,15 @@ func TestAppendsAreRoutedToPartitionLeaders(t *testing.T) {
 	}
 	straight := func() {
 		t.Helper()
-		testkit.Eventually(t, "each partition's appends go to its leader", func() bool {
+		testkit.Eventually(t, "each partition's appends go to its leader, with a lane for each node", func() bool {
 			start()
 			for _, p := range started[len(started)-len(keys)/2:] { // leave the others in flight
 				if _, err := p.Wait(t.Context()); err != nil {
 					t.Fatal(err)
 				}
+			}
+			if len(*cl.appends.all.Load()) < 4 { // a node may have given up its shard for a while, for example after a slow fsync
+				return false
 			}
 			return !slices.ContainsFunc(keys, func(key string) bool { return cl.routeOf("orders", key) != leaderOf(key) })
 		})

@@ -17,6 +17,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client/conformance"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 type counter struct{ N int }
@@ -67,6 +68,7 @@ func serveScript(t *testing.T, s Service, script string, serve func(ctx context.
 		t.Fatal(err)
 	}
 	defer server.Close()
+	server.Patience = longEnough
 	c, err := New(Options{Addrs: []string{server.Addr()}})
 	if err != nil {
 		t.Fatal(err)
@@ -270,19 +272,21 @@ func serveRefusing(t *testing.T, refused ...error) (*refusing, *Client) {
 
 // Serve retries until a server accepts it, and sends Drain and Goodbye when its context is done.
 func TestServeRetriesAndDrains(t *testing.T) {
-	r, c := serveRefusing(t, failure(codes.Unavailable, "unavailable", "starting", nil), failure(codes.ResourceExhausted, "busy", "too many", nil))
-	ctx, stop := context.WithCancel(t.Context())
-	var node string
-	err := c.Serve(ctx, Service{Name: "s", Kinds: []Kind{counting(nil)}, OnAttach: func(n string) { node = n; stop() }})
-	if err != nil || node != "n1" {
-		t.Fatal(err, node)
-	}
-	if f := <-r.frames; f.GetDrain() == nil {
-		t.Errorf("the first frame is %v", f)
-	}
-	if f := <-r.frames; f.GetGoodbye() == nil {
-		t.Errorf("the second frame is %v", f)
-	}
+	testkit.VirtualTime(t, func(t *testing.T) {
+		r, c := serveRefusing(t, failure(codes.Unavailable, "unavailable", "starting", nil), failure(codes.ResourceExhausted, "busy", "too many", nil))
+		ctx, stop := context.WithCancel(t.Context())
+		var node string
+		err := c.Serve(ctx, Service{Name: "s", Kinds: []Kind{counting(nil)}, OnAttach: func(n string) { node = n; stop() }})
+		if err != nil || node != "n1" {
+			t.Fatal(err, node)
+		}
+		if f := <-r.frames; f.GetDrain() == nil {
+			t.Errorf("the first frame is %v", f)
+		}
+		if f := <-r.frames; f.GetGoodbye() == nil {
+			t.Errorf("the second frame is %v", f)
+		}
+	})
 }
 
 func TestServeRefused(t *testing.T) {

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"net"
 	"net/http"
@@ -229,6 +230,7 @@ func TestHints(t *testing.T) {
 	known.EnableHTTP2 = true
 	known.StartTLS()
 	defer known.Close()
+	_, _ = x509.SystemCertPool() // loading it during the handshake would count toward the connect timeout
 	everyCall(t, "an unknown authority", Options{Addrs: []string{known.Listener.Addr().String()}, TLS: &tls.Config{}}, "--tls-ca")
 
 	f := newFake(t)
