@@ -12,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -168,6 +169,10 @@ func TestCertificateExpiryWarnings(t *testing.T) {
 	c.Cluster.PeerListen, c.Cluster.PeerCA = testkit.FreeAddr(t), by.File
 	at := clock.NewManual(time.Now())
 	n := start(t, c, WithClock(at), WithLogger(slog.New(slog.NewTextHandler(logged, nil))))
+	// A node with a peer address starts before its shard has a leader, and reports that among its health reasons.
+	if err := n.engine.host.Serving(testContext(t), gateway.FirstShard); err != nil {
+		t.Fatal(err)
+	}
 	expect := func(when, wantText string) {
 		t.Helper()
 		if got := strings.Join(n.localHealth().Reasons, "; "); wantText == "" && got != "" || !strings.Contains(got, wantText) {
