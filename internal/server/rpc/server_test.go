@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"google.golang.org/grpc"
@@ -185,24 +186,27 @@ func TestClientStreamLimit(t *testing.T) {
 
 // Shutdown does not wait for health watches or reflection streams, and reports the reason to them.
 func TestBuiltinStreamsDoNotDelayClose(t *testing.T) {
-	g, conn := serve(t, Options{})
-	g.SetReady(true)
-	watch, err := healthv1.NewHealthClient(conn).Watch(t.Context(), &healthv1.HealthCheckRequest{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r, err := watch.Recv(); err != nil || r.GetStatus() != healthv1.HealthCheckResponse_SERVING {
-		t.Fatalf("%v %v", r, err)
-	}
-	services(t, conn)
-	if err := g.Close(within(t, t.Context())); err != nil {
-		t.Error(err)
-	}
-	if r, err := watch.Recv(); err != nil || r.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
-		t.Errorf("health watch received %v %v", r, err)
-	}
-	_, err = watch.Recv()
-	wantCode(t, err, errs.Unavailable, "reason", "draining")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		g, conn := serve(t, Options{})
+		g.SetReady(true)
+		watch, err := healthv1.NewHealthClient(conn).Watch(t.Context(), &healthv1.HealthCheckRequest{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if r, err := watch.Recv(); err != nil || r.GetStatus() != healthv1.HealthCheckResponse_SERVING {
+			t.Fatalf("%v %v", r, err)
+		}
+		services(t, conn)
+		synctest.Wait() // the server records the status after it has sent it
+		if err := g.Close(within(t, t.Context())); err != nil {
+			t.Error(err)
+		}
+		if r, err := watch.Recv(); err != nil || r.GetStatus() != healthv1.HealthCheckResponse_NOT_SERVING {
+			t.Errorf("health watch received %v %v", r, err)
+		}
+		_, err = watch.Recv()
+		wantCode(t, err, errs.Unavailable, "reason", "draining")
+	})
 }
 
 var _ Starting = (*gateway.Gateway)(nil)
