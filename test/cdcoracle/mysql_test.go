@@ -134,6 +134,7 @@ var displayOptions = regexp.MustCompile(`\([\d,]+\)`)
 
 // mysqlNative returns a column's type without the display options, which the binlog does not contain.
 func mysqlNative(typeName, native string) string {
+	native, _, _ = strings.Cut(native, " /*") // a storage attribute, such as COMPRESSED
 	native = strings.TrimSuffix(native, " zerofill")
 	if strings.HasSuffix(typeName, "int") {
 		return displayOptions.ReplaceAllString(native, "")
