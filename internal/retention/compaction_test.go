@@ -82,7 +82,7 @@ func (x *fixture) open() {
 		Clock: x.clock, Logger: slog.New(slog.DiscardHandler),
 		Readers: func(context.Context, uint32, Log, uint64) ([]Waiting, error) { return x.readers, nil },
 	}
-	x.w = &Worker{Options: o, Number: 1, Log: s, Shard: s, Logger: o.Logger, parent: New(o), Rules: map[string]Rule{}}
+	x.w = &Worker{Options: o, Number: 1, Log: retryingLog{s}, Shard: s, Logger: o.Logger, parent: New(o), Rules: map[string]Rule{}}
 	x.jobs = newJobs(x.w)
 }
 
@@ -127,17 +127,24 @@ func (x *fixture) settle() {
 	}
 }
 
-func (x *fixture) append(c *event.Commit) {
-	x.t.Helper()
+// retryingLog retries the appends that a shard throttles while full segments wait to be sealed. Throttling can outlast
+// settle, because the shard lifts it only after the last seal is visible.
+type retryingLog struct{ Log }
+
+func (l retryingLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {
 	for {
-		_, err := x.s.Append(x.t.Context(), c)
-		if err == nil {
-			return
-		}
-		if errs.As(err).Details["reason"] != "sealing" {
-			x.t.Fatal(err)
+		o, err := l.Log.Append(ctx, c)
+		if err == nil || errs.As(err).Details["reason"] != "sealing" {
+			return o, err
 		}
 		runtime.Gosched()
+	}
+}
+
+func (x *fixture) append(c *event.Commit) {
+	x.t.Helper()
+	if _, err := (retryingLog{x.s}).Append(x.t.Context(), c); err != nil {
+		x.t.Fatal(err)
 	}
 }
 

@@ -120,7 +120,7 @@ func (m *model) repeat(s *modelStream) {
 	if one.id == "" {
 		return
 	}
-	o, err := m.s.Append(m.t.Context(), event.NewSystem(s.topic, s.key, event.Expect{}, m.eventOf(one.id), nil))
+	o, err := m.w.Log.Append(m.t.Context(), event.NewSystem(s.topic, s.key, event.Expect{}, m.eventOf(one.id), nil))
 	if m.logStep("repeat %s of %s: %t, %v", one.id, s, o.Repeated, err); err != nil {
 		m.fail("a retry failed")
 	}

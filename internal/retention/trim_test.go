@@ -58,7 +58,7 @@ func (r *rig) open() *rig {
 		Readers: func(context.Context, uint32, Log, uint64) ([]Waiting, error) { return r.readers, nil },
 		Carry:   func(context.Context, Log, string) error { return nil }, Forgets: func(string) bool { return false },
 	})
-	w := &Worker{Options: of.o, Number: 1, Log: r.s, Shard: r.s, Logger: of.o.Logger, parent: of}
+	w := &Worker{Options: of.o, Number: 1, Log: retryingLog{r.s}, Shard: r.s, Logger: of.o.Logger, parent: of}
 	r.f = &trimmer{Worker: w, usages: map[string]map[uint64]*cachedUsage{}}
 	return r
 }
@@ -95,14 +95,8 @@ func (r *rig) append(topic string, events int) {
 		if err != nil {
 			r.t.Fatal(err)
 		}
-		for {
-			if _, err = r.s.Append(r.t.Context(), c); err == nil {
-				break
-			}
-			if errs.As(err).Details["reason"] != "sealing" {
-				r.t.Fatal(err)
-			}
-			runtime.Gosched()
+		if _, err := r.f.Log.Append(r.t.Context(), c); err != nil {
+			r.t.Fatal(err)
 		}
 	}
 }
