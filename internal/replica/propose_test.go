@@ -17,13 +17,13 @@ func TestProposeCopiesData(t *testing.T) {
 		t.Fatal(err)
 	}
 	clear(data)
+	var sent []byte
 	for _, m := range a.ready() {
 		for _, e := range m.GetEntries() {
-			if !bytes.Equal(e.GetData(), want) {
-				t.Errorf("the entry changed with the caller's buffer: got %q, want %q", e.GetData(), want)
-			}
-			return
+			sent = append(sent, e.GetData()...)
 		}
 	}
-	t.Fatal("the leader sent no entry")
+	if !bytes.Equal(sent, want) {
+		t.Errorf("the leader sent %q, want %q", sent, want)
+	}
 }
