@@ -14,21 +14,21 @@ const writeTimeout = 30 * time.Second
 
 // Writer writes records without transactions, for brokers that lack them. It is not safe for concurrent use.
 type Writer struct {
-	client *kgo.Client
-	queue  *batchQueue
+	client    *kgo.Client
+	unbatched *unbatchedRecords
 }
 
-// batchQueue counts the records that the library has yet to add to a partition's batch.
-type batchQueue struct {
+// unbatchedRecords counts the records that the library has yet to add to a partition's batch.
+type unbatchedRecords struct {
 	pending atomic.Int64
 	empty   chan struct{}
 }
 
 // OnProduceRecordPartitioned implements kgo.HookProduceRecordPartitioned.
-func (q *batchQueue) OnProduceRecordPartitioned(*kgo.Record, int32) {
-	if q.pending.Add(-1) == 0 {
+func (u *unbatchedRecords) OnProduceRecordPartitioned(*kgo.Record, int32) {
+	if u.pending.Add(-1) == 0 {
 		select {
-		case q.empty <- struct{}{}:
+		case u.empty <- struct{}{}:
 		default:
 		}
 	}
@@ -36,18 +36,18 @@ func (q *batchQueue) OnProduceRecordPartitioned(*kgo.Record, int32) {
 
 // Write returns a Writer, which connects on first use.
 func (c *Cluster) Write(options ...kgo.Opt) (*Writer, error) {
-	queue := &batchQueue{empty: make(chan struct{}, 1)}
+	unbatched := &unbatchedRecords{empty: make(chan struct{}, 1)}
 	client, err := c.Client(append([]kgo.Opt{
 		kgo.ManualFlushing(), kgo.MaxBufferedRecords(1 << 20), kgo.ProducerBatchMaxBytes(maxBatch), kgo.RecordDeliveryTimeout(writeTimeout),
-		kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1), kgo.UnknownTopicRetries(2), kgo.WithHooks(queue),
+		kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1), kgo.UnknownTopicRetries(2), kgo.WithHooks(unbatched),
 	}, options...)...)
 	if err != nil {
 		return nil, err
 	}
-	return &Writer{client, queue}, nil
+	return &Writer{client, unbatched}, nil
 }
 
-// Write writes records. None is sent until all are batched, so that no record overtakes a rejected one in its partition.
+// Write writes records. It batches all of them before it flushes, so that none overtakes a rejected one in its partition.
 // After an error, some records may have been written, and the Writer must be closed.
 func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 	if len(records) == 0 {
@@ -56,7 +56,7 @@ func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 	failed := make(chan error, 1) // the first error
 	var done sync.WaitGroup
 	done.Add(len(records))
-	w.queue.pending.Store(int64(len(records)))
+	w.unbatched.pending.Store(int64(len(records)))
 	for _, r := range records {
 		w.client.Produce(ctx, r, func(_ *kgo.Record, err error) {
 			defer done.Done()
@@ -70,13 +70,13 @@ func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 	}
 	// Records for a topic whose metadata is not loaded yet are batched later. Flushing now would send them one by one.
 	select {
-	case <-w.queue.empty:
+	case <-w.unbatched.empty:
 	case err := <-failed:
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if err := w.client.Flush(ctx); err != nil {
+	if err := w.flush(ctx); err != nil {
 		return err
 	}
 	done.Wait()
@@ -85,6 +85,19 @@ func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
 		return err
 	default:
 		return nil
+	}
+}
+
+// flush waits until all records have a result. It restarts the library's Flush periodically, because that misses the
+// partitions of a topic whose metadata is being stored at the same moment.
+func (w *Writer) flush(ctx context.Context) error {
+	for {
+		attempt, cancel := context.WithTimeout(ctx, time.Second)
+		err := w.client.Flush(attempt)
+		cancel()
+		if err == nil || ctx.Err() != nil {
+			return err
+		}
 	}
 }
 
