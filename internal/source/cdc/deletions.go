@@ -10,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Streams queries the row streams that a source has written, in order to generate deletions.
@@ -121,11 +122,38 @@ func (s *Streams) DeleteFormer(ctx context.Context, former, current *Relation, t
 	}
 	return s.delete(ctx, former, func(yield func(source.Stream, error) bool) {
 		for found, err := range s.Stale(ctx, former, math.MaxUint64) {
-			if (err != nil || t == nil || t.KeyTexts(found.Key) == nil) && !yield(found, err) {
+			if (err != nil || t == nil || !s.isCurrentKey(t, current, found.Key)) && !yield(found, err) {
 				return
 			}
 		}
 	}, to, at)
+}
+
+// isCurrentKey reports whether a row of the relation can have a stream key. A key such as 1.50 cannot be current if its
+// column now has three fractional digits. Deleting it after the snapshot would remove the row 1.500 from a SQL table.
+func (s *Streams) isCurrentKey(t *Table, rel *Relation, key string) bool {
+	texts := t.KeyTexts(key)
+	for i, text := range texts {
+		typ := &rel.Columns[t.keys[i]].SQLType
+		_, fraction, _ := strings.Cut(strings.TrimSuffix(text, "Z"), ".")
+		if s.Events.db.hasFixedScale(typ) && len(fraction) != typ.Scale && text != "NaN" {
+			return false
+		}
+	}
+	return texts != nil
+}
+
+// hasFixedScale reports whether the text of every value has typ.Scale fractional digits.
+func (d *Database) hasFixedScale(typ *tabledef.Type) bool {
+	switch typ.Kind {
+	case tabledef.Int:
+		return true
+	case tabledef.Decimal:
+		return typ.Precision > 0
+	case tabledef.Timestamp, tabledef.TimestampTZ, tabledef.Duration:
+		return d.PadsTimes
+	}
+	return false
 }
 
 // delete queues a deletion for each of the given streams.

@@ -34,6 +34,8 @@ type Database struct {
 	Home string
 	// Codec returns the codec for a column's values.
 	Codec func(*Column) Codec
+	// PadsTimes reports whether times keep the trailing zeros of their fractional seconds.
+	PadsTimes bool
 	// NotUTF8 is the reason given when a row is refused because it contains invalid UTF-8.
 	NotUTF8 string
 }

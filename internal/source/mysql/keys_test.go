@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 
@@ -152,6 +153,36 @@ func TestDeletionsOfTimeKeys(t *testing.T) {
 			d.script(c.change)
 			r.converge()
 			r.close()
+		}
+	})
+}
+
+// A SQL table treats the old and the new spelling of a key as one row, so the deletion must come first.
+func TestRespelledKeysAreDeletedBeforeTheSnapshot(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		for _, c := range []struct{ from, to, value string }{
+			{"decimal(5,2)", "decimal(6,3)", "1.5"},
+			{"int", "decimal(6,3)", "1"},
+			{"decimal(5,2)", "int", "1"},
+			{"timestamp", "timestamp(6)", "'2026-01-31 12:00:00'"},
+			{"datetime(3)", "datetime", "'2026-01-31 12:00:00'"},
+			{"time", "time(2)", "'12:00:00'"},
+		} {
+			d.script(fmt.Sprintf("drop table if exists items; create table items(k %s not null primary key); insert into items values (%s)", c.from, c.value))
+			r := d.replicate(resource.MySQLSource{})
+			r.converge()
+			d.run("alter table items modify k " + c.to + " not null")
+			r.converge()
+			r.close()
+			var last source.Event
+			for _, b := range r.commits {
+				if len(b.Events) > 0 {
+					last = b.Events[len(b.Events)-1]
+				}
+			}
+			if last.Type != cdc.TypeRead {
+				t.Errorf("%s to %s: the last event is %s %s", c.from, c.to, last.Type, last.Key)
+			}
 		}
 	})
 }

@@ -52,8 +52,8 @@ func (c codec) Append(to, text []byte) []byte {
 
 const dateLength, timeLength = len("2026-01-31"), len("2026-01-31 12:00:00")
 
-// appendTime converts a value such as 2026-01-31 12:00:00.5 to RFC 3339. It keeps MySQL's text if the day, month or
-// year is zero, and a value from a stream key, which is already converted.
+// appendTime converts a value such as 2026-01-31 12:00:00.5 to RFC 3339. It leaves the text unchanged if the day, month
+// or year is zero, or if it comes from a stream key and is already converted.
 func (c codec) appendTime(to, text []byte) []byte {
 	date, _, _ := strings.Cut(string(text[:min(dateLength, len(text))]), " ")
 	if len(text) < timeLength || text[dateLength] == 'T' || strings.HasPrefix(date, "0000") || strings.Contains(date, "-00") {

@@ -233,3 +233,31 @@ func TestOldKeyFormatsAreIgnored(t *testing.T) {
 		}
 	}
 }
+
+// A SQL table treats the old and the new spelling of a key as one row, so the deletion must come first.
+func TestRespelledKeysAreDeletedBeforeTheSnapshot(t *testing.T) {
+	url, sql := database(t)
+	run(t, sql, "create table items(id numeric(5, 2) primary key); insert into items values (1.5), ('NaN')")
+	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
+	log := newShelf()
+	j.origin.translate, j.origin.written = translatorOf(sourceOf("shop", "items")), log
+	snapshot := func() (events []string) {
+		must(t, j.open())
+		defer j.close()
+		for len(events) == 0 || !strings.Contains(string(j.at()), `"unread":false`) {
+			b, err := j.next()
+			must(t, err)
+			j.write(b)
+			log.take(b.Events)
+			for _, e := range b.Events {
+				events = append(events, e.Type+" "+e.Key)
+			}
+		}
+		return events
+	}
+	snapshot()
+	run(t, sql, "alter table items alter id type numeric(6, 3)")
+	if got := strings.Join(snapshot(), ", "); got != "RowDeleted 1.50, RowRead 1.500, RowRead NaN" {
+		t.Error(got)
+	}
+}

@@ -236,7 +236,10 @@ func (ts *tableState) inherit(was *tableState) {
 // streams names of the same form, and is ignored.
 func (ts *tableState) addFormerKey(key []string) {
 	sameTypes := func(other []string) bool {
-		return slices.EqualFunc(key, other, func(a, b string) bool { return column(a)[2] == column(b)[2] })
+		return slices.EqualFunc(key, other, func(a, b string) bool {
+			x, y := column(a), column(b)
+			return x[2] == y[2] && (forms[number(x[2])] != asNumber || x[3] == y[3]) // a numeric's modifier sets its scale
+		})
 	}
 	if p := ts.Fingerprint; len(key) > 0 && !sameTypes(ts.keyColumns()) {
 		p.FormerKeys = append(slices.DeleteFunc(slices.Clone(p.FormerKeys), sameTypes), key)
