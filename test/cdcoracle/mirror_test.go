@@ -177,7 +177,7 @@ func (r *run) compareMirror(ctx context.Context, m *mirror, want map[string]*con
 // keepsType reports whether a mirror in the same engine must use a column's type. An enum or set becomes text if the
 // catalog cannot show its labels, which happens when the server converts it to another character set.
 func keepsType(native string) bool {
-	return !strings.Contains(native, "?") && !strings.Contains(native, ",x'")
+	return !strings.Contains(native, "?") && !strings.Contains(native, "x'")
 }
 
 // diff compares an upstream table with its copy. It returns a description of the difference, or "".
