@@ -186,3 +186,15 @@ func TestRespelledKeysAreDeletedBeforeTheSnapshot(t *testing.T) {
 		}
 	})
 }
+
+// The values that a minimal row image omits are read from the table, which may have lost its key since.
+func TestMinimalImageBeforeTheKeyIsDropped(t *testing.T) {
+	each(t, func(t *testing.T, d *database) {
+		d.script("create table items(id int primary key, n int, s text); insert into items values (1, 0, 'one')")
+		r := d.replicate(resource.MySQLSource{})
+		r.converge()
+		r.close()
+		d.script("set binlog_row_image = MINIMAL; update items set n = 1; set binlog_row_image = FULL; alter table items drop primary key")
+		r.converge()
+	})
+}

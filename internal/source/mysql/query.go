@@ -49,7 +49,10 @@ func queryOf(t *table) *tableQuery {
 		q.keys = append(q.keys, t.column(name))
 		order = append(order, quoted(name))
 	}
-	q.selects, q.order = strings.Join(selected, ", "), " order by "+strings.Join(order, ", ")
+	q.selects = strings.Join(selected, ", ")
+	if len(order) > 0 {
+		q.order = " order by " + strings.Join(order, ", ")
+	}
 	return q
 }
 
