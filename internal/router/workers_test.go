@@ -114,6 +114,7 @@ func TestAHandoverWaitsForWorkers(t *testing.T) {
 		if led(r, log, 2); !r.Yield(1) || !r.Yield(2) {
 			t.Error("a transfer waits although there are no workers")
 		}
+		led(r, log, 0) // otherwise the worker would also start in term 2
 		var lead Lead
 		r.Leads(func(ctx context.Context, l Lead) {
 			lead = l
