@@ -83,8 +83,12 @@ func (w *World) Stop() {
 // Cluster returns the process's connection to Kafka. It supports only Producers and Readers.
 func (p *Process) Cluster() *kafka.Cluster { return kafka.Simulated(p.connect) }
 
-// Kill terminates the process. Requests that it has sent remain in flight.
-func (p *Process) Kill() { p.kill() }
+// Kill terminates the process once it is blocked, so that the point at which it stops does not depend on goroutine
+// scheduling. Requests that it has sent remain in flight. Only the World's goroutine may call it.
+func (p *Process) Kill() {
+	synctest.Wait()
+	p.kill()
+}
 
 var (
 	errNoAnswer = errors.New("no answer")
