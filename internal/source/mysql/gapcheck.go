@@ -6,7 +6,34 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+
+	"github.com/gesta-db/gesta/internal/retry"
 )
+
+// awaitCaptured waits until MySQL has finished committing the captured transactions. It sends a transaction to replicas
+// before it adds it to gtid_executed, so after a quick reconnect the checkpoint can be ahead without any gap.
+func (f *feed) awaitCaptured(ctx context.Context) error {
+	if f.server.mariadb || f.at.mariadb() {
+		return nil
+	}
+	captured, err := f.at.gtids()
+	if err != nil {
+		return err
+	}
+	for {
+		executed, err := f.server.executed(ctx, f.sql)
+		if err != nil || captured.within(executed) {
+			return err
+		}
+		known, err := committing(ctx, f.sql)
+		if err != nil || !captured.within(known) { // checkHistory reports the gap
+			return err
+		}
+		if err = retry.Sleep(ctx, visibilityInterval); err != nil {
+			return err
+		}
+	}
+}
 
 // resume verifies that the server has the checkpoint's history and all later transactions. If an operator has accepted
 // a gap, it moves to the server's current position instead of failing.

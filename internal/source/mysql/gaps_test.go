@@ -1,9 +1,11 @@
 package mysql
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
@@ -86,6 +88,32 @@ func TestPurgedBinlog(t *testing.T) {
 		j.until("I items >6")
 		j.expect("I items >6", "-")
 	})
+}
+
+// MySQL sends a transaction to replicas before it has committed it. A source that reconnects in between has no gap.
+func TestResumeDuringCommit(t *testing.T) {
+	d := databaseOn(t, kindMySQL)
+	j := d.following("id int primary key")
+	j.close()
+	var sourceID string
+	must(t, d.QueryRowContext(t.Context(), "select uuid()").Scan(&sourceID))
+	d.run("set gtid_next = '" + sourceID + ":1'") // the session owns the GTID until it commits
+	merge(j.cursor, map[string]any{"at": map[string]any{sourceID: "1"}})
+
+	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+	defer cancel()
+	feed, err := j.origin.Open(ctx, j.at())
+	if err == nil {
+		feed.Close()
+	}
+	if lost := new(source.Gap); err == nil || errors.As(err, &lost) {
+		t.Errorf("the source did not wait for the commit: %v", err)
+	}
+
+	d.run("begin", "commit", "set gtid_next = 'automatic'")
+	must(t, j.open())
+	d.run("insert into items values (1)")
+	j.until("I items >1")
 }
 
 // A server that was reset reuses GTIDs for different transactions.

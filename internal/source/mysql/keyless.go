@@ -195,7 +195,7 @@ func (s *snapshotter) placeBarrier(ctx context.Context, session *session, q *tab
 	}
 	if b.high = b.low; !s.server.mariadb {
 		if err = session.begin(ctx); err == nil {
-			b.high, err = session.committing(ctx)
+			b.high, err = committing(ctx, session)
 		}
 	}
 	if err != nil {

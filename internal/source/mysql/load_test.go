@@ -41,6 +41,7 @@ func TestEventsMatchTable(t *testing.T) {
 			writers.Wait()
 			d.run("insert into items values (-1, 'end', 0)")
 		}()
+		defer func() { <-done }() // the writers report errors through t
 		f := fold{}
 		for seen := false; !seen; {
 			b, err := j.next()

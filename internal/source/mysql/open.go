@@ -11,6 +11,9 @@ import (
 
 // open determines whether the feed can start or resume, and prepares the states of its tables.
 func (s *schemaTracker) open(ctx context.Context) error {
+	if err := s.awaitCaptured(ctx); err != nil {
+		return err
+	}
 	// A new source starts before it reads the catalog, so that the stream has the statements that the catalog lacks.
 	start, err := s.server.executed(ctx, s.sql)
 	if err != nil {

@@ -76,8 +76,8 @@ var ownerThread = regexp.MustCompile(`#\d+`)
 
 // committing returns the transactions that a snapshot of MySQL may see if it was taken before the call. A transaction
 // becomes visible shortly before it moves from gtid_owned to gtid_executed, so both are needed, in this order.
-func (s *session) committing(ctx context.Context) (gtids, error) {
-	all, err := queryRows(ctx, s, "select @@global.gtid_owned, @@global.gtid_executed")
+func committing(ctx context.Context, db querier) (gtids, error) {
+	all, err := queryRows(ctx, db, "select @@global.gtid_owned, @@global.gtid_executed")
 	if err != nil {
 		return gtids{}, err
 	}
