@@ -19,7 +19,7 @@ var bySubscription = []string{"subscription"}
 // subscriptionDocs lists the subscription metrics in the order of subscriptionValues, followed by the state gauge.
 var subscriptionDocs = []metricDoc{
 	{Name: "gesta_subscription_lag_events", Labels: bySubscription,
-		Help: "Events after the subscription's checkpoint, also reported while it is paused or failing."},
+		Help: "Events awaiting delivery (an upper bound for a long backlog), also reported while paused or failing."},
 	{Name: "gesta_subscription_lag_seconds", Labels: bySubscription,
 		Help: "Age of the oldest undelivered event, excluding parked and failing streams."},
 	{Name: "gesta_subscription_undelivered_seconds", Labels: bySubscription,

@@ -196,7 +196,7 @@ func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.P
 		s := c.streamOf(key)
 		s.items++
 		c.window.bytes += len(e.Recorded)
-		*it = item{event: e, stream: s, unit: c.window.units}
+		*it = item{event: e, stream: s, unit: c.window.units, read: now.UnixMilli()}
 		if slices.Contains(c.cursor.Ahead, e.View.Offset) {
 			it.state = done
 		}
@@ -223,6 +223,11 @@ func (c *Core) streamOf(key HoldKey) *stream {
 // advancePosition moves the checkpoint position to the edge and drops the window items before it.
 func (c *Core) advancePosition() {
 	n, offset := c.window.edge(c.cursor.Position.Offset, false)
+	for _, it := range c.window.items[:n] {
+		if it.stream.held {
+			c.passHeld(it)
+		}
+	}
 	c.window.drop(n)
 	c.cursor.Position.Offset = offset
 }
@@ -242,8 +247,10 @@ func (c *Core) Next(now time.Time) Work {
 		c.load = ioPending
 	case c.load == ioDone && !blocked:
 		c.health.raiseConcurrency(c.now, c.set.Concurrency)
-		w.Streams = c.retries.replaysDue(c.now, c.cursor.Position.Offset, c.epoch)
-		w.Deliver = c.deliver()
+		w.Streams = c.replaysDue()
+		if w.Deliver = c.deliver(); c.health.stopped == "" && c.deferStreams() {
+			w.Streams = append(w.Streams, c.replaysDue()...)
+		}
 	}
 	if c.load == ioDone {
 		w.Write = c.write()
@@ -273,6 +280,9 @@ func (c *Core) mayDeliver() bool {
 	case c.set.Strict:
 		return len(c.deliveries.inFlight) == 0 && c.writes.settled()
 	}
+	if at := c.nextSlot(); !at.IsZero() && !at.After(c.now) {
+		return c.writes.settled()
+	}
 	return len(c.deliveries.inFlight) < c.health.concurrency && c.writes.settled()
 }
 
@@ -284,6 +294,9 @@ func (c *Core) nextWake() (at time.Time) {
 		}
 	}
 	consider(c.health.until, c.health.stopped == "")
+	consider(c.health.repeatAt, c.health.stopped == "")
+	consider(c.nextSlot(), true)
+	consider(c.deferralTime(), true)
 	if s := c.health.suspect; s != nil {
 		consider(s.until, true)
 	}
@@ -296,16 +309,16 @@ func (c *Core) nextWake() (at time.Time) {
 // nextDelivery builds the next delivery from the window or from a replay. It returns nil if there is nothing to send.
 func (c *Core) nextDelivery() *Delivery {
 	c.turn = !c.turn
-	d := &Delivery{failures: c.health.failures}
+	d, mayRetry := &Delivery{failures: c.health.failures}, c.mayRetry()
 	if c.turn {
-		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.set.Strict)
+		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.set.Strict, mayRetry)
 	}
 	// A mirror stores a command's effect on its own, because its next batch may fail indefinitely.
 	if d.items == nil && !(c.set.Mirror && c.writes.must) {
-		d.items = c.window.pick(&c.set, &c.health)
+		d.items = c.window.pick(&c.set, &c.health, mayRetry)
 	}
 	if d.items == nil && !c.turn {
-		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.set.Strict)
+		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.set.Strict, mayRetry)
 	}
 	if d.items == nil && !(c.set.Exact && c.writes.due(c.now, c.cursor.Position.Offset)) {
 		return nil
@@ -318,11 +331,12 @@ func (c *Core) nextDelivery() *Delivery {
 func (c *Core) send(d *Delivery) {
 	c.seq++
 	d.ID, d.at = c.seq, c.now
-	c.deliveries.inFlight[d.ID] = d
+	c.deliveries.inFlight[d.ID], c.deliveries.lastSent = d, c.now
 	d.Events = slices.Grow(d.Events, len(d.items))
 	for _, it := range d.items {
 		it.state = inFlight
 		it.stream.inFlight++
+		d.retry = d.retry || it.stream.failing
 		it.event.Restart = c.cursor.Restart
 		it.event.Repeated = it.offset() <= c.cursor.Repeated
 		if d.replay != nil {
@@ -333,6 +347,9 @@ func (c *Core) send(d *Delivery) {
 	}
 	if len(d.items) > 0 {
 		c.counts.Attempts++
+	}
+	if d.retry {
+		c.deliveries.retries++
 	}
 	if c.set.Mirror {
 		moveDefinitionsFirst(d.Events)
@@ -366,7 +383,9 @@ func (c *Core) Delivered(now time.Time, id uint64, err error) {
 	if d == nil {
 		return // the delivery belongs to an earlier epoch
 	}
-	delete(c.deliveries.inFlight, id)
+	if delete(c.deliveries.inFlight, id); d.retry {
+		c.deliveries.retries--
+	}
 	switch {
 	case errors.Is(err, ErrMoved):
 		c.reload()
@@ -382,6 +401,9 @@ func (c *Core) settle(d *Delivery, err error) {
 	for _, it := range d.items {
 		it.stream.inFlight--
 		it.state = waiting
+		if it.stream.held && (d.replay == nil || d.isLate()) {
+			c.retries.scheduleRetry(c.now) // the replay of a deferred stream has waited for this delivery
+		}
 	}
 	if c.set.Exact {
 		c.writes.end(c.now, c.cursor.Position.Offset, err == nil)
@@ -407,7 +429,10 @@ func (c *Core) settle(d *Delivery, err error) {
 func (c *Core) succeeded(d *Delivery) {
 	for _, it := range d.items {
 		it.state = done
-		it.stream.failed = 0
+		it.stream.failed, it.stream.failing = 0, false
+		if d.replay == nil && it.stream.held { // deferred while the event was in flight
+			c.cursor.advance(it.stream.key, it)
+		}
 		if c.health.isLastFailure(it) {
 			c.health.revision = 0
 		}

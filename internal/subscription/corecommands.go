@@ -84,6 +84,9 @@ func (c *Core) Skip(now time.Time, p HoldKey, revision uint64) error {
 		p = alone
 		h, held = c.cursor.Holds[p]
 	}
+	if h.deferred() { // its next event can be skipped only between two failed attempts
+		held = c.health.at == p && c.health.revision == revision && c.window.stream(p).inFlight == 0
+	}
 	switch {
 	case held && h.Revision == revision:
 		c.counts.Skipped++

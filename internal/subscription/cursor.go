@@ -54,6 +54,8 @@ type Hold struct {
 	Next int64 `json:"next,omitempty"`
 	// Reason is the part of the failure that is safe to store.
 	Reason string `json:"reason,omitempty"`
+	// Newest is set only for a deferred stream. It is the stream's newest revision up to the checkpoint position.
+	Newest uint64 `json:"newest,omitempty"`
 	// Refused marks a change that its source could not capture, so that there is nothing to replay. If Unlisted is set,
 	// the hold stands for that many such changes, of any stream.
 	Refused  bool `json:"refused,omitempty"`

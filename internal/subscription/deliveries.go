@@ -1,9 +1,6 @@
 package subscription
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Delivery is a batch of events for the sink. With Settings.Exact, Known and Next are the arguments of TxSink.Commit,
 // and Events may be empty.
@@ -17,6 +14,7 @@ type Delivery struct {
 	replay   *replay
 	failures int // the lane's failure count when the delivery was sent
 	at       time.Time
+	retry    bool   // the delivery includes a failing stream
 	skipped  bool   // an operator has skipped the delivery
 	cancel   func() // cancels the call to the sink
 }
@@ -25,6 +23,8 @@ type Delivery struct {
 type deliveries struct {
 	inFlight map[uint64]*Delivery // by ID
 	skipping []*Delivery          // the deliveries in flight that an operator has skipped
+	retries  int                  // number of deliveries in flight that include a failing stream
+	lastSent time.Time
 }
 
 // oldestInFlight returns the start time of the oldest in-flight delivery, or zero if there is none.
@@ -35,14 +35,14 @@ func (s *deliveries) oldestInFlight() (at time.Time) {
 	return at
 }
 
-// inFlightFor returns how long an event has been in flight.
-func (s *deliveries) inFlightFor(now time.Time, it *item) time.Duration {
+// inFlightFor returns how long an event has been in flight on its own, and whether it is.
+func (s *deliveries) inFlightFor(now time.Time, it *item) (time.Duration, bool) {
 	for _, d := range s.inFlight {
-		if slices.Contains(d.items, it) {
-			return now.Sub(d.at)
+		if len(d.items) == 1 && d.items[0] == it {
+			return now.Sub(d.at), true
 		}
 	}
-	return 0
+	return 0, false
 }
 
 // skipInFlight cancels an event's delivery. The event then counts as complete regardless of the result.

@@ -22,6 +22,7 @@
 //     source transaction. For other sinks, it is one event.
 //   - A [Hold] is a checkpoint entry for a stream, or a single event, whose delivery has failed. It lets the other
 //     streams continue. It is unrelated to a retention hold, which delays the deletion of undelivered events.
+//   - A busy or slow stream is deferred if it has a hold although it has not failed, so that it does not delay others.
 //   - A replay retries a hold by reading its events from the log again.
 //   - A hold is parked (dead-lettered) if no retry is scheduled. It then waits for an operator to replay or skip it.
 //   - A refusal is a parked hold for a change that its source could not capture, which a copy therefore lacks.

@@ -18,11 +18,13 @@ func EntityFailure(err error) *Failure {
 		f.Fault = FaultEvent
 	case errs.UnknownOutcome:
 		f.Fault = FaultTransient
-	case errs.Busy, errs.NoSpace, errs.NoLeader:
+	case errs.NoSpace:
 		f.Fault = FaultSink
+	case errs.Busy, errs.NoLeader:
+		f.Fault, f.Partial = FaultSink, true
 	case errs.Unavailable:
 		if e.Details["reason"] == "no_handler" {
-			f.Fault = FaultSink
+			f.Fault, f.Partial, f.Reason = FaultSink, true, "no handler"
 		}
 	}
 	return f.causedBy(err)

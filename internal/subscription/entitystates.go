@@ -101,6 +101,7 @@ func (w *worker) stateAfter(ctx context.Context, v *eventwire.View) (*event.Stat
 		return nil, nil
 	case err != nil:
 		f := EntityFailure(err)
+		f.Partial = f.Partial && w.src.Spec.Scope != event.ScopeTopic // the streams of a topic share their handlers
 		f.Message = "cannot compute the entity state after the event: " + f.Message
 		return nil, f
 	}

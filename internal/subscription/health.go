@@ -27,6 +27,8 @@ type health struct {
 	transient              int  // number of consecutive transient failures since transientSince
 	transientSince         time.Time
 	until                  time.Time
+	downSince              time.Time
+	repeatAt               time.Time // set while the sink is down for some streams at least: when to retry those
 	stopped                string    // if not empty, why the lane is stopped until an operator resumes it
 	tries                  int       // in strict order, the failure count of the first event
 	since                  time.Time // time of the first of those failures
@@ -40,6 +42,7 @@ type suspect struct {
 	key    HoldKey
 	at     uint64    // sequence number of the failure
 	proven bool      // another stream succeeded recently or since the previous failure
+	exempt bool      // the failure is a partial outage, which never counts against the event
 	until  time.Time // deadline for evidence from another stream
 }
 
@@ -100,6 +103,13 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	if c.set.Mirror && len(d.items) > 0 && c.failedMirror(d, f) {
 		return
 	}
+	if f.Partial && !c.set.Strict && !c.set.Mirror {
+		unclear := *f
+		unclear.Fault, f = FaultUnclear, &unclear
+	}
+	if len(d.items) == 1 && f.Fault != FaultSink && !(f.Fault == FaultTransient && f.Lost) {
+		d.items[0].stream.failing = true
+	}
 	switch {
 	case f.Fault == FaultStop:
 		c.health.stop(f.Error())
@@ -118,7 +128,7 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	case f.Fault == FaultSize && len(d.items) > 1:
 		h.batchSize = min(len(d.items)/2, c.window.narrow(d))
 		h.growAt = c.now.Add(sizeBackoffFactor * c.now.Sub(d.at))
-	case len(d.items) > 1 || !alone && f.Fault == FaultUnclear:
+	case len(d.items) > 1 || !alone && !d.retry && f.Fault == FaultUnclear:
 		c.window.narrow(d)
 		h.batchSize, h.concurrency, h.widenAt = 1, 1, c.now.Add(widenAfter)
 	default:
@@ -130,7 +140,10 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 // holds.
 func (h *health) sinkFailed(now time.Time, f *Failure, holds map[HoldKey]Hold) {
 	h.clearSuspect(holds)
-	h.last, h.sinkDown = f, true
+	if !h.sinkDown {
+		h.downSince = now
+	}
+	h.last, h.sinkDown, h.repeatAt = f, true, time.Time{}
 	h.batchSize, h.concurrency = 1, 1
 	wait := min(firstWait<<min(h.backoffs, 10), maxWait)
 	h.backoffs++
@@ -159,7 +172,7 @@ func (c *Core) eventFailed(d *Delivery, f *Failure) {
 		return
 	}
 	if !certain && (c.health.sinkDown || before == 0 && c.health.isWitness(d)) {
-		c.health.sinkFailed(c.now, f, c.cursor.Holds)
+		c.health.streamsFailed(c.now, f, c.cursor.Holds)
 		c.retries.postponeReplay(c.now, d, c.health.until)
 		return
 	}
@@ -176,12 +189,12 @@ func (c *Core) eventFailed(d *Delivery, f *Failure) {
 		before = d.ID
 	}
 	if c.health.suspect != nil { // two concurrent failures provide no evidence about either
-		c.health.unproven = true
-		c.retries.postpone(c.now, p, 2*witnessWait)
+		c.health.unproven = c.health.unproven || !f.Partial
+		c.retries.postpone(c.now, p, max(2*witnessWait, min(c.set.retryDelay(c.cursor.Holds[p].Tries), maxWait)))
 		return
 	}
 	proven := c.health.lastSuccess > before || c.now.Sub(c.health.lastSuccessAt) < recentSuccess
-	c.health.suspect = &suspect{key: p, at: c.seq, proven: proven, until: c.now.Add(witnessWait)}
+	c.health.suspect = &suspect{key: p, at: c.seq, proven: proven, exempt: f.Partial, until: c.now.Add(witnessWait)}
 }
 
 // isWitness reports whether d started after the suspect failed and belongs to another stream. If so, its result
@@ -195,21 +208,24 @@ func (h *health) isWitness(d *Delivery) bool {
 func (c *Core) holdAt(p HoldKey, it *item, f *Failure) bool {
 	h, known := c.cursor.Holds[p]
 	if !known && !c.cursor.canHold(p) {
-		c.health.tooManyHolds(c.now, f, c.cursor.Holds)
+		c.tooManyHolds(f)
 		return false
 	}
 	h.Revision, h.Offset, h.Recorded = it.event.View.Revision, it.offset(), it.event.View.Recorded
 	if h.Tries++; h.Tries == 1 {
 		h.Since = c.now.UnixMilli()
 	}
-	h.Reason = truncateReason(f.StoredReason())
+	h.Reason, h.Newest = truncateReason(f.StoredReason()), 0
 	c.cursor.Holds[p] = h
 	if c.writes.changed(c.now); p.Alone == 0 {
 		it.stream.held = true
 	}
-	if f.Lost && h.Tries == 1 {
+	switch {
+	case f.Lost && h.Tries == 1:
 		c.retries.postpone(c.now, p, 0)
-	} else {
+	case f.Partial:
+		c.retries.postpone(c.now, p, min(firstWait<<min(h.Tries-1, 10), maxWait))
+	default:
 		c.retries.postpone(c.now, p, c.set.retryDelay(h.Tries))
 	}
 	return true
@@ -217,8 +233,12 @@ func (c *Core) holdAt(p HoldKey, it *item, f *Failure) bool {
 
 // tooManyHolds backs off as for an unavailable sink, because so many failures are unlikely to be caused by individual
 // events.
-func (h *health) tooManyHolds(now time.Time, f *Failure, holds map[HoldKey]Hold) {
-	h.sinkFailed(now, &Failure{Fault: FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
+func (c *Core) tooManyHolds(f *Failure) {
+	backOff, holds := c.health.streamsFailed, c.cursor.Holds
+	if c.set.Strict { // no other stream can be tried
+		backOff = c.health.sinkFailed
+	}
+	backOff(c.now, &Failure{Fault: FaultSink, Code: f.Code, Table: f.Table, Column: f.Column,
 		Message: fmt.Sprintf("%d streams or events are parked or failing, which is the maximum; fix the cause and replay them, or skip them", len(holds))}, holds)
 }
 
@@ -237,7 +257,7 @@ func (s *Settings) retryDelay(tries int) time.Duration {
 func (c *Core) markHealthy(d *Delivery) {
 	h := &c.health
 	if h.sinkDown {
-		h.sinkDown, h.backoffs, h.widenAt = false, 0, c.now.Add(widenAfter)
+		h.sinkDown, h.backoffs, h.widenAt, h.repeatAt = false, 0, c.now.Add(widenAfter), time.Time{}
 	}
 	if c.set.Shared && !h.probing() {
 		h.concurrency = c.set.Concurrency
@@ -272,11 +292,13 @@ func (c *Core) expireSuspect() bool {
 // resolve attributes the failure of a suspect that has not been cleared. If no other stream had succeeded before the
 // failure, the sink may have been down until now. That proves nothing, so the event is retried after the next success.
 func (c *Core) resolve(s *suspect) {
-	if s.proven {
+	switch {
+	case s.exempt:
+	case s.proven:
 		c.blame(s.key)
-		return
+	default:
+		c.health.unproven = true
 	}
-	c.health.unproven = true
 }
 
 // isOverdue reports whether an event has been failing for at least Settings.AtLeast.
@@ -312,7 +334,7 @@ func (c *Core) giveUp(p HoldKey, h Hold) {
 	case c.set.OnError == ParkEvent && p.Alone == 0:
 		alone := HoldKey{Topic: p.Topic, Key: p.Key, Alone: h.Revision}
 		if !c.cursor.canHold(alone) {
-			c.health.tooManyHolds(c.now, c.health.last, c.cursor.Holds)
+			c.tooManyHolds(c.health.last)
 			return
 		}
 		h.Next = 0
@@ -368,7 +390,7 @@ func (c *Core) skipHeld(p HoldKey) {
 		c.releaseHold(p)
 		return
 	}
-	c.cursor.Holds[p] = Hold{Revision: h.Revision + 1, Offset: h.Offset, Recorded: h.Recorded, Next: c.now.UnixMilli()}
+	c.cursor.Holds[p] = Hold{Revision: h.Revision + 1, Offset: h.Offset, Recorded: h.Recorded, Next: c.now.UnixMilli(), Newest: h.Newest}
 	c.retries.scheduleRetry(c.now)
 }
 
@@ -392,5 +414,5 @@ func (h *health) isBlocked(now time.Time) bool { return h.stopped != "" || h.unt
 
 // resume clears a stop and any backoff, so that delivery continues immediately.
 func (h *health) resume() {
-	h.stopped, h.until, h.backoffs, h.tries = "", time.Time{}, 0, 0
+	h.stopped, h.until, h.repeatAt, h.backoffs, h.tries = "", time.Time{}, time.Time{}, 0, 0
 }

@@ -22,7 +22,12 @@ type idleLag struct {
 	reads  *event.ReadSpec // resumes after the last event that was scanned
 	keep   func(*eventwire.View) bool
 	oldest time.Time // recorded time of the first pending event, or zero if none has been found
+	// pending is the number of pending events up to the offset scanned.
+	pending, scanned uint64
 }
+
+// maxCounted is the number of pending events at which an idleLag stops scanning the log.
+const maxCounted = 8192
 
 // peeker is a TxSink whose checkpoint can be read without creating anything. It is needed for sinks that follow a shard
 // from another node, since those have no copy in the log.
@@ -34,8 +39,13 @@ type peeker interface {
 func (r *idleLag) set(at Cursor, known bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	r.reset(at, known)
+}
+
+// reset is set for a caller that holds mu.
+func (r *idleLag) reset(at Cursor, known bool) {
 	r.cursor, r.known = at, known
-	r.reads, r.oldest = nil, time.Time{}
+	r.reads, r.oldest, r.pending, r.scanned = nil, time.Time{}, 0, 0
 }
 
 // get returns the checkpoint that was last recorded or read, if there is one.
@@ -58,11 +68,26 @@ func (m *Subscriptions) idleStatus(ctx context.Context, r *laneRunner, s *Status
 		at.known, at.cursor = true, c
 	}
 	s.setProgress(&at.cursor)
-	var err error
-	if at.oldest.IsZero() {
-		err = m.findOldest(ctx, r)
+	return m.addPending(ctx, r, at, s)
+}
+
+// countUnread adds the events that a stopped worker has not read to its status.
+func (m *Subscriptions) countUnread(ctx context.Context, r *laneRunner, s *Status) error {
+	at, from := &r.unreadLag, s.Position
+	at.mu.Lock()
+	defer at.mu.Unlock()
+	if from.Offset = s.scanned; at.cursor.Position != from {
+		at.reset(Cursor{Position: from}, true)
 	}
-	s.Oldest = at.oldest
+	return m.addPending(ctx, r, at, s)
+}
+
+// addPending adds the pending events after at's checkpoint to a status.
+func (m *Subscriptions) addPending(ctx context.Context, r *laneRunner, at *idleLag, s *Status) (err error) {
+	if at.pending < maxCounted {
+		err = m.findPending(ctx, r, at)
+	}
+	s.Oldest, s.pending, s.scanned = earliest(s.Oldest, at.oldest), s.pending+at.pending, max(s.scanned, at.scanned)
 	return err
 }
 
@@ -97,10 +122,9 @@ func (m *Subscriptions) storedCursor(ctx context.Context, r *laneRunner) (at Cur
 	return at, false, nil
 }
 
-// findOldest searches for the first event after the checkpoint that the lane would deliver. It resumes where the
-// previous search ended.
-func (m *Subscriptions) findOldest(ctx context.Context, r *laneRunner) error {
-	at := &r.idleLag
+// findPending searches for the events after at's checkpoint that the lane would deliver. It resumes where the previous
+// search ended.
+func (m *Subscriptions) findPending(ctx context.Context, r *laneRunner, at *idleLag) error {
 	if at.reads == nil {
 		src, err := m.newSource(&r.sub, r.lane)
 		if err != nil {
@@ -117,7 +141,7 @@ func (m *Subscriptions) findOldest(ctx context.Context, r *laneRunner) error {
 		return err
 	}
 	defer reader.Close()
-	for at.oldest.IsZero() {
+	for at.pending < maxCounted {
 		b, err := reader.Next(ctx)
 		if errors.Is(err, io.EOF) || ctx.Err() != nil {
 			return nil // the next status request continues the search
@@ -128,6 +152,7 @@ func (m *Subscriptions) findOldest(ctx context.Context, r *laneRunner) error {
 		if err != nil {
 			return err
 		}
+		at.scanned = b.Position.Offset
 		if at.reads.From = (event.Point{Kind: event.AtPosition, Position: b.Position}); b.Live {
 			return nil
 		}
@@ -135,19 +160,21 @@ func (m *Subscriptions) findOldest(ctx context.Context, r *laneRunner) error {
 	return nil
 }
 
-// scan records the time of the first pending event. It ignores events that are held or already complete.
+// scan counts the pending events and records the time of the first. It ignores events that are blocked or already
+// complete.
 func (r *idleLag) scan(recorded [][]byte) error {
 	for _, e := range recorded {
 		var v eventwire.View
 		if err := eventwire.ViewRecorded(e, &v); err != nil {
 			return err
 		}
-		_, held := r.cursor.Holds[HoldKey{Topic: string(v.Topic), Key: string(v.Key)}]
-		if held || slices.Contains(r.cursor.Ahead, v.Offset) || r.keep != nil && !r.keep(&v) {
+		h, held := r.cursor.Holds[HoldKey{Topic: string(v.Topic), Key: string(v.Key)}]
+		if held && !h.deferred() || slices.Contains(r.cursor.Ahead, v.Offset) || r.keep != nil && !r.keep(&v) {
 			continue
 		}
-		r.oldest = time.Unix(0, v.Recorded)
-		return nil
+		if r.pending++; r.oldest.IsZero() {
+			r.oldest = time.Unix(0, v.Recorded)
+		}
 	}
 	return nil
 }

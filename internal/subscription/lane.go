@@ -29,6 +29,7 @@ type laneRunner struct {
 	currentName atomic.Pointer[string]
 	head        atomic.Uint64 // last known end of the shard
 	idleLag     idleLag
+	unreadLag   idleLag // the events beyond the window of a stopped worker
 }
 
 // key returns the lane's key in Subscriptions.lanes.

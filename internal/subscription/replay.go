@@ -2,6 +2,8 @@ package subscription
 
 import (
 	"time"
+
+	"github.com/gesta-db/gesta/api/position"
 )
 
 // Retry and replay of a held stream are the same operation. The stream is read from the held revision up to the
@@ -15,6 +17,9 @@ type StreamRead struct {
 	Revision uint64
 	UpTo     uint64
 	Epoch    uint64
+
+	replays  int               // the number of replays that share the lane's memory
+	retained position.Position // for a deferred stream, the position after which no event may have been trimmed
 }
 
 // Replayed supplies the result of a StreamRead. more is true if the stream has further events up to the offset.
@@ -44,7 +49,7 @@ func (c *Core) ReplayFailed(now time.Time, ask StreamRead) {
 // continueReplay handles a replay whose queue is empty. It requests the events that the position has passed in the
 // meantime, or releases the hold if the stream has caught up.
 func (c *Core) continueReplay(r *replay) {
-	if r.more || r.key.Alone == 0 && r.upTo < c.cursor.Position.Offset {
+	if r.more || r.key.Alone == 0 && r.upTo < c.window.stream(r.key).passed {
 		r.read = ioNeeded
 		return
 	}
@@ -73,7 +78,7 @@ func (c *Cursor) advance(p HoldKey, last *item) {
 	}
 	h := c.Holds[p]
 	v := &last.event.View
-	c.Holds[p] = Hold{Revision: v.Revision + 1, Offset: v.Offset, Recorded: v.Recorded, Next: h.Next}
+	c.Holds[p] = Hold{Revision: v.Revision + 1, Offset: v.Offset, Recorded: v.Recorded, Next: h.Next, Newest: h.Newest}
 }
 
 // releaseHold releases a hold, so that its stream rejoins the window.

@@ -14,10 +14,20 @@ import (
 // replay reads a held stream and passes the result to the core. units is nil unless the sink is a SQL sink.
 func (w *worker) replay(ctx context.Context, ask StreamRead, units *unitReader) {
 	events, more, err := w.readStream(ctx, ask, units)
+	var trimmed *Failure
+	if at := ask.retained; err == nil && at.History != 0 && (len(events) == 0 || events[0].View.Revision != ask.Revision) {
+		// The read skips deleted events, and no failure has alerted an operator to this stream.
+		if err = checkRetained(ctx, w.log, &w.src.Spec, at); errs.CodeOf(err) == errs.Trimmed {
+			trimmed = trimmedFailure(at.Offset, err, w.isRebuildable())
+		}
+	}
 	if errs.Escalate(ctx, err) {
 		return
 	}
 	w.post(func() {
+		if trimmed != nil && ask.Epoch == w.core.epoch {
+			w.core.Stop(trimmed)
+		}
 		if err != nil {
 			w.core.ReplayFailed(time.Now(), ask)
 			return
@@ -42,11 +52,11 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead, units *unitRead
 		return nil, false, err
 	}
 	defer r.Close()
-	limit := min(replayBytes, w.account.budget.share()/maxReplays)
+	limit := min(replayBytes, w.account.budget.share()/max(ask.replays, minReplayShares))
 	beyond := func(v *eventwire.View) bool {
 		return v.Offset > ask.UpTo || ask.HoldKey.Alone != 0 && v.Revision > ask.Revision
 	}
-	for size, over := 0, false; !over; {
+	for size, count, over := 0, 0, false; !over; {
 		b, err := r.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			return events, false, nil
@@ -55,8 +65,14 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead, units *unitRead
 			return nil, false, err
 		}
 		some, _, err := w.src.take(b.Events, func(v *eventwire.View) bool {
-			over = over || beyond(v)
-			return !over && (w.src.Keep == nil || w.src.Keep(v))
+			if over = over || beyond(v); over {
+				return false
+			}
+			if more = size >= limit || count >= replayEvents; more || w.src.Keep != nil && !w.src.Keep(v) {
+				return false
+			}
+			size, count = size+len(v.Event), count+1
+			return true
 		})
 		if err == nil && units != nil {
 			err = units.describe(ctx, &b, some)
@@ -64,10 +80,7 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead, units *unitRead
 		if err != nil {
 			return nil, false, err
 		}
-		for _, e := range some {
-			size += len(e.Recorded)
-		}
-		if events = append(events, some...); !over && (size >= limit || len(events) >= replayEvents) {
+		if events = append(events, some...); more {
 			return events, true, nil
 		}
 	}

@@ -12,10 +12,11 @@ type retries struct {
 	holds   map[HoldKey]Hold // the same map as in the Core's checkpoint
 	replays []*replay        // in progress
 	nextTry time.Time        // when to check the holds for due retries
+	awaited uint64           // the highest offset that the position must reach for a due retry to start
 }
 
 // maxReplays limits concurrent replays, because each buffers events in memory.
-const maxReplays = 8
+const maxReplays = 64
 
 // replay is a retry in progress. It reads the events of one hold from the log again and queues them for delivery.
 type replay struct {
@@ -26,18 +27,25 @@ type replay struct {
 	more  bool   // the last read did not return all events
 }
 
-// replaysDue starts the replays that are due, and returns a read for each replay that needs more events. position
-// is the offset of the checkpoint, which limits the reads.
-func (q *retries) replaysDue(now time.Time, position, epoch uint64) (reads []StreamRead) {
-	if len(q.replays) < maxReplays && !q.nextTry.After(now) {
-		q.beginReplays(now, position)
+// replaysDue starts the replays that are due, and returns a read for each replay that needs more events. The
+// checkpoint's position limits the reads.
+func (c *Core) replaysDue() (reads []StreamRead) {
+	q, position := &c.retries, c.cursor.Position
+	if len(q.replays) < maxReplays && !q.nextTry.After(c.now) {
+		q.beginReplays(c.now, position.Offset, &c.window)
 	}
 	for _, r := range q.replays {
 		if r.read != ioNeeded {
 			continue
 		}
-		r.read, r.upTo = ioPending, position
-		reads = append(reads, StreamRead{HoldKey: r.key, Revision: q.holds[r.key].Revision, UpTo: r.upTo, Epoch: epoch})
+		h := q.holds[r.key]
+		r.read, r.upTo = ioPending, position.Offset
+		read := StreamRead{HoldKey: r.key, Revision: h.Revision, UpTo: r.upTo, Epoch: c.epoch, replays: len(q.replays)}
+		if h.deferred() {
+			read.retained = position
+			read.retained.Offset = h.Offset - 1
+		}
+		reads = append(reads, read)
 	}
 	return reads
 }
@@ -59,8 +67,8 @@ func (q *retries) endReplay(p HoldKey) {
 
 // beginReplays starts the replays that are due and computes when the next one is. A hold cannot be replayed until the
 // position has passed it.
-func (q *retries) beginReplays(now time.Time, position uint64) {
-	q.nextTry = farFuture
+func (q *retries) beginReplays(now time.Time, position uint64, w *window) {
+	q.nextTry, q.awaited = farFuture, 0
 	for _, p := range slices.SortedFunc(maps.Keys(q.holds), compareHoldKeys) {
 		h := q.holds[p]
 		at := time.UnixMilli(h.Next)
@@ -68,7 +76,11 @@ func (q *retries) beginReplays(now time.Time, position uint64) {
 		case h.Parked() || q.replayOf(p) != nil:
 		case at.After(now):
 			q.scheduleRetry(at)
-		case h.Offset > position || len(q.replays) == maxReplays:
+		case h.deferred() && w.stream(p).inFlight > 0: // the end of that delivery schedules the next check
+		case h.Offset > position:
+			q.awaited = max(q.awaited, h.Offset)
+			q.scheduleRetry(now)
+		case len(q.replays) == maxReplays:
 			q.scheduleRetry(now)
 		default:
 			q.replays = append(q.replays, &replay{key: p})
@@ -92,12 +104,14 @@ func (q *retries) postpone(now time.Time, p HoldKey, after time.Duration) {
 	q.scheduleRetry(time.UnixMilli(h.Next))
 }
 
-// pickReplay selects the next batch from the replays. An event that has failed before is sent on its own.
-func (q *retries) pickReplay(batchSize int, strict bool) ([]*item, *replay) {
-	for _, r := range q.replays {
-		if len(r.queue) == 0 || r.queue[0].state == inFlight || r.queue[0].stream.inFlight > 0 {
+// pickReplay selects the next batch from the replays, which take turns. An event that has failed before is sent on its
+// own. Failing streams are omitted unless mayRetry is set.
+func (q *retries) pickReplay(batchSize int, strict, mayRetry bool) ([]*item, *replay) {
+	for i, r := range q.replays {
+		if len(r.queue) == 0 || r.queue[0].stream.inFlight > 0 || r.queue[0].stream.failing && !mayRetry {
 			continue
 		}
+		q.replays = append(slices.Delete(q.replays, i, i+1), r)
 		n := min(len(r.queue), batchSize)
 		if q.holds[r.key].Tries > 0 || strict {
 			n = 1

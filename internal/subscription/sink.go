@@ -142,6 +142,8 @@ type Failure struct {
 	// Lost means that the connection to the sink or consumer was lost and nothing else is known. The first such failure
 	// is retried immediately. With FaultTransient, all of them are.
 	Lost bool
+	// Partial qualifies FaultSink: the outage may affect only some streams, so the others are still tried.
+	Partial bool `json:",omitempty"`
 	// Reason, if set, is stored instead of the code.
 	Reason string
 	// RetryAfter is the delay that the sink requested, or 0. With FaultEvent, it applies only to the event.

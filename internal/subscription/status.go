@@ -34,7 +34,8 @@ type Status struct {
 	State        string
 	// Reason explains why the lane is stalled, and what the operator must do, if anything.
 	Reason string
-	// Position is the checkpoint position. Head is the offset of the shard's newest user event.
+	// Position is the offset up to which all events are complete, except those in Held. Head is the offset of the
+	// shard's newest user event.
 	Position position.Position
 	Head     uint64
 	// Reached is the offset of the newest delivered event, or 0 if there is none.
@@ -54,14 +55,17 @@ type Status struct {
 	// loaded is set if the worker has loaded its checkpoint. Otherwise, last is its previous checkpoint, if any.
 	loaded bool
 	last   *Cursor
+	// pending is the number of incomplete events up to the offset scanned.
+	pending, scanned uint64
 	// preparing is set while a mirror may lack the definitions up to Position.
 	preparing bool
 	// incomplete explains why the log may lack rows of a table that a mirror copies, if so.
 	incomplete string
 }
 
-// Lag returns the number of the shard's events after the checkpoint position.
-func (s *Status) Lag() uint64 { return s.Head - min(s.Position.Offset, s.Head) }
+// Lag returns the number of events that the lane has yet to deliver. It is an upper bound if the backlog is too long to
+// scan, because all of the shard's remaining events then count.
+func (s *Status) Lag() uint64 { return s.pending + s.Head - min(s.scanned, s.Head) }
 
 // Undelivered returns the recorded time of the oldest undelivered event, including parked ones, or zero if there is
 // none.
@@ -103,6 +107,8 @@ func (c *Core) Status(now time.Time) Status {
 		s.State, s.Reason = Retrying, c.health.stallReason(c.set.Name)
 	case c.load != ioDone:
 		s.State, s.Reason = Starting, s.LastError
+	case h.last != nil && h.last.Partial && c.cursor.Holds[h.at].Tries > 0:
+		s.State, s.Reason = Retrying, fmt.Sprintf("stream %s is waiting while others continue: %s", h.at, h.last)
 	case h.unproven:
 		s.State, s.Reason = Retrying, c.health.unprovenReason(c.set.Name)
 	default:
@@ -117,9 +123,19 @@ func (c *Core) Status(now time.Time) Status {
 		}
 	}
 	if i := slices.IndexFunc(c.window.items, func(it *item) bool { return !it.event.initial }); i >= 0 {
-		s.Oldest = time.Unix(0, c.window.items[i].event.View.Recorded)
+		s.Oldest = earliest(s.Oldest, time.Unix(0, c.window.items[i].event.View.Recorded))
 	} else if t := c.window.awaited; t != nil {
-		s.Oldest = time.Unix(0, t.recorded)
+		s.Oldest = earliest(s.Oldest, time.Unix(0, t.recorded))
+	}
+	s.scanned = max(s.scanned, c.window.read)
+	for _, it := range c.window.items {
+		if it.state != done && !it.event.initial {
+			s.pending++
+		}
+	}
+	if s.State == Retrying && h.last != nil && h.last.RetryAfter > 0 && h.until.After(now) {
+		s.Reason += fmt.Sprintf("; the sink requested a delay, so the next attempt is at %s (in %s); to retry now, run `gesta subscriptions replay %s`",
+			h.until.UTC().Format(time.RFC3339), h.until.Sub(now).Round(time.Second), c.set.Name)
 	}
 	return s
 }
@@ -127,8 +143,13 @@ func (c *Core) Status(now time.Time) Status {
 // setProgress copies the position and holds from a checkpoint.
 func (s *Status) setProgress(at *Cursor) {
 	s.Position, s.Reached, s.Held = at.Position, at.Reached, nil
+	s.pending, s.scanned, s.Oldest = 0, at.Position.Offset, time.Time{}
 	for _, p := range slices.SortedFunc(maps.Keys(at.Holds), compareHoldKeys) {
-		s.Held = append(s.Held, Held{p, at.Holds[p]})
+		if h := at.Holds[p]; h.deferred() {
+			s.addDeferred(h)
+		} else {
+			s.Held = append(s.Held, Held{p, h})
+		}
 	}
 }
 
@@ -226,6 +247,8 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	if !s.loaded {
 		s.preparing = r.sub.spec.Mirrors() && !r.sub.paused
 		lost = errors.Join(lost, r.Guard(func() error { return m.idleStatus(ctx, r, &s) }))
+	} else if s.State == Stopped && s.scanned < head {
+		_ = r.Guard(func() error { return m.countUnread(ctx, r, &s) }) // on failure, the lag remains an upper bound
 	}
 	cause := r.Panic()
 	if cause != nil {

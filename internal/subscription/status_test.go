@@ -95,7 +95,7 @@ func TestLagWhilePaused(t *testing.T) {
 				<-time.After(time.Hour)
 				held := func(m *Subscriptions) {
 					t.Helper()
-					if s := one(t, m); at.Offset < 10 || s.Position != at || s.Lag() < 8 || !s.Oldest.Equal(due) {
+					if s := one(t, m); at.Offset < 10 || s.Position != at || s.Lag() != 5 || !s.Oldest.Equal(due) {
 						t.Errorf("at %v, due since %v: %+v", at, due, s)
 					}
 				}

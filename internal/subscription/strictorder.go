@@ -51,7 +51,7 @@ func (c *Core) giveUpStrict(it *item, f *Failure) bool {
 func (c *Core) parkSingle(it *item, f *Failure) bool {
 	at := HoldKey{Topic: it.stream.key.Topic, Key: it.stream.key.Key, Alone: it.event.View.Revision}
 	if !c.cursor.canHold(at) {
-		c.health.tooManyHolds(c.now, f, c.cursor.Holds)
+		c.tooManyHolds(f)
 		return false
 	}
 	tries := max(c.health.tries, 1)
@@ -121,20 +121,22 @@ func (c *Core) SkipFailing(now time.Time) error {
 	if c.now = now; c.needsResume() {
 		return errNeedsResume
 	}
-	it := c.blockingItem()
+	it, failing := c.blockingItem(), len(c.cursor.Holds)-c.cursor.countDeferred()
 	switch {
 	case c.set.Mirror && c.skipFailingUnit():
 	case it != nil && it.state == inFlight:
 		c.deliveries.skipInFlight(it)
 	case it != nil:
 		c.skipItem(it)
-	case len(c.cursor.Holds) == 1 && !c.set.Strict:
-		for p := range c.cursor.Holds {
-			c.counts.Skipped++
-			c.skipHeld(p)
+	case failing == 1 && !c.set.Strict:
+		for p, h := range c.cursor.Holds {
+			if !h.deferred() {
+				c.counts.Skipped++
+				c.skipHeld(p)
+			}
 		}
-	case len(c.cursor.Holds) > 1 && !c.set.Strict:
-		return errs.New(errs.Invalid, "%d events or streams are failing; specify which one to skip (see `gesta subscriptions describe`)", len(c.cursor.Holds))
+	case failing > 1 && !c.set.Strict:
+		return errs.New(errs.Invalid, "%d events or streams are failing; specify which one to skip (see `gesta subscriptions describe`)", failing)
 	default:
 		return errs.New(errs.NotFound, "no failing event to skip; see `gesta subscriptions describe`")
 	}
@@ -153,7 +155,8 @@ func (c *Core) blockingItem() *item {
 		if it.state == done || it.stream.held {
 			continue
 		}
-		if c.health.isLastFailure(it) || it.state == inFlight && c.set.Strict && c.deliveries.inFlightFor(c.now, it) >= slowResponse {
+		elapsed, alone := c.deliveries.inFlightFor(c.now, it)
+		if c.health.isLastFailure(it) || alone && c.set.Strict && elapsed >= slowResponse {
 			return it
 		}
 		if c.set.Strict {

@@ -13,14 +13,17 @@ type window struct {
 	begun    bool                // the log reader has reported its first result
 	outdated bool                // the events must be read again
 	awaited  *awaitedTransaction // nil unless the log reader withholds an incomplete unit
+	// outOfMemory is set while the node's memory budget keeps the log reader from adding events.
+	outOfMemory bool
 }
 
 // newWindow returns an empty window that begins at a checkpoint.
 func newWindow(at *Cursor) window {
 	w := window{read: at.Position.Offset, streams: map[HoldKey]*stream{}}
-	for p := range at.Holds {
+	for p, h := range at.Holds {
 		if p.Alone == 0 {
-			w.stream(p).held = true
+			s := w.stream(p)
+			s.held, s.failing = true, h.Tries > 0
 		}
 	}
 	return w
@@ -31,6 +34,7 @@ type item struct {
 	event  *Event
 	stream *stream
 	unit   uint64 // equal for the items that are delivered together; 0 in a replay
+	read   int64  // when the item was added to the window, in Unix milliseconds
 	state  state
 	lost   bool // a delivery that began with this item has lost its connection
 }
@@ -57,6 +61,8 @@ func (it *item) offset() uint64 {
 type stream struct {
 	key      HoldKey
 	held     bool   // the stream has a hold, so its events are delivered by a replay instead of from the window
+	failing  bool   // an event has failed on its own, and none has succeeded since
+	passed   uint64 // offset of the last event that the position passed while the stream was held
 	items    int    // number of events in the window
 	inFlight int    // number of events in flight
 	failed   uint64 // sequence number of the last failure of a single event
@@ -112,8 +118,9 @@ func (w *window) ahead(n int, loaded []uint64) (offsets []uint64) {
 }
 
 // pick selects the next batch from the window. It preserves the order of each stream, and omits streams that have a
-// hold or an event in flight. The batch exceeds its limits if that is necessary to complete its last unit.
-func (w *window) pick(set *Settings, h *health) []*item {
+// hold or an event in flight. The batch exceeds its limits if that is necessary to complete its last unit. Failing
+// streams are omitted too unless mayRetry is set.
+func (w *window) pick(set *Settings, h *health, mayRetry bool) []*item {
 	w.scan++
 	switch {
 	case set.Mirror:
@@ -121,7 +128,13 @@ func (w *window) pick(set *Settings, h *health) []*item {
 	case set.Strict:
 		return w.pickFirst()
 	case h.batchSize == 1 && h.probing():
-		return w.pickProbe(h.suspect != nil)
+		// For a SQL sink, an event from another unit would split that unit, so the first witness is the next event.
+		if !h.repeatAt.IsZero() || h.suspect != nil && !set.Units {
+			if probe := w.pickUntried(h.failures); probe != nil {
+				return probe
+			}
+		}
+		return w.pickProbe(h.suspect != nil, mayRetry)
 	}
 	var picked []*item
 	bytes := 0
@@ -130,7 +143,7 @@ func (w *window) pick(set *Settings, h *health) []*item {
 		if mayEnd && len(picked) >= h.batchSize {
 			break
 		}
-		if !it.due() {
+		if !it.due() || it.stream.failing && !mayRetry {
 			continue
 		}
 		if bytes += len(it.event.Recorded); mayEnd && bytes > set.BatchBytes {
@@ -160,12 +173,12 @@ func (w *window) pickFirst() []*item {
 // pickProbe selects one event from the stream that failed least recently, to provide evidence about a failure. While
 // there is a suspect, only streams that have not failed since their last success qualify. If the selection skips no
 // earlier event, the probe includes the event's whole unit, so that an outage does not split a unit.
-func (w *window) pickProbe(hasSuspect bool) []*item {
+func (w *window) pickProbe(hasSuspect, mayRetry bool) []*item {
 	var best *item
 	first := 0
 	for i, it := range w.items {
 		s := it.stream
-		if s.scanned == w.scan || !it.due() {
+		if s.scanned == w.scan || !it.due() || s.failing && !mayRetry {
 			continue
 		}
 		s.scanned = w.scan

@@ -101,6 +101,8 @@ const (
 	statusWait = time.Second
 	// replayBytes and replayEvents limit one read of a held stream. With many lanes, the effective limit is lower.
 	replayBytes, replayEvents = 1 << 20, 1000
+	// One such read uses at most 1/minReplayShares of the lane's share of memory.
+	minReplayShares = 8
 )
 
 // newWorker returns a worker that has not been started.
@@ -159,6 +161,8 @@ func (w *worker) step(ctx context.Context) time.Time {
 	w.count()
 	w.checkPostponed()
 	for {
+		w.account.count(w.core.window.bytes)
+		w.core.window.outOfMemory = w.account.free() <= 0
 		k := w.core.Next(time.Now())
 		w.read(ctx)
 		if k.Load {

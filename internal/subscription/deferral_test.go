@@ -1,0 +1,82 @@
+package subscription
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// busyEvents is a backlog of 64 KiB events that exceeds a lane's window.
+const busyEvents = 100
+
+// gatedSink blocks the deliveries of the stream "busy" until open is closed.
+type gatedSink struct {
+	pickySink
+	open chan struct{}
+}
+
+func (s *gatedSink) Deliver(ctx context.Context, events []Event) error {
+	if string(events[0].View.Key) == "busy" {
+		select {
+		case <-s.open:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return s.pickySink.Deliver(ctx, events)
+}
+
+// deferBusyStream runs a subscription until it has deferred a busy stream and delivered the event that follows it.
+func deferBusyStream(t *testing.T) (*Subscriptions, *memLog, *gatedSink) {
+	d, log, sink := &fakeResources{}, newMemLog(), &gatedSink{open: make(chan struct{})}
+	d.set(hook("mails", 1, false, strings.Replace(mails, `{"topic"`, `{"concurrency":8,"topic"`, 1)))
+	for range busyEvents {
+		e := event.Event{ID: "large", Type: "Paid", Data: make([]byte, 64<<10)}
+		if _, err := log.Append(t.Context(), event.NewSystem("orders", "busy", event.Expect{}, &e, nil)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	log.append("orders", "quiet", "Paid", 1)
+	m := lead(t, d, log, sink)
+	if <-time.After(5 * time.Second); sink.count("quiet") != 1 {
+		t.Fatalf("the quiet stream waits for the busy one: %+v", one(t, m))
+	}
+	return m, log, sink
+}
+
+// TestDeferredStream checks that a deferred stream appears as lag and not as a failure.
+func TestDeferredStream(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, _, sink := deferBusyStream(t)
+		if s := one(t, m); s.State != Running || len(s.Held) > 0 || s.Lag() != busyEvents || s.Position.Offset != 0 || s.Oldest.IsZero() {
+			t.Errorf("lag %d: %+v", s.Lag(), s)
+		}
+		for _, err := range []error{m.SkipFailing(t.Context(), "mails", 0), m.Skip(t.Context(), "mails", HoldKey{Topic: "orders", Key: "busy"}, 1)} {
+			if errs.CodeOf(err) != errs.NotFound {
+				t.Errorf("skipping an event that has not failed returned %v", err)
+			}
+		}
+		close(sink.open)
+		if err := m.Wait(t.Context(), "mails", upTo(busyEvents+1)); err != nil || sink.count("busy") != busyEvents {
+			t.Errorf("%d events were delivered: %v", sink.count("busy"), err)
+		}
+	})
+}
+
+// TestDeferredStreamIsTrimmed checks that a lane stops if retention deletes the backlog of a deferred stream.
+func TestDeferredStreamIsTrimmed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		m, log, sink := deferBusyStream(t)
+		log.trim(50)
+		close(sink.open)
+		<-time.After(time.Minute)
+		if s := one(t, m); s.State != Stopped || !strings.HasPrefix(s.Reason, trimmedPrefix) || sink.count("busy") != 1 {
+			t.Errorf("%d events were delivered: %+v", sink.count("busy"), s)
+		}
+	})
+}

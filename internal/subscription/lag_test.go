@@ -1,0 +1,41 @@
+package subscription
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// TestLagExcludesOtherTopics checks the lag of a retrying and of a stopped lane.
+func TestLagExcludesOtherTopics(t *testing.T) {
+	for state, fault := range map[string]Fault{Retrying: FaultSink, Stopped: FaultStop} {
+		synctest.Test(t, func(t *testing.T) {
+			d, log := &fakeResources{}, newMemLog()
+			d.set(hook("mails", 1, false, mails))
+			m := lead(t, d, log, &pickySink{refuses: "*", with: &Failure{Fault: fault}})
+			for want := range uint64(4) {
+				log.append("orders", "a", "Paid", 1)
+				log.append("clicks", "a", "Clicked", 50)
+				<-time.After(time.Minute)
+				if s := one(t, m); s.State != state || s.Lag() != want+1 {
+					t.Errorf("lag is %d, want %d: %+v", s.Lag(), want+1, s)
+				}
+			}
+		})
+	}
+}
+
+// TestRetryAfterIsShown checks that the status shows the end of a delay that the sink has requested.
+func TestRetryAfterIsShown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log := &fakeResources{}, newMemLog()
+		d.set(hook("mails", 1, false, mails))
+		m := lead(t, d, log, &pickySink{refuses: "*", with: &Failure{Fault: FaultSink, Code: "429", RetryAfter: 30 * time.Minute}})
+		log.append("orders", "a", "Paid", 1)
+		<-time.After(10 * time.Minute)
+		if s := one(t, m); !strings.Contains(s.Reason, "2000-01-01T00:30:00Z (in 20m0s)") {
+			t.Error(s.Reason)
+		}
+	})
+}
