@@ -39,6 +39,8 @@ const (
 	defaultTimeout = 30 * time.Second
 	// maxResponseBytes is how much of a response body is read so that the connection can be reused.
 	maxResponseBytes = 64 << 10
+	// responseBodyTimeout is how long that may take.
+	responseBodyTimeout = 500 * time.Millisecond
 	// maxMessageBytes is how much of the response appears in a failure message.
 	maxMessageBytes = 500
 )
@@ -171,7 +173,7 @@ func (o *Sink) post(ctx context.Context, events []subscription.Event) error {
 	if err != nil {
 		return err
 	}
-	return o.send(request, len(events))
+	return o.send(request, cancel, len(events))
 }
 
 func (o *Sink) request(ctx context.Context, method string, m *message) (*http.Request, error) {
@@ -195,12 +197,17 @@ func (o *Sink) request(ctx context.Context, method string, m *message) (*http.Re
 	return request, nil
 }
 
-func (o *Sink) send(request *http.Request, events int) error {
+// send performs a request. cancel must abort it.
+func (o *Sink) send(request *http.Request, cancel func(), events int) error {
 	resp, err := o.client.do(request)
 	if err != nil {
 		return o.requestFailure(err, events)
 	}
 	defer resp.Body.Close()
+	defer time.AfterFunc(responseBodyTimeout, func() {
+		defer errs.Contain(request.Context())
+		cancel()
+	}).Stop()
 	// only the status matters, so read errors are ignored
 	body, _ := io.ReadAll(io.LimitReader(resp.Body, maxResponseBytes))
 	if resp.StatusCode/100 == 2 {
