@@ -236,12 +236,14 @@ func (s *Server) WaitForSubscription(ctx context.Context, q *gestav1.WaitForSubs
 	if err := s.store.Refresh(ctx); err != nil {
 		return nil, err
 	}
+	retryCtx, cancel := withReplyMargin(ctx)
+	defer cancel()
 	for poll := (retry.Backoff{Min: minPollInterval, Max: maxPollInterval}); ; {
 		_, err := broadcast(ctx, s, gestav1.Subscriptions_WaitForSubscription_FullMethodName, q, s.wait)
 		err = ignoreIfIdle(err)
 		switch errs.CodeOf(err) {
 		case errs.NoLeader, errs.Unavailable, errs.UnknownOutcome:
-			if poll.Wait(ctx) == nil {
+			if poll.Wait(retryCtx) == nil {
 				continue
 			}
 		}
@@ -258,5 +260,20 @@ func (s *Server) wait(ctx context.Context, q *gestav1.WaitForSubscriptionRequest
 			return nil, errs.New(errs.Invalid, "cannot parse the position (%w); use one returned by an append or a read", err).With("field", "position")
 		}
 	}
+	ctx, cancel := withReplyMargin(ctx)
+	defer cancel()
 	return &gestav1.WaitForSubscriptionResponse{}, s.local.Wait(ctx, q.GetName(), upTo)
+}
+
+// replyMargin is the time that a wait reserves for reporting why it timed out.
+const replyMargin = 250 * time.Millisecond
+
+// withReplyMargin returns a context that expires shortly before ctx. A response that a peer sends at the deadline itself
+// arrives too late, and the caller would report the peer as unresponsive.
+func withReplyMargin(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return context.WithCancel(ctx)
+	}
+	return context.WithDeadline(ctx, deadline.Add(-min(replyMargin, time.Until(deadline)/4)))
 }

@@ -1,0 +1,37 @@
+package subscription
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// TestWaitOnFollower checks that a wait that times out reports the leader's reason, although its response takes time.
+func TestWaitOnFollower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := newMemLog()
+		leader := inLanes(t, log, &pickySink{refuses: "*"}, "")
+		log.append("orders", "a", "Paid", 1)
+		callLeader := func(ctx context.Context, method string, body []byte) []Answer {
+			answer, _, err := leader.AnswerPeer(ctx, method, body)
+			if <-time.After(7 * time.Millisecond); ctx.Err() != nil {
+				err = errs.New(errs.UnknownOutcome, "the node did not answer")
+			}
+			return []Answer{{answer, err}}
+		}
+		options := leader.local.o
+		options.Topics = func() (map[string][]uint32, <-chan struct{}) { return map[string][]uint32{"orders": {1}}, nil }
+		follower := NewServer(NewSubscriptions(options), leader.store, callLeader)
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		_, err := follower.WaitForSubscription(ctx, &gestav1.WaitForSubscriptionRequest{Name: "Mails"})
+		if errs.CodeOf(err) != errs.Unavailable || !strings.Contains(err.Error(), "has not caught up") {
+			t.Error(err)
+		}
+	})
+}
