@@ -35,7 +35,7 @@ type Settings struct {
 	Mirror bool
 	// Refusals records gesta.refused events as parked events instead of passing them to the sink. It requires Exact.
 	Refusals bool
-	// Strict delivers one unit at a time, in log order.
+	// Strict delivers one batch at a time, in log order. With Exact, a batch is one unit.
 	Strict  bool
 	OnError Policy
 	// Shared is set for a consumer group. Consumers work at their own pace, so one failure does not slow the others.

@@ -115,12 +115,13 @@ func (c *Core) skipWaiting(p HoldKey, revision uint64) bool {
 		if it.stream.key != p || it.event.View.Revision != revision || it.state == done {
 			continue
 		}
-		if it.state == inFlight {
-			c.deliveries.skipInFlight(it)
-		} else {
+		if it.state != inFlight {
 			c.skipItem(it)
+			return true
 		}
-		return true
+		c.deliveries.skipInFlight(it)
+		_, alone := c.deliveries.inFlightFor(c.now, it)
+		return alone
 	}
 	return false
 }

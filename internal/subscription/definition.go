@@ -148,6 +148,8 @@ func settingsOf(s *resource.Subscription) Settings {
 	}
 	if h := s.To.HTTP; h != nil {
 		set.Batch = max(h.Batch, 1)
+	} else if set.Strict { // only a webhook receives the events of a batch in order
+		set.Batch = 1
 	}
 	if s.To.Entity != nil || s.To.Kind() == "" {
 		set.Batch, set.Shared = 1, s.To.Entity == nil

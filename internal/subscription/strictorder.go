@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// In strict order, only the first remaining event is ever in flight, so other streams cannot attribute its failure. The
-// error policy counts the sink's rejections instead.
+// In strict order, the first remaining event is part of every delivery, so other streams cannot attribute its failure.
+// The error policy counts the sink's rejections instead.
 
 // failedStrict handles a rejected event in strict order. The lane retries it until the error policy applies.
 func (c *Core) failedStrict(d *Delivery, f *Failure) {
@@ -156,7 +156,7 @@ func (c *Core) blockingItem() *item {
 			continue
 		}
 		elapsed, alone := c.deliveries.inFlightFor(c.now, it)
-		if c.health.isLastFailure(it) || alone && c.set.Strict && elapsed >= slowResponse {
+		if c.health.isLastFailure(it) && (alone || it.state == waiting) || alone && c.set.Strict && elapsed >= slowResponse {
 			return it
 		}
 		if c.set.Strict {

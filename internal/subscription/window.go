@@ -126,7 +126,7 @@ func (w *window) pick(set *Settings, h *health, mayRetry bool) []*item {
 	case set.Mirror:
 		return w.pickInOrder(h.batchSize, set.BatchBytes)
 	case set.Strict:
-		return w.pickFirst()
+		return w.pickFirst(set, h.batchSize)
 	case h.batchSize == 1 && h.probing():
 		// For a SQL sink, an event from another unit would split that unit, so the first witness is the next event.
 		if !h.repeatAt.IsZero() || h.suspect != nil && !set.Units {
@@ -160,14 +160,23 @@ func (it *item) due() bool {
 	return it.state == waiting && !s.held && s.inFlight == 0
 }
 
-// pickFirst selects the unit of the first incomplete event of a stream without a hold, for strict order.
-func (w *window) pickFirst() []*item {
+// pickFirst selects the unit of the first incomplete event of a stream without a hold, for strict order. A sink that is
+// not transactional receives a batch of the first such events.
+func (w *window) pickFirst(set *Settings, batchSize int) (picked []*item) {
+	bytes := 0
 	for i, it := range w.items {
-		if it.state != done && !it.stream.held {
+		if it.state == done || it.stream.held {
+			continue
+		}
+		if set.Exact {
 			return w.pickUnit(i)
 		}
+		if bytes += len(it.event.Recorded); len(picked) > 0 && (len(picked) >= batchSize || bytes > set.BatchBytes) {
+			break
+		}
+		picked = append(picked, it)
 	}
-	return nil
+	return picked
 }
 
 // pickProbe selects one event from the stream that failed least recently, to provide evidence about a failure. While
