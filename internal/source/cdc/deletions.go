@@ -10,7 +10,6 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Streams queries the row streams that a source has written, in order to generate deletions.
@@ -129,31 +128,18 @@ func (s *Streams) DeleteFormer(ctx context.Context, former, current *Relation, t
 	}, to, at)
 }
 
-// isCurrentKey reports whether a row of the relation can have a stream key. A key such as 1.50 cannot be current if its
-// column now has three fractional digits. Deleting it after the snapshot would remove the row 1.500 from a SQL table.
+// isCurrentKey reports whether a stream key can be the current spelling of a row's key. For example, 1.50 cannot be if
+// its column now has three fractional digits, and deleting it after the snapshot would remove the row 1.500 from a SQL
+// table. Trailing spaces count as the padding of a former type, because many collations ignore them.
 func (s *Streams) isCurrentKey(t *Table, rel *Relation, key string) bool {
 	texts := t.KeyTexts(key)
 	for i, text := range texts {
 		typ := &rel.Columns[t.keys[i]].SQLType
-		_, fraction, _ := strings.Cut(strings.TrimSuffix(text, "Z"), ".")
-		if s.Events.db.hasFixedScale(typ) && len(fraction) != typ.Scale && text != "NaN" {
+		if !typ.CanSpell(s.Events.db.Engine, text) || !typ.Padded && strings.HasSuffix(text, " ") {
 			return false
 		}
 	}
 	return texts != nil
-}
-
-// hasFixedScale reports whether the text of every value has typ.Scale fractional digits.
-func (d *Database) hasFixedScale(typ *tabledef.Type) bool {
-	switch typ.Kind {
-	case tabledef.Int:
-		return true
-	case tabledef.Decimal:
-		return typ.Precision > 0
-	case tabledef.Timestamp, tabledef.TimestampTZ, tabledef.Duration:
-		return d.PadsTimes
-	}
-	return false
 }
 
 // delete queues a deletion for each of the given streams.

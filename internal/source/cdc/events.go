@@ -34,8 +34,8 @@ type Database struct {
 	Home string
 	// Codec returns the codec for a column's values.
 	Codec func(*Column) Codec
-	// PadsTimes reports whether times keep the trailing zeros of their fractional seconds.
-	PadsTimes bool
+	// Engine determines how values are spelled in stream keys. MariaDB spells them like MySQL.
+	Engine tabledef.Engine
 	// NotUTF8 is the reason given when a row is refused because it contains invalid UTF-8.
 	NotUTF8 string
 }

@@ -167,6 +167,9 @@ func TestRespelledKeysAreDeletedBeforeTheSnapshot(t *testing.T) {
 			{"timestamp", "timestamp(6)", "'2026-01-31 12:00:00'"},
 			{"datetime(3)", "datetime", "'2026-01-31 12:00:00'"},
 			{"time", "time(2)", "'12:00:00'"},
+			{"date", "datetime", "'2026-01-31'"},
+			{"decimal(5,2)", "double", "1.5"},
+			{"varchar(5)", "char(5)", "'a '"},
 		} {
 			d.script(fmt.Sprintf("drop table if exists items; create table items(k %s not null primary key); insert into items values (%s)", c.from, c.value))
 			r := d.replicate(resource.MySQLSource{})

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -236,8 +237,27 @@ func TestOldKeyFormatsAreIgnored(t *testing.T) {
 
 // A SQL table treats the old and the new spelling of a key as one row, so the deletion must come first.
 func TestRespelledKeysAreDeletedBeforeTheSnapshot(t *testing.T) {
+	for i, c := range []struct{ from, to, rows, want string }{
+		{"numeric(5, 2)", "numeric(6, 3)", "(1.5), ('NaN')", "RowDeleted 1.50, RowRead 1.500, RowRead NaN"},
+		{"numeric(5, 2)", "float8", "(1.5)", "RowDeleted 1.50, RowRead 1.5"},
+		{"char(2)", "text", "('a'), ('bb')", "RowDeleted a , RowRead a, RowRead bb"},
+		{"char(2)", "char(3)", "('a')", "RowDeleted a , RowRead a  "},
+		{"text", "char(2)", "('a')", "RowDeleted a, RowRead a "},
+		{"date", "timestamp", "('2026-01-31')", "RowDeleted 2026-01-31, RowRead 2026-01-31T00:00:00"},
+		{"int", "bigint", "(1)", "RowRead 1"},
+	} {
+		t.Run(strconv.Itoa(i), func(t *testing.T) {
+			if got := eventsOfKeyChange(t, c.from, c.to, c.rows); got != c.want {
+				t.Errorf("%s to %s: got %q, want %q", c.from, c.to, got, c.want)
+			}
+		})
+	}
+}
+
+// eventsOfKeyChange returns the events of the snapshot that follows a change of the key's type.
+func eventsOfKeyChange(t *testing.T, from, to, rows string) string {
 	url, sql := database(t)
-	run(t, sql, "create table items(id numeric(5, 2) primary key); insert into items values (1.5), ('NaN')")
+	run(t, sql, "create table items(id "+from+" primary key); insert into items values "+rows)
 	j := newJournal(t, settings{url: url, tables: []tableName{{"public", "items"}}})
 	log := newShelf()
 	j.origin.translate, j.origin.written = translatorOf(sourceOf("shop", "items")), log
@@ -256,8 +276,6 @@ func TestRespelledKeysAreDeletedBeforeTheSnapshot(t *testing.T) {
 		return events
 	}
 	snapshot()
-	run(t, sql, "alter table items alter id type numeric(6, 3)")
-	if got := strings.Join(snapshot(), ", "); got != "RowDeleted 1.50, RowRead 1.500, RowRead NaN" {
-		t.Error(got)
-	}
+	run(t, sql, "alter table items alter id type "+to)
+	return strings.Join(snapshot(), ", ")
 }

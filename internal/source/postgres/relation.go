@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Aliases for the database-independent types of package cdc.
@@ -39,7 +40,8 @@ const invalidUTF8Reason = "the row contains invalid UTF-8, which the database en
 func databaseOf(p *resource.PostgresSource) *cdc.Database {
 	return &cdc.Database{
 		Tables: p.Tables, Excluded: p.ExcludeColumns, Split: resource.SplitTable, Home: "public", NotUTF8: invalidUTF8Reason,
-		Codec: func(c *Column) cdc.Codec { return codecOf(c) },
+		Engine: tabledef.Postgres,
+		Codec:  func(c *Column) cdc.Codec { return codecOf(c) },
 	}
 }
 

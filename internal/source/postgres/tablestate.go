@@ -238,13 +238,17 @@ func (ts *tableState) addFormerKey(key []string) {
 	sameTypes := func(other []string) bool {
 		return slices.EqualFunc(key, other, func(a, b string) bool {
 			x, y := column(a), column(b)
-			return x[2] == y[2] && (forms[number(x[2])] != asNumber || x[3] == y[3]) // a numeric's modifier sets its scale
+			return x[2] == y[2] && (x[3] == y[3] || !modifierRespells(number(x[2])))
 		})
 	}
 	if p := ts.Fingerprint; len(key) > 0 && !sameTypes(ts.keyColumns()) {
 		p.FormerKeys = append(slices.DeleteFunc(slices.Clone(p.FormerKeys), sameTypes), key)
 	}
 }
+
+// modifierRespells reports whether a type's modifier affects the text of its values: the scale of a numeric, or the
+// padding of a char(n).
+func modifierRespells(oid uint32) bool { return forms[oid] == asNumber || oid == bpchar }
 
 // keyColumns returns the entries of Columns that form the key, and those with the given attribute numbers.
 func (ts *tableState) keyColumns(more ...string) []string {
