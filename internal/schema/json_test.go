@@ -3,7 +3,6 @@ package schema
 import (
 	"strings"
 	"testing"
-	"time"
 )
 
 func parsed(t *testing.T, text string, refs ...string) *JSON {
@@ -74,18 +73,9 @@ func TestLongNumbersAreRejected(t *testing.T) {
 		`{"n":1e10000000}`, `{"n":1E-401}`, `{"n":` + strings.Repeat("7", 1_000_000) +
 			`}`, `{"m":"1e9999999","n":-1e+0000401}`,
 	} {
-		// A busy machine may delay one attempt, but not all of them.
-		for end := time.Now().Add(30 * time.Second); ; {
-			began := time.Now()
-			m := s.Check([]byte(data))
-			took := time.Since(began)
-			if m == nil || m.Field != "data.n" || time.Now().After(end) {
-				t.Errorf("%.30s: %v after %s", data, m, took)
-				break
-			}
-			if took < 200*time.Millisecond { // a few milliseconds without the race detector
-				break
-			}
+		// This message shows that the number was rejected before any arithmetic.
+		if m := s.Check([]byte(data)); m == nil || m.Field != "data.n" || !strings.Contains(m.Error(), "exceeds 400 digits") {
+			t.Errorf("%.30s: %v", data, m)
 		}
 	}
 	if m := s.Check([]byte(`{"text": "1e10000000", "n": 3e300}`)); m != nil {
