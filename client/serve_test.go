@@ -68,7 +68,7 @@ func serveScript(t *testing.T, s Service, script string, serve func(ctx context.
 		t.Fatal(err)
 	}
 	defer server.Close()
-	server.Patience = longEnough
+	server.Timeout = longEnough
 	c, err := New(Options{Addrs: []string{server.Addr()}})
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,7 +17,12 @@ import (
 
 // Server is a scripted server for one handler. It listens on a loopback address until it is closed.
 type Server struct {
-	Patience time.Duration // timeout for each step; the default is 10 seconds
+	// Timeout limits each step. The default is 10 seconds.
+	Timeout time.Duration
+	// Patience is used if Timeout is zero.
+	//
+	// Deprecated: Use Timeout.
+	Patience time.Duration
 
 	addr     string
 	server   *grpc.Server
@@ -165,7 +171,7 @@ func (s *Server) Play(ctx context.Context, script Script) error {
 
 // wait waits for the next attachment and sends its Welcome.
 func (s *Server) wait(ctx context.Context) (*attachment, error) {
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(s.Timeout, s.Patience))
 	defer cancel()
 	select {
 	case a := <-s.attached:
@@ -194,7 +200,7 @@ func checkHello(h *gestav1.Hello) error {
 }
 
 func (s *Server) do(ctx context.Context, a *attachment, st step) error {
-	ctx, cancel := context.WithTimeout(ctx, s.Patience)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(s.Timeout, s.Patience))
 	defer cancel()
 	switch st.kind {
 	case stepSend:

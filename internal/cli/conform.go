@@ -40,7 +40,7 @@ func (c *conformCmd) Run(a *app) error {
 		return errs.New(errs.Internal, "cannot start the conformance server: %w", err)
 	}
 	defer server.Close()
-	server.Patience = c.Timeout
+	server.Timeout = c.Timeout
 	ctx, stop := context.WithCancel(a.ctx)
 	defer stop()
 	ended, err := c.start(ctx, a, server.Addr())

@@ -153,7 +153,7 @@ func (l language) testConformance(t *testing.T, dir string) {
 		t.Fatal(err)
 	}
 	t.Cleanup(server.Close)
-	server.Patience = testkit.Timeout // the first step includes the startup of the interpreter
+	server.Timeout = testkit.Timeout // the first step includes the startup of the interpreter
 	l.start(t, dir, server.Addr())
 	scripts, err := conformance.Scripts()
 	if err != nil {
