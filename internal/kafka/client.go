@@ -45,5 +45,28 @@ func (c *Cluster) connect(role Role, options ...kgo.Opt) (Client, error) {
 	if err != nil {
 		return nil, err // avoids a non-nil interface that holds a nil pointer
 	}
-	return client, nil
+	return timedClient{client}, nil
+}
+
+// timedClient limits how long ProduceSync waits. The library's own RecordDeliveryTimeout is unusable, because it counts
+// from a record's timestamp, which can be arbitrarily old.
+type timedClient struct{ *kgo.Client }
+
+// ProduceSync fails the records that cannot be sent before the brokers would abort their transaction.
+func (c timedClient) ProduceSync(ctx context.Context, records ...*kgo.Record) kgo.ProduceResults {
+	ctx, cancel := context.WithTimeoutCause(ctx, transactionTimeout, kgo.ErrRecordTimeout)
+	defer cancel()
+	results := c.Client.ProduceSync(ctx, records...)
+	for i := range results {
+		results[i].Err = withCause(ctx, results[i].Err)
+	}
+	return results
+}
+
+// withCause replaces ctx's error with its cause, and returns any other error unchanged.
+func withCause(ctx context.Context, err error) error {
+	if err != nil && errors.Is(err, ctx.Err()) {
+		return context.Cause(ctx)
+	}
+	return err
 }

@@ -121,7 +121,7 @@ func (c *Cluster) take(ctx context.Context, id string, marked []Partition, agree
 	p := &Producer{id: id}
 	client, err := c.connect(Role{ID: id, Lost: p.onNoResponse}, append([]kgo.Opt{
 		kgo.TransactionalID(id), kgo.TransactionTimeout(transactionTimeout), kgo.ProducerLinger(linger), kgo.WithHooks(noResponseHook(p.onNoResponse)),
-		kgo.ProducerBatchMaxBytes(maxBatch), kgo.RecordDeliveryTimeout(transactionTimeout), kgo.UnknownTopicRetries(2),
+		kgo.ProducerBatchMaxBytes(maxBatch), kgo.UnknownTopicRetries(2),
 	}, options...)...)
 	if err != nil {
 		return nil, Mark{}, err
@@ -321,6 +321,7 @@ func isRecordError(err error) bool {
 	return slices.ContainsFunc([]*kerr.Error{
 		kerr.MessageTooLarge, kerr.RecordListTooLarge, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.CorruptMessage, kerr.PolicyViolation,
 		kerr.UnsupportedForMessageFormat, kerr.UnsupportedCompressionType, kerr.TopicAuthorizationFailed, kerr.UnknownTopicOrPartition,
+		kerr.InvalidTopicException,
 	}, func(one *kerr.Error) bool { return errors.Is(err, one) })
 }
 

@@ -38,7 +38,7 @@ func (u *unbatchedRecords) OnProduceRecordPartitioned(*kgo.Record, int32) {
 func (c *Cluster) Write(options ...kgo.Opt) (*Writer, error) {
 	unbatched := &unbatchedRecords{empty: make(chan struct{}, 1)}
 	client, err := c.Client(append([]kgo.Opt{
-		kgo.ManualFlushing(), kgo.MaxBufferedRecords(1 << 20), kgo.ProducerBatchMaxBytes(maxBatch), kgo.RecordDeliveryTimeout(writeTimeout),
+		kgo.ManualFlushing(), kgo.MaxBufferedRecords(1 << 20), kgo.ProducerBatchMaxBytes(maxBatch),
 		kgo.DisableIdempotentWrite(), kgo.MaxProduceRequestsInflightPerBroker(1), kgo.UnknownTopicRetries(2), kgo.WithHooks(unbatched),
 	}, options...)...)
 	if err != nil {
@@ -50,6 +50,12 @@ func (c *Cluster) Write(options ...kgo.Opt) (*Writer, error) {
 // Write writes records. It batches all of them before it flushes, so that none overtakes a rejected one in its partition.
 // After an error, some records may have been written, and the Writer must be closed.
 func (w *Writer) Write(ctx context.Context, records []*kgo.Record) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, writeTimeout, kgo.ErrRecordTimeout) // see timedClient
+	defer cancel()
+	return withCause(ctx, w.write(ctx, records))
+}
+
+func (w *Writer) write(ctx context.Context, records []*kgo.Record) error {
 	if len(records) == 0 {
 		return nil
 	}
