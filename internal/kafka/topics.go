@@ -19,8 +19,11 @@ type Topic struct {
 	ID [16]byte
 	// Partitions is the number of partitions.
 	Partitions int
-	// Settings holds the effective configuration, including broker defaults. It is nil if the user may not describe it.
+	// Settings holds the effective configuration, including broker defaults. It is nil if SettingsErr is set.
 	Settings map[string]string
+	// SettingsErr is the reason why the settings are unknown. It is transient unless it wraps ErrSettingsDenied or
+	// ErrSettingsUnsupported.
+	SettingsErr error
 	// Rights lists the authorized operations by their Kafka names, such as WRITE and READ. It is nil if the brokers do
 	// not report them.
 	Rights []string
@@ -56,19 +59,10 @@ func (c *Cluster) Topic(ctx context.Context, name string) (*Topic, error) {
 	for _, right := range found.AuthorizedOperations {
 		t.Rights = append(t.Rights, right.String())
 	}
-	settings, err := admin.DescribeTopicConfigs(ctx, name)
-	if errors.Is(err, kerr.TopicAuthorizationFailed) {
-		return t, nil
-	} else if err != nil {
-		return nil, fmt.Errorf("cannot read the configuration of topic %s: %w", name, err)
-	}
-	for _, of := range settings {
-		if of.Err != nil {
-			return nil, fmt.Errorf("cannot read the configuration of topic %s: %w", name, of.Err)
-		}
-		t.Settings = make(map[string]string, len(of.Configs))
-		for _, one := range of.Configs {
-			t.Settings[one.Key] = one.MaybeValue()
+	if t.Settings, err = describeSettings(ctx, client, name); err != nil {
+		t.SettingsErr = fmt.Errorf("cannot read the configuration of topic %s: %w", name, err)
+		if ctx.Err() != nil {
+			return nil, t.SettingsErr
 		}
 	}
 	return t, nil

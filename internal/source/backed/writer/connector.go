@@ -52,7 +52,7 @@ func (f *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, er
 
 // prepare creates the Kafka topic, or removes its retention limits if they are the only problem.
 func (f *Connector) prepare(ctx context.Context) error {
-	found, err := f.cluster.Topic(ctx, f.spec.Topic)
+	found, err := describe(ctx, f.cluster, f.spec.Topic)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func (f *Connector) prepare(ctx context.Context) error {
 
 // verify returns a *source.Stop if the topic's configuration allows Kafka to delete records.
 func (f *Connector) verify(ctx context.Context) error {
-	found, err := f.cluster.Topic(ctx, f.spec.Topic)
+	found, err := describe(ctx, f.cluster, f.spec.Topic)
 	if err != nil || found == nil {
 		return err // the wrapped connector reports a missing topic
 	}
@@ -86,7 +86,7 @@ func stop(err error) error {
 
 // Check implements source.Checker. It does not modify the Kafka topic.
 func (f *Connector) Check(ctx context.Context) (notes []string, err error) {
-	found, err := f.cluster.Topic(ctx, f.spec.Topic)
+	found, err := describe(ctx, f.cluster, f.spec.Topic)
 	switch {
 	case err != nil:
 		return nil, err

@@ -26,19 +26,18 @@ const checkID = "gesta-check-"
 // concurrently, because the caller of apply is waiting.
 func (c *common) check(ctx context.Context, at configuredCluster) (notes []string, err error) {
 	var checks []func() error
+	var checkpointTopic *kafka.Topic
 	if c.to.Exact() {
 		checks = append(checks,
 			func() error { return checkTransactions(ctx, at) },
-			func() error {
-				return checkTopic(ctx, at, c.to.Cursors, partitions, minimalSettings, "READ", "WRITE", "DESCRIBE", "DESCRIBE_CONFIGS")
+			func() (err error) {
+				checkpointTopic, err = checkTopic(ctx, at, c.to.Cursors, partitions, minimalSettings, "READ", "WRITE", "DESCRIBE", "DESCRIBE_CONFIGS")
+				return err
 			})
 	}
 	if c.builder.topic != "" {
 		checks = append(checks, func() error {
-			if err := checkTopic(ctx, at, c.builder.topic, c.to.Partitions, nil, "WRITE", "DESCRIBE"); err != nil {
-				return err
-			}
-			found, err := at.Topic(ctx, c.builder.topic)
+			found, err := checkTopic(ctx, at, c.builder.topic, c.to.Partitions, nil, "WRITE", "DESCRIBE")
 			if err == nil && found != nil {
 				notes, err = c.builder.validateTopic(found)
 			}
@@ -47,6 +46,9 @@ func (c *common) check(ctx context.Context, at configuredCluster) (notes []strin
 	}
 	if err := runChecks(append([]func() error{func() error { return at.Reach(ctx) }}, checks...)); err != nil {
 		return nil, err
+	}
+	if checkpointTopic != nil && checkpointTopic.SettingsErr != nil {
+		notes = append(notes, fmt.Sprintf("%s; make sure that the topic is compacted, or it will lose checkpoints", checkpointTopic.SettingsErr))
 	}
 	if c.to.Exact() {
 		notes = append(notes, "Kafka consumers must use isolation.level=read_committed to see each event exactly once")
@@ -78,22 +80,23 @@ func checkTransactions(ctx context.Context, at configuredCluster) error {
 	return fmt.Errorf("cannot use Kafka transactions; if the brokers do not support them, set exactly_once: false: %w", err)
 }
 
-// checkTopic reports missing permissions on a topic, or the reason why it cannot be created.
-func checkTopic(ctx context.Context, at configuredCluster, name string, partitions int, settings map[string]string, permissions ...string) error {
+// checkTopic reports missing permissions on a topic, or the reason why it cannot be created. It returns the topic's
+// metadata if the topic exists.
+func checkTopic(ctx context.Context, at configuredCluster, name string, partitions int, settings map[string]string, permissions ...string) (*kafka.Topic, error) {
 	found, err := at.Topic(ctx, name)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if found == nil {
-		return at.MayCreate(ctx, name, partitions, settings)
+		return nil, at.MayCreate(ctx, name, partitions, settings)
 	}
 	if missing := found.Lacks(permissions...); len(missing) > 0 {
-		return &subscription.Failure{Fault: subscription.FaultSink, Message: fmt.Sprintf("the Kafka user lacks permissions on topic %s: %s", name, strings.Join(missing, ", "))}
+		return nil, &subscription.Failure{Fault: subscription.FaultSink, Message: fmt.Sprintf("the Kafka user lacks permissions on topic %s: %s", name, strings.Join(missing, ", "))}
 	}
 	if settings != nil {
-		return checkCheckpointTopic(name, found)
+		err = checkCheckpointTopic(name, found)
 	}
-	return nil
+	return found, err
 }
 
 // defaultMaxEventSize is the largest event that a node accepts with default settings.

@@ -46,10 +46,9 @@ func checkCheckpointTopic(name string, t *kafka.Topic) error {
 	switch {
 	case t == nil:
 		f.Fault, f.Message = subscription.FaultTransient, fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)
-	case t.Settings == nil:
-		f.Message = fmt.Sprintf("cannot verify the cleanup policy of checkpoint topic %s: "+
-			"the Kafka user lacks the DESCRIBE_CONFIGS permission on it", name)
-	case t.Settings["cleanup.policy"] != "compact":
+	case t.SettingsErr != nil && !errors.Is(t.SettingsErr, kafka.ErrSettingsUnsupported):
+		f.Message = fmt.Sprintf("cannot verify the cleanup policy of the checkpoint topic: %s", t.SettingsErr)
+	case t.SettingsErr == nil && t.Settings["cleanup.policy"] != "compact":
 		f.Message = fmt.Sprintf("checkpoint topic %s has cleanup.policy=%s and would lose checkpoints; set it to compact, or specify another "+
 			"topic in to.kafka.cursors", name, t.Settings["cleanup.policy"])
 	case t.Partitions < partitions:
