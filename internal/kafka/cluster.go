@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/aws"
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
@@ -23,6 +24,7 @@ type Cluster struct {
 	config *resource.KafkaCluster
 	text   func(resource.Text) (string, error)
 	tls    *tls.Config
+	aws    awsCache
 
 	simulated func(Role) (Client, error)
 }
@@ -91,8 +93,10 @@ func (c *Cluster) mechanism(s *resource.KafkaSASL) sasl.Mechanism {
 	case "OAUTHBEARER":
 		return oauth.Oauth(func(context.Context) (oauth.Auth, error) {
 			token, err := c.credential(s.Token)
-			return oauth.Auth{Token: token}, err
+			return oauth.Auth{Token: token, Extensions: s.Extensions}, err
 		})
+	case "AWS_MSK_IAM":
+		return aws.ManagedStreamingIAM(c.awsAuth)
 	}
 	login := func(context.Context) (scram.Auth, error) {
 		password, err := c.credential(s.Password)

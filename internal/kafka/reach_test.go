@@ -20,7 +20,12 @@ import (
 
 // announced is a minimal broker that serves only API versions and metadata with the given addresses. It does not
 // support transactions.
-type announced struct{ addresses []string }
+type announced struct {
+	addresses []string
+	topics    []string
+	// more handles version 1 of further requests.
+	more map[kmsg.Key]func(body []byte) kmsg.Response
+}
 
 func (a *announced) serve(conn net.Conn) {
 	defer conn.Close()
@@ -35,6 +40,10 @@ func (a *announced) serve(conn net.Conn) {
 		}
 		key, version := int16(wire.BigEndian.Uint16(request)), int16(wire.BigEndian.Uint16(request[2:]))
 		answer := a.answer(key, version)
+		if handle := a.more[kmsg.Key(key)]; handle != nil {
+			answer = handle(request[10+wire.BigEndian.Uint16(request[8:]):]) // the body follows the client ID
+			answer.SetVersion(version)
+		}
 		if answer == nil {
 			return
 		}
@@ -58,6 +67,9 @@ func (a *announced) answer(key, version int16) kmsg.Response {
 		for key, maxVersion := range map[kmsg.Key]int16{kmsg.ApiVersions: 0, kmsg.Metadata: 1, kmsg.FindCoordinator: 0, kmsg.Produce: 3} {
 			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MaxVersion: maxVersion})
 		}
+		for key := range a.more {
+			resp.ApiKeys = append(resp.ApiKeys, kmsg.ApiVersionsResponseApiKey{ApiKey: int16(key), MinVersion: 1, MaxVersion: 1})
+		}
 		return resp
 	case int16(kmsg.Metadata):
 		resp := kmsg.NewPtrMetadataResponse()
@@ -67,6 +79,9 @@ func (a *announced) answer(key, version int16) kmsg.Response {
 			number, _ := strconv.Atoi(port)
 			resp.Brokers = append(resp.Brokers, kmsg.MetadataResponseBroker{NodeID: int32(i), Host: host, Port: int32(number)})
 		}
+		for _, name := range a.topics {
+			resp.Topics = append(resp.Topics, kmsg.MetadataResponseTopic{Topic: &name, Partitions: make([]kmsg.MetadataResponseTopicPartition, 1)})
+		}
 		return resp
 	}
 	return nil
@@ -75,19 +90,25 @@ func (a *announced) answer(key, version int16) kmsg.Response {
 // announce starts a broker that advertises itself and the other addresses.
 func announce(t *testing.T, others ...string) *Cluster {
 	t.Helper()
+	return (&announced{addresses: others}).start(t, nil)
+}
+
+// start serves on a loopback port, which it advertises before the other addresses.
+func (a *announced) start(t *testing.T, login *resource.KafkaSASL) *Cluster {
+	t.Helper()
 	at, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { at.Close() })
 	address := at.Addr().String()
-	a := &announced{addresses: append([]string{address}, others...)}
+	a.addresses = append([]string{address}, a.addresses...)
 	go func() {
 		for conn, err := at.Accept(); err == nil; conn, err = at.Accept() {
 			go a.serve(conn)
 		}
 	}()
-	c, err := New(&resource.KafkaCluster{Brokers: []string{address}}, nil)
+	c, err := New(&resource.KafkaCluster{Brokers: []string{address}, SASL: login}, func(of resource.Text) (string, error) { return of.Value, nil })
 	if err != nil {
 		t.Fatal(err)
 	}

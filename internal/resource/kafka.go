@@ -29,19 +29,6 @@ type KafkaTLS struct {
 	Key string `json:"key,omitempty"`
 }
 
-// KafkaSASL holds the SASL credentials for Kafka connections.
-type KafkaSASL struct {
-	// Mechanism is the SASL mechanism.
-	Mechanism string `json:"mechanism" enum:"PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER"`
-	// User is the user name. It is required except with OAUTHBEARER.
-	User string `json:"user,omitempty"`
-	// Password is the password, preferably given as a secret. It is required except with OAUTHBEARER. Gesta reads it
-	// again on every login.
-	Password Text `json:"password,omitzero"`
-	// Token is the token, required with OAUTHBEARER. It is read on every login, so a secret file can be rotated.
-	Token Text `json:"token,omitzero"`
-}
-
 // Kafka configures a Kafka sink.
 type Kafka struct {
 	KafkaCluster
@@ -55,6 +42,9 @@ type Kafka struct {
 	// Timestamp is an expression that computes the record timestamp, which Kafka uses for retention. Default: the time
 	// of sending.
 	Timestamp Expression `json:"timestamp,omitempty"`
+	// CloudEvents is the CloudEvents content mode. `binary` writes the event's attributes as headers. `structured`
+	// writes the attributes and the data as one JSON value. Default: `binary`.
+	CloudEvents string `json:"cloudevents,omitempty" enum:"binary,structured"`
 	// Partitioner is the algorithm that maps keys to partitions. It should match that of the topic's other producers.
 	Partitioner string `json:"partitioner,omitempty" enum:"java,librdkafka,sarama" default:"java"`
 	// Compression is the compression codec for record batches.
@@ -157,20 +147,6 @@ func (c *KafkaCluster) check(at string, report reportFunc) {
 	}
 	if c.SASL != nil {
 		c.SASL.check(at+"sasl.", report)
-	}
-}
-
-func (s *KafkaSASL) check(at string, report reportFunc) {
-	token, password := s.Token != Text{}, s.Password != Text{}
-	switch byToken := s.Mechanism == "OAUTHBEARER"; {
-	case byToken && !token:
-		report(at+"token", "is missing; OAUTHBEARER requires a token, for example {secret: NAME}")
-	case byToken && (password || s.User != ""):
-		report(at+"mechanism", "is OAUTHBEARER, which uses only a token; remove user and password")
-	case !byToken && (s.User == "" || !password):
-		report(at+"mechanism", "is %s, which needs user and password", s.Mechanism)
-	case !byToken && token:
-		report(at+"token", "is supported only with OAUTHBEARER")
 	}
 }
 

@@ -88,7 +88,7 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 
 // isKafkaCredential reports whether a field holds a Kafka password or token.
 func isKafkaCredential(field string) bool {
-	return strings.HasSuffix(field, "sasl.password") || strings.HasSuffix(field, "sasl.token")
+	return strings.HasSuffix(field, "sasl.password") || strings.HasSuffix(field, "sasl.token") || isAWSCredential(field)
 }
 
 // brokersOf returns a spec's Kafka brokers as one string.

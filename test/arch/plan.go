@@ -181,7 +181,7 @@ var plan = map[string]rule{
 	// removes secrets from errors
 	"internal/redact": {layer: layerServers},
 	// kafka is shared by the Kafka sink, the Kafka source and Kafka-backed topics.
-	"internal/kafka": {layer: layerServers, imports: []string{"internal/resource"}},
+	"internal/kafka": {layer: layerServers, imports: []string{"internal/resource", "internal/event"}},
 	// in-memory Kafka for tests
 	"internal/kafka/kafkatest":      {layer: layerServers, imports: []string{"internal/kafka"}},
 	"internal/source/backed/writer": {layer: layerServers, imports: []string{"internal/kafka", "internal/source/backed", "internal/source", "internal/event", "internal/resource"}},
@@ -279,7 +279,7 @@ var restrictedImports = map[string][]string{
 	"go.opentelemetry.io":           {"internal/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/subscription/sink/http", "internal/authn/oidc", "test/servers", "internal/compat/..."},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "test/servers", "internal/compat/..."},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
