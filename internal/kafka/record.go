@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/cloudevents"
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Events map to records as in the binary mode of the CloudEvents Kafka binding: the value is the unmodified data, and
@@ -27,6 +28,14 @@ const (
 	OriginName = "gestaorigin"
 	// ExpectsName is the revision against which an append to a Kafka-backed topic was validated.
 	ExpectsName = "gestaexpects"
+)
+
+// The metadata entries for the parts of a CloudEvents record that an event has no field for.
+const (
+	// SubjectName is the CloudEvent's subject, if that differs from the stream key.
+	SubjectName = "ce_subject"
+	// TombstoneName is "true" if the record's value is null rather than empty.
+	TombstoneName = "kafka_tombstone"
 )
 
 // HasBeen reports whether an origin list, in the format of OriginName, contains the given entry.
@@ -50,19 +59,43 @@ func IsContentType(h *kgo.RecordHeader) bool { return strings.EqualFold(h.Key, c
 // TombstoneType is the event type for a record with a null value.
 const TombstoneType = "KafkaTombstone"
 
-// IsEvent reports whether a record is a CloudEvent in binary mode.
-func IsEvent(r *kgo.Record) bool {
+// IsTombstone reports whether an event stands for a record with a null value, which deletes its key in a compacted
+// topic.
+func IsTombstone(e *eventwire.Event) bool {
+	return len(e.Data) == 0 && (e.Type == TombstoneType || e.Type == event.Tombstone || e.Metadata[TombstoneName] == "true")
+}
+
+// Value returns the record value for an event. It is nil only for a tombstone.
+func Value(e *eventwire.Event) []byte {
+	switch {
+	case IsTombstone(e):
+		return nil
+	case e.Data == nil:
+		return []byte{}
+	}
+	return e.Data
+}
+
+// IsEvent reports whether a record's headers declare it to be a CloudEvent, in either content mode.
+func IsEvent(r *kgo.Record) bool { return hasHeader(r, specVersionHeader) || isStructured(r) }
+
+func hasHeader(r *kgo.Record, name string) bool {
 	for i := range r.Headers {
-		if r.Headers[i].Key == specVersionHeader {
+		if r.Headers[i].Key == name {
 			return true
 		}
 	}
 	return false
 }
 
-// Event decodes a record for which IsEvent is true. The key and revision are those of the log that the event came from,
-// and the data aliases the record's value. An error means that the headers are not a valid CloudEvent.
+// Event decodes a record for which IsEvent is true. The result's key is the CloudEvent's subject, and its data may
+// alias the record's value. An error means that the record is not a valid CloudEvent.
 func Event(r *kgo.Record) (eventwire.Recorded, error) {
+	if isStructured(r) {
+		if key, e, err := cloudevents.ParseJSON(r.Value); err == nil {
+			return eventwire.Recorded{Key: key, Event: e}, nil
+		} // otherwise, the headers may still describe an event
+	}
 	return cloudevents.ParseAttributes(func(yield func(string, string) bool) {
 		for i := range r.Headers {
 			h := &r.Headers[i]

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"cmp"
 	"strconv"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -60,8 +59,8 @@ func (m *converter) defaultID(r *kgo.Record) (id, partition, offset string) {
 	return id, id[first:last], id[last+1:]
 }
 
-// cloudEvent returns the event that a record's CloudEvents headers describe. Malformed headers are treated as ordinary
-// headers.
+// cloudEvent returns the event that a record describes as a CloudEvent. A malformed one is treated as an ordinary
+// record.
 func cloudEvent(r *kgo.Record) (ce eventwire.Recorded, is bool) {
 	if !kafka.IsEvent(r) {
 		return ce, false
@@ -85,14 +84,26 @@ func (m *converter) fromCloudEvent(e *source.Event, ce *eventwire.Recorded, r *k
 		return
 	}
 	if e.Time.IsZero() {
-		e.Time = timeOf(r)
+		e.Time = kafka.Timestamp(r)
 	}
 	m.addMetadata(e, r, kafka.IsAttribute)
+	if ce.Key != "" && ce.Key != e.Key {
+		setMetadata(e, kafka.SubjectName, ce.Key)
+	}
+	if r.Value == nil && !kafka.IsTombstone(&ce.Event) {
+		setMetadata(e, kafka.TombstoneName, "true")
+	}
+}
+
+// setMetadata sets a metadata entry, replacing one that the record supplied.
+func setMetadata(e *source.Event, name, value string) {
+	delete(e.Metadata, name)
+	e.Further = append(e.Further, source.Pair{Name: name, Value: value})
 }
 
 // wrap fills e from a record without CloudEvents headers.
 func (m *converter) wrap(e *source.Event, r *kgo.Record) {
-	e.Type, e.Data, e.Time = typeRecord, r.Value, timeOf(r)
+	e.Type, e.Data, e.Time = typeRecord, r.Value, kafka.Timestamp(r)
 	declared := ""
 	m.addMetadata(e, r, func(h *kgo.RecordHeader) bool {
 		if declared != "" || !kafka.IsContentType(h) || !isMediaType(h.Value) {
@@ -148,17 +159,4 @@ func (m *converter) addMetadata(e *source.Event, r *kgo.Record, taken func(*kgo.
 	for _, p := range e.Further {
 		delete(e.Metadata, p.Name)
 	}
-}
-
-// The range of valid years for an event's time.
-const firstYear, lastYear = 1, 9999
-
-// timeOf returns a record's timestamp. It returns the zero time if the timestamp is missing or out of range, for
-// example because it is in microseconds instead of milliseconds.
-func timeOf(r *kgo.Record) time.Time {
-	t := r.Timestamp.UTC()
-	if r.Timestamp.UnixMilli() < 0 || t.Year() < firstYear || t.Year() > lastYear {
-		return time.Time{}
-	}
-	return t
 }

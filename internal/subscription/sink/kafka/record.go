@@ -3,6 +3,7 @@ package kafka
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,6 +24,8 @@ type recordBuilder struct {
 	topic                string // the Kafka topic; empty if its name contains expressions
 	name                 []namePart
 	key, data, timestamp *filter.Value
+	cursors              string // the checkpoint topic
+	structured           bool   // write CloudEvents in structured mode
 }
 
 // namePart is one part of a topic name template: literal text or an expression.
@@ -34,7 +37,7 @@ type namePart struct {
 func newRecordBuilder(to *resource.Kafka, withState bool) (*recordBuilder, error) {
 	const at = "to.kafka."
 	language := filter.NewValues(withState)
-	m := &recordBuilder{}
+	m := &recordBuilder{cursors: to.Cursors, structured: to.CloudEvents == "structured"}
 	var plain bool
 	if m.topic, plain = to.Name(); !plain {
 		for text, expression := range resource.Template(to.Topic).All() {
@@ -78,7 +81,7 @@ const (
 )
 
 // droppedMetadata lists the metadata that describes where an event came from. The new record has its own values.
-var droppedMetadata = []string{metaPartition, metaOffset, kafka.OriginName, nameRestart, nameRepeated, nameLate}
+var droppedMetadata = []string{metaPartition, metaOffset, kafka.TombstoneName, kafka.OriginName, nameRestart, nameRepeated, nameLate}
 
 // records returns one record per event, in order, with spare capacity for more records. It omits a tombstone if the
 // expressions need data that it lacks. It fails on the first other event that cannot be converted.
@@ -125,20 +128,27 @@ func (m *recordBuilder) fill(r *kgo.Record, e *subscription.Event, scope *filter
 		return err
 	}
 	if m.timestamp != nil && !e.Removes() {
-		if r.Timestamp, err = timeOf(m.timestamp, scope); err != nil {
+		if t, err := timeOf(m.timestamp, scope); err == nil {
+			r.Timestamp = t
+		} else if !lacksData(&of, err) {
 			return err
 		}
 	}
-	return fillHeaders(r, &of, e, headers)
+	return m.fillAttributes(r, &of, e, headers)
 }
 
 var errNone = errors.New("the expression reads a field that the event does not have")
+
+// lacksData reports whether an expression failed only because the event is a tombstone, which has no data.
+func lacksData(of *eventwire.Recorded, err error) bool {
+	return errors.Is(err, errNone) && kafka.IsTombstone(&of.Event)
+}
 
 // valueOf evaluates an expression that must have a value.
 func valueOf(x *filter.Value, scope *filter.Scope) (filter.Result, error) {
 	result, err := x.Eval(scope)
 	if err == nil && result.Kind == filter.None {
-		err = errors.New(x.Field() + ": " + errNone.Error())
+		err = fmt.Errorf("%s: %w", x.Field(), errNone)
 	}
 	return result, err
 }
@@ -162,8 +172,15 @@ func (m *recordBuilder) topicOf(scope *filter.Scope) (string, error) {
 	if err := resource.CheckKafkaTopic(name.String()); err != nil {
 		return "", errors.New("to.kafka.topic " + err.Error())
 	}
+	if name.String() == m.cursors || slices.Contains(reservedTopics, name.String()) {
+		return "", fmt.Errorf("to.kafka.topic is %q, which is reserved for checkpoints or for Kafka's own use", name.String())
+	}
 	return name.String(), nil
 }
+
+// reservedTopics lists the topics that a computed name must not select: the default checkpoint topic, which other
+// subscriptions may use, and the internal topics of Kafka and the schema registry.
+var reservedTopics = []string{"gesta-cursors", "__consumer_offsets", "__transaction_state", "__share_group_state", "__cluster_metadata", "_schemas"}
 
 // textOf returns a value as an unquoted string.
 func textOf(r filter.Result) string {
@@ -192,13 +209,16 @@ func (m *recordBuilder) fillKey(r *kgo.Record, of *eventwire.Recorded, scope *fi
 // fillValue sets the record's value to the event's payload, or to the result of the data expression.
 func (m *recordBuilder) fillValue(r *kgo.Record, of *eventwire.Recorded, scope *filter.Scope) error {
 	if m.data == nil {
-		if r.Value = of.Data; of.Data == nil && of.Type != kafka.TombstoneType {
-			r.Value = []byte{} // a null value would delete the key in a compacted topic
-		}
+		r.Value = kafka.Value(&of.Event)
 		return nil
+	}
+	if kafka.IsTombstone(&of.Event) && m.data.Reads("data") && !m.data.Reads("type") && !m.data.Reads("state") {
+		return nil // the expression only reshapes data, and would turn the deletion into an empty object
 	}
 	result, err := valueOf(m.data, scope)
 	switch {
+	case lacksData(of, err):
+		return nil
 	case err != nil || result.Kind == filter.Null:
 		return err
 	case isPayload(result, of.Data):
@@ -229,51 +249,13 @@ func timeOf(x *filter.Value, scope *filter.Scope) (time.Time, error) {
 	}
 	switch result.Kind {
 	case filter.Time, filter.Text:
-		if t, err := time.Parse(time.RFC3339Nano, result.Text); err == nil {
+		if t, err := time.Parse(time.RFC3339Nano, result.Text); err == nil && kafka.ValidTimestamp(t) {
 			return t, nil
 		}
 	case filter.Number:
-		if ms, err := strconv.ParseInt(result.Text, 10, 64); err == nil {
+		if ms, err := strconv.ParseInt(result.Text, 10, 64); err == nil && kafka.ValidTimestamp(time.UnixMilli(ms)) {
 			return time.UnixMilli(ms), nil
 		}
 	}
-	return time.Time{}, errors.New(x.Field() + ": " + strconv.Quote(result.Text) + " is not a valid time; use RFC 3339 or Unix milliseconds")
-}
-
-// fillHeaders writes the event's CloudEvents attributes, followed by the headers of the Kafka record that it was
-// ingested from, if any.
-func fillHeaders(r *kgo.Record, of *eventwire.Recorded, e *subscription.Event, room *kafka.HeaderArena) error {
-	origin := of.Metadata[kafka.OriginName]
-	others, broken := []kgo.RecordHeader(nil), error(nil)
-	if list := of.Metadata[kafka.HeadersName]; list != "" {
-		others, broken = kafka.ParseHeaders(nil, list)
-	}
-	if broken == nil { // otherwise, the entry is ordinary user metadata
-		delete(of.Metadata, kafka.HeadersName)
-	}
-	for _, name := range droppedMetadata {
-		delete(of.Metadata, name)
-	}
-	if err := room.Headers(of); err != nil {
-		return err
-	}
-	if here := e.Cluster + "/" + of.Topic; origin == "" {
-		origin = here
-	} else if !kafka.HasBeen(origin, here) {
-		origin += " " + here
-	}
-	room.Attribute(kafka.OriginName, origin)
-	if e.Restart != 0 {
-		room.Attribute(nameRestart, strconv.FormatInt(e.Restart, 10))
-	}
-	if e.Repeated {
-		room.Attribute(nameRepeated, "true")
-	}
-	if e.Late {
-		room.Attribute(nameLate, "true")
-	}
-	// these described the original record
-	room.Append(slices.DeleteFunc(others, func(h kgo.RecordHeader) bool { return kafka.IsAttribute(&h) })...)
-	r.Headers = room.Take()
-	return nil
+	return time.Time{}, errors.New(x.Field() + ": " + strconv.Quote(result.Text) + " is not a valid time; use RFC 3339 or Unix milliseconds, between 1970 and 2262")
 }
