@@ -61,6 +61,27 @@ func (c *common) failure(err error) error {
 	return f
 }
 
+// topicFaults classifies the errors that can be specific to one topic, for a sink that computes topic names.
+var topicFaults = map[int16]subscription.Fault{
+	kerr.InvalidTopicException.Code:    subscription.FaultEvent, // for example, a.b collides with an existing a_b
+	kerr.TopicAuthorizationFailed.Code: subscription.FaultUnclear,
+	kerr.PolicyViolation.Code:          subscription.FaultUnclear,
+}
+
+// deliveryFailure is like failure, for an attempt to write events. An error for a topic whose name came from an event
+// blocks only that event's stream.
+func (c *common) deliveryFailure(err error) error {
+	failed := c.failure(err)
+	var kafkaErr *kerr.Error
+	var f *subscription.Failure
+	if c.topics.computed && errors.As(err, &kafkaErr) && errors.As(failed, &f) {
+		if fault, is := topicFaults[kafkaErr.Code]; is {
+			f.Fault = fault
+		}
+	}
+	return failed
+}
+
 // fenced reports whether another producer has taken the transactional ID, or the brokers have aborted the transaction.
 // The two cases are indistinguishable.
 func fenced(err error) bool {

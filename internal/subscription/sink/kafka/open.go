@@ -54,7 +54,8 @@ func New(s *resource.Subscription, at Cluster) (*TxSink, error) {
 
 func newCommon(s *resource.Subscription, at Cluster) (c common, err error) {
 	c.to = s.To.Kafka
-	c.topics = &topics{at: at, partitions: c.to.Partitions}
+	_, plain := c.to.Name()
+	c.topics = &topics{at: at, partitions: c.to.Partitions, computed: !plain}
 	c.builder, err = newRecordBuilder(c.to, s.WithState)
 	return c, err
 }
@@ -72,7 +73,7 @@ func (c *common) Check(ctx context.Context) (notes []string, err error) {
 func saslSecrets(s *resource.KafkaSASL, text func(resource.Text) (string, error)) (redact.Redactor, error) {
 	var all []string
 	if s != nil {
-		for _, t := range []resource.Text{s.Password, s.Token} {
+		for _, t := range s.Credentials() {
 			value, err := text(t)
 			if err != nil {
 				return redact.Redactor{}, err

@@ -26,7 +26,7 @@ func (s *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	return s.failure(s.deliver(ctx, events))
+	return s.deliveryFailure(s.deliver(ctx, events))
 }
 
 func (s *Sink) deliver(ctx context.Context, events []subscription.Event) (err error) {

@@ -2,9 +2,11 @@ package kafka
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"sync"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/internal/kafka"
@@ -18,6 +20,7 @@ type topics struct {
 		Create(ctx context.Context, name string, partitions int, settings map[string]string) error
 	}
 	partitions int
+	computed   bool // the names come from events
 
 	mu    sync.Mutex
 	known map[string]bool
@@ -63,6 +66,9 @@ func (t *topics) describe(ctx context.Context, name string) (*kafka.Topic, error
 	if found == nil {
 		return nil, &subscription.Failure{Fault: subscription.FaultTransient, Message: fmt.Sprintf("topic %s was created but is not in the broker metadata yet", name)}
 	}
+	if t.forbidden(found, nil) {
+		return nil, fmt.Errorf("topic %s: %w", name, kerr.TopicAuthorizationFailed)
+	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if len(t.known) >= maxKnownTopics || t.known == nil {
@@ -72,10 +78,19 @@ func (t *topics) describe(ctx context.Context, name string) (*kafka.Topic, error
 	return found, nil
 }
 
-// allPartitions returns all partitions of those named topics that exist.
+// forbidden reports whether the result of describing a topic with a computed name shows that the user may not write to
+// it. Such a topic must stay out of transactions, which would fail for all other topics too.
+func (t *topics) forbidden(found *kafka.Topic, err error) bool {
+	return t.computed && (errors.Is(err, kerr.TopicAuthorizationFailed) || found != nil && len(found.Lacks("WRITE")) > 0)
+}
+
+// allPartitions returns all partitions of those named topics that exist and are not forbidden.
 func (t *topics) allPartitions(ctx context.Context, names []string) (parts []kafka.Partition, err error) {
 	for _, name := range names {
 		found, err := t.at.Topic(ctx, name)
+		if t.forbidden(found, err) {
+			continue
+		}
 		if err != nil {
 			return nil, err
 		}

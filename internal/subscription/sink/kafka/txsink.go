@@ -120,7 +120,7 @@ func (l *TxSink) checkTopicID(p *checkpoint, now *kafka.Topic) error {
 
 // Commit writes the events' records and the next checkpoint in one transaction.
 func (l *TxSink) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
-	return l.failure(l.commit(ctx, lane, l.lane(lane), known, next, events))
+	return l.deliveryFailure(l.commit(ctx, lane, l.lane(lane), known, next, events))
 }
 
 func (l *TxSink) commit(ctx context.Context, lane subscription.Lane, h *laneState, known subscription.Row, next []byte, events []subscription.Event) error {
