@@ -80,7 +80,7 @@ func (t *Backend) Acquire(ctx context.Context) (backed.Writer, []source.Mark, er
 
 // inspect returns the topic's partition count and verifies that the topic retains all records.
 func (t *Backend) inspect(ctx context.Context) (int, error) {
-	found, err := t.cluster.Topic(ctx, t.spec.Topic)
+	found, err := describe(ctx, t.cluster, t.spec.Topic)
 	if err != nil {
 		return 0, err
 	}
@@ -184,16 +184,33 @@ func (w *writer) record(r *kgo.Record, s *event.Append) error {
 	if err != nil {
 		return err
 	}
-	if r.Topic, r.Value = w.backend.spec.Topic, of.Data; r.Value == nil && of.Type != event.Tombstone && of.Type != kafka.TombstoneType {
-		r.Value = []byte{} // other consumers treat a null value as a deletion
-	}
+	r.Topic, r.Value = w.backend.spec.Topic, kafka.Value(&of.Event)
 	r.Headers = append(headers, kgo.RecordHeader{Key: "ce_" + kafka.ExpectsName, Value: []byte(expected(s.Expect))})
 	key, partition := kafka.Bytes(string(s.Key))
 	if r.Key = key; partition < 0 {
 		partition = int32(w.partitioner.Partition(r, w.partitions))
 	}
 	r.Partition = kafka.In(partition)
-	return nil
+	return w.checkReadBack(r, partition, &of)
+}
+
+// checkReadBack returns an error if a record would be read back into another stream or with another source. Its append
+// would then never complete, and would block the stream.
+func (w *writer) checkReadBack(r *kgo.Record, partition int32, of *eventwire.Recorded) error {
+	if int(partition) >= w.partitions {
+		return fmt.Errorf("key %s stands for the records without a key in partition %d, but the Kafka topic has no such partition", of.Key, partition)
+	}
+	if key := kafka.Key(r.Key, partition); key != of.Key {
+		return fmt.Errorf("key %s has an unescaped backslash; use the key %s, which is written to Kafka as %[1]s", of.Key, key)
+	}
+	if of.Source == "" {
+		return nil
+	}
+	back, err := kafka.Event(r)
+	if err == nil && back.Source != of.Source {
+		err = fmt.Errorf("source %s is reserved for events without a source; omit it", of.Source)
+	}
+	return err
 }
 
 // headersOf returns the headers for the event's attributes, plus the headers listed in its metadata. It drops listed
