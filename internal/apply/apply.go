@@ -112,6 +112,9 @@ func (s *Server) applyOnce(
 	if err := s.checkTableLoops(effects); err != nil {
 		return nil, 0, err
 	}
+	if err := s.checkBackedTopicsEmpty(effects); err != nil {
+		return nil, 0, err
+	}
 	s.noteTopics(all, effects, answer)
 	noteEmptyScopes(all, answer)
 	s.noteKafkaLoops(effects, answer)

@@ -10,7 +10,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/testkit"
 
@@ -226,9 +225,6 @@ func TestBackedTopic(t *testing.T) {
 func TestBackedTopicRestrictions(t *testing.T) {
 	upstream := newFakeUpstream()
 	n := start(t, testConfig(t, t.TempDir()), newFakeKafka().option(), upstream.sources())
-	testkit.Eventually(t, "the node marks topics that have events", func() bool {
-		return n.Internals().Host.FeatureLevel() >= meta.FeatureLayouts
-	})
 	put(t, dial(t, n), "orders", "7")
 	for name, declared := range map[string]string{
 		"already has events":      backedTopic,
