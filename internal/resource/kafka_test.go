@@ -33,6 +33,8 @@ func TestKafka(t *testing.T) {
 		{"topic: orders", "topic: orders, sasl: {mechanism: AWS_MSK_IAM, aws: {access_key_id: a}}", "must have access_key_id and secret_access_key"},
 		{"topic: orders", "topic: orders, sasl: {mechanism: AWS_MSK_IAM, aws: {access_key_id: a, credentials_url: 'http://agent/'}}", "not both"},
 		{"topic: orders", "topic: orders, sasl: {mechanism: AWS_MSK_IAM, aws: {credentials_url: agent}}", "credentials_url is not a valid URL"},
+		{"topic: orders", "topic: orders, sasl: {mechanism: AWS_MSK_IAM, aws: {credentials_url: 'http://agent/', credentials_token: {secret: t}}}", ""},
+		{"topic: orders", "topic: orders, sasl: {mechanism: AWS_MSK_IAM, aws: {credentials_url: 'http://agent/', credentials_token: t}}", "must refer to a secret"},
 		{"topic: orders", "topic: orders, tls: {cert: a.pem}", "to.kafka.tls must have both cert and key"},
 		{"'k:9092'", "'kafka://k:9092'", "use host:port"},
 		{"'k:9092'", "k", "use host:port"},

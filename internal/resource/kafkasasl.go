@@ -7,39 +7,6 @@ import (
 	"strings"
 )
 
-// KafkaSASL holds the SASL credentials for Kafka connections.
-type KafkaSASL struct {
-	// Mechanism is the SASL mechanism.
-	Mechanism string `json:"mechanism" enum:"PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER,AWS_MSK_IAM"`
-	// User is the user name, required with PLAIN and SCRAM.
-	User string `json:"user,omitempty"`
-	// Password is the password, required with PLAIN and SCRAM and preferably given as a secret. Gesta reads it again on
-	// every login.
-	Password Text `json:"password,omitzero"`
-	// Token is the token, required with OAUTHBEARER. It is read on every login, so a secret file can be rotated.
-	Token Text `json:"token,omitzero"`
-	// Extensions holds the SASL extensions that are sent with an OAUTHBEARER token, such as Confluent Cloud's
-	// `logicalCluster` and `identityPoolId`.
-	Extensions map[string]string `json:"extensions,omitempty"`
-	// AWS holds the credentials, required with AWS_MSK_IAM.
-	AWS *KafkaAWS `json:"aws,omitempty"`
-}
-
-// KafkaAWS holds either an AWS access key or the endpoint that provides one.
-type KafkaAWS struct {
-	// AccessKeyID is the access key ID. It requires secret_access_key.
-	AccessKeyID Text `json:"access_key_id,omitzero"`
-	// SecretAccessKey is the secret access key. Like the ID and the session token, it is read on every login.
-	SecretAccessKey Text `json:"secret_access_key,omitzero"`
-	// SessionToken is the session token of a temporary access key.
-	SessionToken Text `json:"session_token,omitzero"`
-	// CredentialsURL is an endpoint that returns temporary credentials in the format of Amazon ECS and EKS Pod Identity.
-	// It replaces the access key.
-	CredentialsURL Text `json:"credentials_url,omitzero"`
-	// CredentialsToken is the value of the Authorization header in requests to credentials_url.
-	CredentialsToken Text `json:"credentials_token,omitzero"`
-}
-
 // Credentials returns the values that must not appear in errors. Some may be empty.
 func (s *KafkaSASL) Credentials() []Text {
 	all := []Text{s.Password, s.Token}
@@ -49,10 +16,10 @@ func (s *KafkaSASL) Credentials() []Text {
 	return all
 }
 
-// isAWSCredential reports whether a field holds the secret part of AWS credentials.
+// isAWSCredential reports whether a field holds a secret access key or a session token.
 func isAWSCredential(field string) bool {
 	_, name, _ := strings.Cut(field, "sasl.aws.")
-	return name == "secret_access_key" || name == "session_token" || name == "credentials_token"
+	return name == "secret_access_key" || name == "session_token"
 }
 
 func (s *KafkaSASL) check(at string, report reportFunc) {
@@ -99,6 +66,8 @@ func (a *KafkaAWS) check(at string, report reportFunc) {
 	switch byURL := a.CredentialsURL != none; {
 	case byURL && (a.AccessKeyID != none || a.SecretAccessKey != none || a.SessionToken != none):
 		report(at, "must have either an access key or credentials_url, not both")
+	case a.CredentialsToken.Value != "": // Reveal would keep an inline token when the URL changes
+		report(at+".credentials_token", "must refer to a secret: {secret: NAME}")
 	case byURL:
 		checkURL(report, at+".credentials_url", a.CredentialsURL, "http", "https")
 	case a.AccessKeyID == none || a.SecretAccessKey == none:

@@ -28,7 +28,6 @@ func TestPasswordsAreHidden(t *testing.T) {
 		"kind: subscription\nname: a\ntopic: b\nto: {mysql: {url: 'mysql://ann:wOnder@db:3306/x?ssl-mode=REQUIRED', table: t}}",
 		"kind: subscription\nname: a\ntopic: b\nto: {kafka: {brokers: ['k:9092'], topic: t, sasl: {mechanism: PLAIN, user: ann, password: wOnder}}}",
 		"kind: source\nname: a\ntopic: b\nkafka: {brokers: ['k:9092'], topic: t, sasl: {mechanism: AWS_MSK_IAM, aws: {access_key_id: a, secret_access_key: wOnder, session_token: wOnder}}}",
-		"kind: source\nname: a\ntopic: b\nkafka: {brokers: ['k:9092'], topic: t, sasl: {mechanism: AWS_MSK_IAM, aws: {credentials_url: 'http://agent/', credentials_token: wOnder}}}",
 		"kind: source\nname: a\ntopic: b\npostgres: {url: 'postgresql://ann:wOnder@db/x', tables: [t]}",
 	} {
 		full := read(t, text)[0]
