@@ -66,6 +66,11 @@ func (g *Gateway) Sees(caller Caller, action Action, topic []byte) bool {
 	return g.auth.Sees(caller, action, topic)
 }
 
+// CallerSees is like Sees, for the caller of the admin API call that ctx belongs to.
+func (g *Gateway) CallerSees(ctx context.Context, action Action, topic []byte) bool {
+	return g.Sees(admin.CallerOf(ctx), action, topic)
+}
+
 // Grant authorizes a long-lived call. The call must end when the grant is revoked, and must release the grant.
 func (g *Gateway) Grant(caller Caller, action Action, topic []byte) (*authz.Grant, error) {
 	return g.auth.Grant(caller, action, topic)

@@ -60,7 +60,7 @@ func (n *Node) startSubscriptions(o *options) {
 	server := subscription.NewServer(n.subscriptions, n.engine.host.Meta(), n.callOthers)
 	n.consumers = server
 	n.verifier = n.newVerifier(o)
-	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), subscriptionsAPI{server, n.verifier})
+	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), subscriptionsAPI{server, n.verifier, n.gate})
 	if n.engine.peers != nil {
 		n.engine.peers.subscriptions.Store(server)
 		n.engine.peers.verifier.Store(n.verifier)

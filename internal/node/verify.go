@@ -5,6 +5,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -16,6 +17,7 @@ import (
 type subscriptionsAPI struct {
 	*subscription.Server
 	verifier *verify.Server
+	gate     *gateway.Gateway
 }
 
 // VerifySubscription starts, polls or cancels the comparison of a mirror with its sources.

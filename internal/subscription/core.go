@@ -124,7 +124,7 @@ func (c *Core) reset(at Cursor) {
 	}
 	c.cursor = at
 	c.epoch++
-	c.window, c.retries = newWindow(&at), retries{holds: at.Holds}
+	c.window, c.retries = newWindow(&at), retries{holds: at.Holds, messages: map[HoldKey]string{}}
 	c.deliveries, c.health.suspect = deliveries{inFlight: map[uint64]*Delivery{}}, nil
 }
 

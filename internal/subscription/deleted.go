@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"maps"
 	"slices"
 	"time"
 
@@ -74,6 +75,7 @@ const removalDelay = 5 * time.Second
 // unparkDeleted schedules a retry of the parked holds of a deleted stream. The failing events will be gone by then, and
 // the sink must receive the tombstone.
 func (c *Core) unparkDeleted(stream HoldKey) {
+	maps.DeleteFunc(c.retries.messages, func(p HoldKey, _ string) bool { return p.Stream() == stream })
 	for p, h := range c.cursor.Holds {
 		if p.Stream() == stream && h.Parked() && !h.Refused {
 			h.Tries, h.Since, h.Next = 0, 0, c.now.Add(removalDelay).UnixMilli()

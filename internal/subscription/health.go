@@ -216,6 +216,7 @@ func (c *Core) holdAt(p HoldKey, it *item, f *Failure) bool {
 		h.Since = c.now.UnixMilli()
 	}
 	h.Reason, h.Newest = truncateReason(f.StoredReason()), 0
+	c.retries.keepMessage(p.event(h.Revision), f.Message)
 	c.cursor.Holds[p] = h
 	if c.writes.changed(c.now); p.Alone == 0 {
 		it.stream.held = true

@@ -13,6 +13,8 @@ type retries struct {
 	replays []*replay        // in progress
 	nextTry time.Time        // when to check the holds for due retries
 	awaited uint64           // the highest offset that the position must reach for a due retry to start
+	// messages holds the sink's last message about each held event; see holdmessages.go.
+	messages map[HoldKey]string
 }
 
 // maxReplays limits concurrent replays, because each buffers events in memory.

@@ -62,6 +62,7 @@ func (c *Core) parkSingle(it *item, f *Failure) bool {
 	c.cursor.Holds[at] = Hold{
 		Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Tries: tries, Since: since.UnixMilli(), Reason: truncateReason(f.StoredReason()),
 	}
+	c.retries.keepMessage(at, f.Message)
 	c.counts.Parked++
 	c.writes.must = true // store the hold before delivering later events
 	c.passItem(it)
@@ -80,6 +81,7 @@ func (c *Core) parkFailedReplay(d *Delivery, f *Failure) {
 		h.Since = c.now.UnixMilli()
 	}
 	c.retries.endReplay(p)
+	c.retries.keepMessage(p, f.Message)
 	c.cursor.Holds[p] = h
 	c.writes.changed(c.now)
 }

@@ -1,0 +1,42 @@
+package subscription
+
+import (
+	"context"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+)
+
+// TestHoldMessages checks that every node shows the sink's message about a parked event, but only to callers who may
+// read the event, and only while it exists.
+func TestHoldMessages(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log, sink := newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultPark, Code: "422", Message: "no customer Ada"}}
+		leader := inLanes(t, log, sink, `,"on_error":"park_event"`)
+		follower := NewServer(NewSubscriptions(leader.local.o), leader.store, func(ctx context.Context, method string, body []byte) []Answer {
+			answer, _, err := leader.AnswerPeer(ctx, method, body)
+			return []Answer{{answer, err}}
+		})
+		log.append("orders", keyIn(1), "Paid", 2)
+		<-time.After(time.Minute)
+		reason := func(s *Server, mayRead bool) string {
+			lane := s.lane(t, 1)
+			if len(lane.GetHeld()) != 2 {
+				t.Fatal(lane)
+			}
+			s.AddMessages(t.Context(), "Mails", []*gestav1.SubscriptionLane{lane}, func(string) bool { return mayRead })
+			return lane.GetHeld()[0].GetReason()
+		}
+		for _, s := range []*Server{leader, follower} {
+			if shown, hidden := reason(s, true), reason(s, false); shown != "code 422: no customer Ada" || hidden != "code 422" {
+				t.Errorf("a reader sees %q, and others see %q", shown, hidden)
+			}
+		}
+		log.remove(1)
+		if shown := reason(leader, true); shown != reason(leader, false) {
+			t.Errorf("the event has been erased, but the reason is %q", shown)
+		}
+	})
+}
