@@ -87,14 +87,14 @@ func (t *topic) validateEvent(name string, p *event.Prepared) *EventViolation {
 		return f
 	}
 	version, contentType, data := eventwire.ViewPayload(p.Bytes)
-	m := c.validate(version, string(contentType), data)
+	m := c.validate(p.Type, version, string(contentType), data)
 	if m == nil {
 		return nil
 	}
 	f := &EventViolation{Schema: c.Name, Topic: name, Type: c.Spec.Type, Version: version,
 		Enforced: c.Spec.Mode == resource.Enforce, Violation: *m}
 	if m.Code() == errs.Invalid {
-		f.advice = c.suggestVersion(version, string(contentType), data)
+		f.advice = c.suggestVersion(p.Type, version, string(contentType), data)
 	}
 	return f
 }
@@ -102,7 +102,7 @@ func (t *topic) validateEvent(name string, p *event.Prepared) *EventViolation {
 // systemTypePrefix is the prefix of the event types that the server writes itself.
 const systemTypePrefix = "gesta."
 
-func (c *Schema) validate(version uint32, contentType string, data []byte) *schema.Violation {
+func (c *Schema) validate(typ []byte, version uint32, contentType string, data []byte) *schema.Violation {
 	if c.panicked != nil {
 		return c.panicked
 	}
@@ -111,17 +111,17 @@ func (c *Schema) validate(version uint32, contentType string, data []byte) *sche
 		return &schema.Violation{Field: "schema_version", Rule: fmt.Sprintf("is %d, but the schema defines only %s", version,
 			numbers(c.Versions()))}
 	}
-	return checkForm(form, contentType, data)
+	return checkForm(form, typ, contentType, data)
 }
 
 func numbers(all []uint32) string { return strings.Trim(fmt.Sprint(all), "[]") }
 
 // suggestVersion returns a hint that names another version which accepts the data, or "".
-func (c *Schema) suggestVersion(than uint32, contentType string, data []byte) string {
+func (c *Schema) suggestVersion(typ []byte, than uint32, contentType string, data []byte) string {
 	const maxTried = 8 // each costs a full validation
 	versions := c.Versions()
 	for _, number := range slices.Backward(versions[max(len(versions)-maxTried, 0):]) {
-		if number != than && checkForm(c.versions[number], contentType, data) == nil {
+		if number != than && checkForm(c.versions[number], typ, contentType, data) == nil {
 			return fmt.Sprintf("; the data matches version %d: send schema_version %[1]d", number)
 		}
 	}

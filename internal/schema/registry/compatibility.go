@@ -128,7 +128,7 @@ func (e *Edit) sampleEvents(ctx context.Context, log Events, version uint32, cha
 			return
 		}
 		_, contentType, data := eventwire.ViewPayload(v.Event)
-		if m := checkForm(now, string(contentType), data); m != nil && checkForm(was, string(contentType), data) == nil {
+		if m := checkForm(now, v.Type, string(contentType), data); m != nil && checkForm(was, v.Type, string(contentType), data) == nil {
 			*changes = append(*changes, schema.Change{Field: m.Field, Was: "anything",
 				Now: "a different type, and in existing events it " + m.Rule})
 			example = describeEvent(e.Was, v)

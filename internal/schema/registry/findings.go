@@ -46,7 +46,7 @@ type Finding struct {
 func (f *Findings) add(c *Schema, v *eventwire.View) {
 	f.Events++
 	version, contentType, data := eventwire.ViewPayload(v.Event)
-	m := c.validate(version, string(contentType), data)
+	m := c.validate(v.Type, version, string(contentType), data)
 	if m == nil {
 		m = c.validateMigrated(version, v)
 	}
@@ -86,7 +86,7 @@ func (c *Schema) validateMigrated(version uint32, v *eventwire.View) *schema.Vio
 			return &schema.Violation{Field: versionPath(version) + ".migrate", Rule: "cannot be applied: " +
 				strings.TrimPrefix(err.Error(), versionPath(version)+".migrate: ")}
 		}
-		if m := checkForm(c.versions[version], e.ContentType, e.Data); m != nil {
+		if m := checkForm(c.versions[version], v.Type, e.ContentType, e.Data); m != nil {
 			return &schema.Violation{Field: m.Field, Known: m.Known, Rule: fmt.Sprintf("%s after migration to version %d", m.Rule,
 				version)}
 		}

@@ -14,9 +14,12 @@ type (
 	messageForm struct{ *schema.Message }
 )
 
-// checkForm validates data and its content type against a form.
-func checkForm(f Form, contentType string, data []byte) *schema.Violation {
-	return schema.Guard(func() *schema.Violation { return validate(f, contentType, data) })
+// checkForm validates the data and content type of an event of the given type against a form.
+func checkForm(f Form, typ []byte, contentType string, data []byte) *schema.Violation {
+	return schema.Guard(func() *schema.Violation {
+		contentType, data := payloadFor(f, typ, contentType, data)
+		return validate(f, contentType, data)
+	})
 }
 
 func validate(f Form, contentType string, data []byte) *schema.Violation {

@@ -35,11 +35,12 @@ func (e *snapshot) text(v *eventwire.View, numbers bool) []byte {
 		return nil
 	}
 	version, contentType, data := eventwire.ViewPayload(v.Event)
-	if len(contentType) > 0 && !isProtobuf(string(contentType)) {
+	m := e.message(v.Topic, v.Type, version)
+	if m == nil || jsondata.IsType(string(contentType)) {
 		return nil
 	}
-	m := e.message(v.Topic, v.Type, version)
-	if m == nil {
+	format, data := payloadFor(messageForm{m}, v.Type, string(contentType), data)
+	if format != "" && !isProtobuf(format) {
 		return nil
 	}
 	text, ok := m.JSON(data, numbers)

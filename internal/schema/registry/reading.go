@@ -90,6 +90,7 @@ func (c *Schema) migrate(e *eventwire.Event, v *eventwire.View, to uint32) error
 		return errs.New(errs.Internal, "%w", c.panicked.Panic)
 	}
 	from := e.SchemaVersion
+	e.ContentType, e.Data = payloadFor(c.versions[from], v.Type, e.ContentType, e.Data)
 	e.Type, e.SchemaVersion = c.Spec.Type, to
 	var unknown []byte // fields written by a later version
 	var s filter.Scope
