@@ -16,11 +16,14 @@ type KafkaCluster struct {
 	TLS *KafkaTLS `json:"tls,omitempty"`
 	// SASL enables SASL authentication.
 	SASL *KafkaSASL `json:"sasl,omitempty"`
+	// SchemaRegistry is the registry for Avro, Protobuf and JSON Schema records in Confluent's wire format. Sources and
+	// Kafka-backed topics decode such records to JSON, and a sink encodes every value. Default: values are unchanged.
+	SchemaRegistry *SchemaRegistry `json:"schema_registry,omitempty"`
 }
 
 // KafkaTLS holds the TLS settings for Kafka connections.
 type KafkaTLS struct {
-	// CA is the path, on each node, of the CA certificates that sign the brokers' certificates. Default: the system
+	// CA is the path, on each node, of the CA certificates that sign the servers' certificates. Default: the system
 	// roots.
 	CA string `json:"ca,omitempty"`
 	// Cert is the path, on each node, of a client certificate. It requires key.
@@ -72,6 +75,9 @@ type Kafka struct {
 	// Data is an expression that computes the record value. A null result produces a Kafka tombstone, which deletes the
 	// key if the Kafka topic is compacted. Default: the event's payload.
 	Data Expression `json:"data,omitempty"`
+	// ValueSchema selects the schema of record values. It requires schema_registry. Default: the latest version of the
+	// subject TOPIC-value.
+	ValueSchema *ValueSchema `json:"value_schema,omitempty"`
 	// Timestamp is an expression that computes the record timestamp, which Kafka uses for retention. Default: the time
 	// of sending.
 	Timestamp Expression `json:"timestamp,omitempty"`
@@ -101,6 +107,7 @@ func (k *Kafka) check(s *Subscription, report reportFunc) {
 	}
 	const at = "to.kafka."
 	k.KafkaCluster.check(at, report)
+	k.checkSchema(at, report)
 	name, plain := k.Name()
 	if plain {
 		checkKafkaTopic(report, at+"topic", name)
@@ -130,6 +137,9 @@ type KafkaSource struct {
 	// OnGap is the action to take if Kafka no longer has records that the source has not read. `stop` stops the source.
 	// `continue` appends an event that describes the gap and then continues reading.
 	OnGap string `json:"on_gap,omitempty" enum:"stop,continue" default:"stop"`
+	// DecodeKeys decodes record keys through the schema registry too. A string becomes the stream key itself, and any
+	// other value becomes its JSON text.
+	DecodeKeys bool `json:"decode_keys,omitempty"`
 }
 
 // KafkaTopic identifies the Kafka topic that is the source of truth for a Kafka-backed topic.
@@ -181,6 +191,7 @@ func (c *KafkaCluster) check(at string, report reportFunc) {
 	if c.SASL != nil {
 		c.SASL.check(at+"sasl.", report)
 	}
+	c.SchemaRegistry.check(at, report)
 }
 
 // WritesTo reports whether the subscription writes to the given Kafka topic.

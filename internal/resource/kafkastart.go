@@ -70,6 +70,9 @@ func parseOffsets(text string) (map[int32]int64, error) {
 func (k *KafkaSource) check(s *Source, report reportFunc) {
 	k.KafkaCluster.check("kafka.", report)
 	checkKafkaTopic(report, "kafka.topic", k.Topic)
+	if k.DecodeKeys && k.SchemaRegistry == nil {
+		report("kafka.decode_keys", "requires schema_registry")
+	}
 	if _, err := ParseKafkaFrom(s.From); err != nil {
 		report("from", "is %.60q: %s", s.From, err)
 	}

@@ -54,9 +54,9 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 	}
 	known := map[string]Text{}
 	if was != nil {
-		moved := brokersOf(d.Kind, was) != brokersOf(d.Kind, d.Spec)
+		before, after := clusterOf(d.Kind, was), clusterOf(d.Kind, d.Spec)
 		_, _ = eachText(d.Kind, was, func(field string, t Text) Text {
-			if !moved || !isKafkaCredential(field) {
+			if !isKafkaCredential(field) || before.recipient(field) == after.recipient(field) {
 				known[field] = t
 			}
 			return t
@@ -88,17 +88,26 @@ func (d *Declaration) Reveal(was json.RawMessage) (*Declaration, Problems) {
 
 // isKafkaCredential reports whether a field holds a Kafka password or token.
 func isKafkaCredential(field string) bool {
-	return strings.HasSuffix(field, "sasl.password") || strings.HasSuffix(field, "sasl.token") || isAWSCredential(field)
+	return strings.HasSuffix(field, "sasl.password") || strings.HasSuffix(field, "sasl.token") || isAWSCredential(field) || isRegistryCredential(field)
 }
 
-// brokersOf returns a spec's Kafka brokers as one string.
-func brokersOf(kind string, spec json.RawMessage) string {
+// clusterOf returns a spec's Kafka connection settings, or nil if it has none.
+func clusterOf(kind string, spec json.RawMessage) *KafkaCluster {
 	body, err := Parse(kind, spec)
 	if err != nil {
-		return ""
+		return nil
 	}
-	if c := clusterIn(reflect.ValueOf(body)); c != nil {
+	return clusterIn(reflect.ValueOf(body))
+}
+
+// recipient returns the address to which the credential in a field is sent.
+func (c *KafkaCluster) recipient(field string) string {
+	switch {
+	case c == nil:
+	case !isRegistryCredential(field):
 		return strings.Join(c.Brokers, ",")
+	case c.SchemaRegistry != nil:
+		return c.SchemaRegistry.URL
 	}
 	return ""
 }
