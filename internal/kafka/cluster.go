@@ -31,26 +31,35 @@ type Cluster struct {
 
 // New returns a Cluster after loading the configured TLS files. An error starts with the name of the field.
 func New(config *resource.KafkaCluster, text func(resource.Text) (string, error)) (*Cluster, error) {
-	c := &Cluster{config: config, text: text}
-	if config.TLS == nil {
-		return c, nil
+	tls, err := LoadTLS(config.TLS)
+	if err != nil {
+		return nil, err
 	}
-	c.tls = &tls.Config{MinVersion: tls.VersionTLS12}
-	if config.TLS.CA != "" {
-		pem, err := os.ReadFile(config.TLS.CA)
+	return &Cluster{config: config, text: text, tls: tls}, nil
+}
+
+// LoadTLS loads the files of a client's TLS settings. It returns nil if there are no settings. An error starts with the
+// name of the field.
+func LoadTLS(config *resource.KafkaTLS) (*tls.Config, error) {
+	if config == nil {
+		return nil, nil
+	}
+	c := &tls.Config{MinVersion: tls.VersionTLS12}
+	if config.CA != "" {
+		pem, err := os.ReadFile(config.CA)
 		if err != nil {
 			return nil, fmt.Errorf("tls.ca: %w", err)
 		}
-		if c.tls.RootCAs = x509.NewCertPool(); !c.tls.RootCAs.AppendCertsFromPEM(pem) {
-			return nil, fmt.Errorf("tls.ca: no PEM certificate found in %s", config.TLS.CA)
+		if c.RootCAs = x509.NewCertPool(); !c.RootCAs.AppendCertsFromPEM(pem) {
+			return nil, fmt.Errorf("tls.ca: no PEM certificate found in %s", config.CA)
 		}
 	}
-	if config.TLS.Cert != "" {
-		if _, err := tls.LoadX509KeyPair(config.TLS.Cert, config.TLS.Key); err != nil {
+	if config.Cert != "" {
+		if _, err := tls.LoadX509KeyPair(config.Cert, config.Key); err != nil {
 			return nil, fmt.Errorf("tls.cert: %w", err)
 		}
-		c.tls.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
-			pair, err := tls.LoadX509KeyPair(config.TLS.Cert, config.TLS.Key) // reloaded, because it may have been renewed
+		c.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			pair, err := tls.LoadX509KeyPair(config.Cert, config.Key) // reloaded, because it may have been renewed
 			return &pair, err
 		}
 	}

@@ -62,6 +62,9 @@ func (s *Set) Message(name string) (*Message, bool) {
 	return msg, true
 }
 
+// Descriptor returns the message's type.
+func (m *Message) Descriptor() protoreflect.MessageDescriptor { return m.descriptor }
+
 // buildLayout returns the layout of a message type, and updates m.requires and m.safeSize. known holds the layouts
 // built so far, which ends the recursion for recursive types.
 func (m *Message) buildLayout(d protoreflect.MessageDescriptor, known map[protoreflect.FullName]*layout) *layout {

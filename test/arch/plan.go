@@ -72,6 +72,8 @@ var plan = map[string]rule{
 	"internal/admin": {layer: layerModel, imports: []string{"internal/authz"}},
 	// converts Protobuf messages to JSON; independent of events
 	"internal/schema": {layer: layerModel},
+	// reads and writes Confluent's wire format
+	"internal/schema/framing": {layer: layerModel},
 
 	// seglog is independent of events, and index is independent of the log, so each can be replaced on its own.
 	"internal/seglog": {layer: layerStorage},
@@ -103,7 +105,7 @@ var plan = map[string]rule{
 	"internal/apply": {layer: layerServices, imports: []string{"internal/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry"}},
 
 	// The registry validates events against their schemas. It is independent of shards.
-	"internal/schema/registry": {layer: layerServices, imports: []string{"internal/event", "internal/filter", "internal/resource", "internal/schema"}},
+	"internal/schema/registry": {layer: layerServices, imports: []string{"internal/event", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"}},
 
 	// These packages authenticate callers and serve the token and access-control API.
 	// authenticates tokens from external issuers
@@ -163,7 +165,7 @@ var plan = map[string]rule{
 	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/sqltext", "internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/redact", "internal/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqltext", "internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/kafka", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/confluent", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// mirror is the sink that keeps copies of captured tables, and mirrortest the conformance suite for its dialects.
 	"internal/subscription/sink/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/tabledef"}},
 	"internal/subscription/sink/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/tabledef"}},
@@ -174,7 +176,7 @@ var plan = map[string]rule{
 	// sqlsink is the sink for any SQL database. It links no driver.
 	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/tabledef", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
-	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/kafka", "internal/source", "internal/resource"}},
+	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/confluent", "internal/source", "internal/resource"}},
 	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/mysql", "internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
 	// cdc maps row changes to events for any SQL database.
 	"internal/source/cdc": {layer: layerServers, imports: []string{"internal/source", "internal/resource", "internal/event"}},
@@ -182,6 +184,11 @@ var plan = map[string]rule{
 	"internal/redact": {layer: layerServers},
 	// kafka is shared by the Kafka sink, the Kafka source and Kafka-backed topics.
 	"internal/kafka": {layer: layerServers, imports: []string{"internal/resource", "internal/event"}},
+	// confluent converts records through an external schema registry, with the codecs in avro and decimal.
+	"internal/kafka/confluent":              {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/avro", "internal/kafka/decimal", "internal/redact", "internal/resource", "internal/schema", "internal/schema/framing"}},
+	"internal/kafka/confluent/registrytest": {layer: layerServers},
+	"internal/kafka/avro":                   {layer: layerServers, imports: []string{"internal/kafka/decimal"}},
+	"internal/kafka/decimal":                {layer: layerServers},
 	// in-memory Kafka for tests
 	"internal/kafka/kafkatest":      {layer: layerServers, imports: []string{"internal/kafka"}},
 	"internal/source/backed/writer": {layer: layerServers, imports: []string{"internal/kafka", "internal/source/backed", "internal/source", "internal/event", "internal/resource"}},
@@ -279,7 +286,7 @@ var restrictedImports = map[string][]string{
 	"go.opentelemetry.io":           {"internal/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "test/servers", "internal/compat/..."},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "test/servers", "internal/compat/..."},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
@@ -294,7 +301,7 @@ var restrictedImports = map[string][]string{
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"internal/sim"},
-	"testing":                         {"internal/gateway/gatewaytest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription/sink/mirror/mirrortest"},
+	"testing":                         {"internal/gateway/gatewaytest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription/sink/mirror/mirrortest"},
 	"pgregory.net/rapid":              {},
 	"github.com/rogpeppe/go-internal": {"internal/testbin"},
 	"go.uber.org/goleak":              {},
