@@ -1,6 +1,7 @@
 package kafka
 
 import (
+	"context"
 	"encoding/binary"
 	"encoding/json"
 	"fmt"
@@ -40,13 +41,13 @@ type batchBuilder struct {
 }
 
 // batch builds a batch from the fetched records, up to the limits of a commit.
-func (f *feed) batch() (source.Batch, *consumed, error) {
+func (f *feed) batch(ctx context.Context) (source.Batch, *consumed, error) {
 	g := batchBuilder{feed: f, consumed: consumed{last: map[int32]*kgo.Record{}}}
 	if f.connector.backed {
 		g.order = &orderTracker{}
 	}
 	for len(f.fetched) > 0 {
-		took, err := g.take(f.fetched[0])
+		took, err := g.take(ctx, f.fetched[0])
 		if err != nil {
 			return g.Batch, &g.consumed, err
 		}
@@ -63,7 +64,7 @@ func (f *feed) batch() (source.Batch, *consumed, error) {
 }
 
 // take consumes a record. It returns false if the record must start the next batch.
-func (g *batchBuilder) take(r *kgo.Record) (bool, error) {
+func (g *batchBuilder) take(ctx context.Context, r *kgo.Record) (bool, error) {
 	if g.at == nil || r.Partition != g.partition {
 		g.partition, g.at = r.Partition, g.feed.at.Parts[r.Partition]
 	}
@@ -74,8 +75,14 @@ func (g *batchBuilder) take(r *kgo.Record) (bool, error) {
 		return true, g.verifyLast(g.at, r)
 	case r.Attrs.IsControl():
 		g.addControl(r)
-	case !g.add(r):
-		return false, nil
+	default:
+		e, foreign, err := g.event(ctx, r)
+		if err != nil && len(g.last) > 0 {
+			return false, nil // the earlier records need not wait for the registry
+		}
+		if err != nil || !g.add(r, e, foreign) {
+			return false, err
+		}
 	}
 	g.at.advance(r)
 	g.last[r.Partition] = r
@@ -86,11 +93,10 @@ func (g *batchBuilder) take(r *kgo.Record) (bool, error) {
 const minBatchCapacity = 16
 
 // add appends the event for a record. It returns false if the event does not fit in this batch.
-func (g *batchBuilder) add(r *kgo.Record) bool {
+func (g *batchBuilder) add(r *kgo.Record, e source.Event, foreign bool) bool {
 	if len(g.Events) >= g.connector.events {
 		return false
 	}
-	e, foreign := g.converter.event(r)
 	if !foreign {
 		g.feed.at.LeftOut++
 		return true
@@ -103,6 +109,9 @@ func (g *batchBuilder) add(r *kgo.Record) bool {
 		g.Events = make([]source.Event, 0, min(len(g.fetched), g.connector.events, 2*g.lastEvents+minBatchCapacity))
 	}
 	g.Events, g.size = append(g.Events, e), g.size+size
+	if g.connector.registry == nil && needsRegistry(r) {
+		g.feed.at.Undecoded++
+	}
 	return true
 }
 
@@ -163,9 +172,10 @@ func (f *feed) checkpointPatch(over *consumed) json.RawMessage {
 		parts[n].Sum = sumOf(r)
 	}
 	text, _ := json.Marshal(struct { // cannot fail: it contains only numbers
-		Parts   map[int32]*partitionPos `json:"parts"`
-		LeftOut uint64                  `json:"left_out,omitempty"`
-	}{parts, f.at.LeftOut})
+		Parts     map[int32]*partitionPos `json:"parts"`
+		LeftOut   uint64                  `json:"left_out,omitempty"`
+		Undecoded uint64                  `json:"undecoded,omitempty"`
+	}{parts, f.at.LeftOut, f.at.Undecoded})
 	return text
 }
 

@@ -20,7 +20,7 @@ func BenchmarkBatch(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		f.fetched, f.at.Parts[1] = came, positionAt(0)
-		if got, _, err := f.batch(); err != nil || len(got.Events) != records {
+		if got, _, err := f.batch(b.Context()); err != nil || len(got.Events) != records {
 			b.Fatal(len(got.Events), err)
 		}
 	}

@@ -18,6 +18,11 @@ func (o *Connector) Check(ctx context.Context) (notes []string, err error) {
 	if err = o.cluster.Reach(ctx); err == nil {
 		notes, err = o.checkTopic(ctx)
 	}
+	if err == nil && o.registry != nil {
+		var more []string
+		more, err = o.registry.Check(ctx)
+		notes = append(notes, more...)
+	}
 	var held *source.Stop
 	if err = classify(err); errors.As(err, &held) {
 		return nil, errs.New(errs.Invalid, "%s", held.Message)

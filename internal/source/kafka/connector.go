@@ -24,9 +24,10 @@ const refreshInterval = 10 * time.Second
 // Connector ingests one Kafka topic.
 type Connector struct {
 	cluster    *kafka.Cluster
-	topic      string // the topic in Kafka
-	target     string // the target topic in Gesta
-	loopOrigin string // records that passed through this topic are skipped
+	registry   *registryDecoder // nil if there is no schema registry
+	topic      string           // the topic in Kafka
+	target     string           // the target topic in Gesta
+	loopOrigin string           // records that passed through this topic are skipped
 	from       resource.KafkaFrom
 	onGap      string
 	backed     bool // the target topic is Kafka-backed
@@ -54,8 +55,12 @@ func New(at source.Environment, s *resource.Source, text func(resource.Text) (st
 	if err != nil {
 		return nil, err
 	}
+	registry, err := newRegistryDecoder(of, text, at.Limits.EventBytes)
+	if err != nil {
+		return nil, err
+	}
 	o := &Connector{
-		cluster: cluster, topic: of.Topic, target: s.Topic, from: from, onGap: of.OnGap, backed: at.Backing != nil,
+		cluster: cluster, registry: registry, topic: of.Topic, target: s.Topic, from: from, onGap: of.OnGap, backed: at.Backing != nil,
 		// Leave room for the checkpoint, which is in the same commit.
 		events: at.Limits.CommitEvents - 1, bytes: at.Limits.CommitBytes / 4 * 3, refreshInterval: refreshInterval, found: map[int32]hole{},
 	}
@@ -69,6 +74,9 @@ func New(at source.Environment, s *resource.Source, text func(resource.Text) (st
 func (o *Connector) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
 	p, err := readPosition(at)
 	if err != nil {
+		return nil, err
+	}
+	if err := o.registry.ready(ctx); err != nil {
 		return nil, err
 	}
 	client, err := o.cluster.Client()

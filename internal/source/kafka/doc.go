@@ -8,6 +8,9 @@
 // becomes a KafkaRecord event with the unmodified value, or a KafkaTombstone event if the value is null. The headers,
 // partition and offset become metadata.
 //
+// With a schema registry, a value in Confluent's wire format is stored as JSON (registry.go). A record that does not
+// match its schema becomes a gesta.refused event. If the schema is unavailable, the feed ends before the record.
+//
 // # Checkpoints
 //
 // The checkpoint holds the Kafka topic ID and, for each partition, the next offset together with the leader epoch and

@@ -109,7 +109,7 @@ func (f *feed) Next(ctx context.Context) (source.Batch, error) {
 	}
 	for {
 		for len(f.fetched) > 0 {
-			b, over, err := f.batch()
+			b, over, err := f.batch(ctx)
 			if err != nil {
 				return b, err
 			}
@@ -207,7 +207,7 @@ func (f *feed) refresh(ctx context.Context) error {
 func (f *feed) Confirm(number uint64) { f.state.confirm(number) }
 
 // Status implements source.Feed.
-func (f *feed) Status() source.FeedStatus { return f.state.status() }
+func (f *feed) Status() source.FeedStatus { return f.state.status(f.connector.registry != nil) }
 
 // Close implements source.Feed.
 func (f *feed) Close() {

@@ -22,6 +22,8 @@ type position struct {
 	Parts map[int32]*partitionPos `json:"parts,omitempty"`
 	// LeftOut counts the records that were skipped because they originated in the target topic.
 	LeftOut uint64 `json:"left_out,omitempty"`
+	// Undecoded counts the records that were stored in Confluent's wire format for lack of a schema registry.
+	Undecoded uint64 `json:"undecoded,omitempty"`
 	// Resume is the recovery mode that an operator requested after a gap.
 	Resume string `json:"resume,omitempty"`
 }

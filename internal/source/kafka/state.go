@@ -93,7 +93,7 @@ func (s *state) advance(at *position, over *consumed, number uint64) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.emitted = max(s.emitted, number)
-	s.at.LeftOut = at.LeftOut
+	s.at.LeftOut, s.at.Undecoded = at.LeftOut, at.Undecoded
 	for n, r := range over.last {
 		if s.at.Parts[n] == nil {
 			s.at.Parts[n] = positionAt(0)
@@ -113,7 +113,8 @@ func (s *state) offsets() (next, end int64) {
 	return next, end
 }
 
-func (s *state) status() source.FeedStatus {
+// status returns the feed's status. decodes reports whether the source has a schema registry.
+func (s *state) status(decodes bool) source.FeedStatus {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	is := source.FeedStatus{Phase: "streaming", Position: s.at.String()}
@@ -123,6 +124,9 @@ func (s *state) status() source.FeedStatus {
 	}
 	if s.at.LeftOut > 0 {
 		is.Warnings = append(is.Warnings, fmt.Sprintf("skipped %d records that originated in the source's target topic, to prevent a loop", s.at.LeftOut))
+	}
+	if s.at.Undecoded > 0 && !decodes {
+		is.Warnings = append(is.Warnings, undecodedWarning(s.at.Undecoded))
 	}
 	return is
 }
