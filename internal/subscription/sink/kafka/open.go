@@ -5,6 +5,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/kafka/confluent"
 	"github.com/gesta-db/gesta/internal/redact"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -15,6 +16,7 @@ type common struct {
 	to      *resource.Kafka
 	builder *recordBuilder
 	topics  *topics
+	encoder *confluent.Encoder // nil if there is no schema registry
 	secrets redact.Redactor
 	at      *configuredCluster // nil if the cluster is simulated
 }
@@ -34,6 +36,9 @@ func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (s
 	d := configuredCluster{cluster, optionsOf(to)}
 	c, err := newCommon(s, d)
 	if err != nil {
+		return subscription.Receiver{}, err
+	}
+	if c.encoder, err = newEncoder(to, text); err != nil {
 		return subscription.Receiver{}, err
 	}
 	c.secrets, c.at = words, &d
@@ -65,7 +70,11 @@ func (c *common) Check(ctx context.Context) (notes []string, err error) {
 	if c.at == nil {
 		return nil, nil
 	}
-	notes, err = c.check(ctx, *c.at)
+	if notes, err = c.check(ctx, *c.at); err == nil && c.encoder != nil {
+		var more []string
+		more, err = c.encoder.CheckTopic(ctx, c.builder.topic)
+		notes = append(notes, more...)
+	}
 	return notes, c.failure(err)
 }
 

@@ -26,6 +26,7 @@ type recordBuilder struct {
 	key, data, timestamp *filter.Value
 	cursors              string // the checkpoint topic
 	structured           bool   // write CloudEvents in structured mode
+	asJSON               bool   // values are converted to JSON, to be encoded through a schema registry
 }
 
 // namePart is one part of a topic name template: literal text or an expression.
@@ -37,7 +38,7 @@ type namePart struct {
 func newRecordBuilder(to *resource.Kafka, withState bool) (*recordBuilder, error) {
 	const at = "to.kafka."
 	language := filter.NewValues(withState)
-	m := &recordBuilder{cursors: to.Cursors, structured: to.CloudEvents == "structured"}
+	m := &recordBuilder{cursors: to.Cursors, structured: to.CloudEvents == "structured", asJSON: to.SchemaRegistry != nil}
 	var plain bool
 	if m.topic, plain = to.Name(); !plain {
 		for text, expression := range resource.Template(to.Topic).All() {
@@ -81,7 +82,7 @@ const (
 )
 
 // droppedMetadata lists the metadata that describes where an event came from. The new record has its own values.
-var droppedMetadata = []string{metaPartition, metaOffset, kafka.TombstoneName, kafka.OriginName, nameRestart, nameRepeated, nameLate}
+var droppedMetadata = []string{metaPartition, metaOffset, metaSchemaID, metaSchemaName, kafka.TombstoneName, kafka.OriginName, nameRestart, nameRepeated, nameLate}
 
 // records returns one record per event, in order, with spare capacity for more records. It omits a tombstone if the
 // expressions need data that it lacks. It fails on the first other event that cannot be converted.
@@ -209,7 +210,9 @@ func (m *recordBuilder) fillKey(r *kgo.Record, of *eventwire.Recorded, scope *fi
 // fillValue sets the record's value to the event's payload, or to the result of the data expression.
 func (m *recordBuilder) fillValue(r *kgo.Record, of *eventwire.Recorded, scope *filter.Scope) error {
 	if m.data == nil {
-		r.Value = kafka.Value(&of.Event)
+		if r.Value = kafka.Value(&of.Event); m.asJSON {
+			r.Value = payloadAsJSON(scope, r.Value)
+		}
 		return nil
 	}
 	if kafka.IsTombstone(&of.Event) && m.data.Reads("data") && !m.data.Reads("type") && !m.data.Reads("state") {
@@ -221,6 +224,8 @@ func (m *recordBuilder) fillValue(r *kgo.Record, of *eventwire.Recorded, scope *
 		return nil
 	case err != nil || result.Kind == filter.Null:
 		return err
+	case m.asJSON:
+		r.Value = result.AppendJSON(nil)
 	case isPayload(result, of.Data):
 		r.Value = of.Data
 	case result.Kind == filter.Bytes:

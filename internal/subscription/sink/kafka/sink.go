@@ -34,6 +34,9 @@ func (s *Sink) deliver(ctx context.Context, events []subscription.Event) (err er
 	if err != nil {
 		return err
 	}
+	if err := s.encode(ctx, records); err != nil {
+		return err
+	}
 	if err := s.topics.ensure(ctx, records); err != nil {
 		return err
 	}

@@ -135,6 +135,9 @@ func (l *TxSink) commit(ctx context.Context, lane subscription.Lane, h *laneStat
 	if err != nil {
 		return err
 	}
+	if err := l.encode(ctx, records); err != nil {
+		return err
+	}
 	if err := l.topics.ensure(ctx, records); err != nil {
 		return err
 	}
