@@ -40,6 +40,7 @@ type table struct {
 
 type column struct {
 	name, declared string
+	typ            sqlType // declared, parsed
 	class          class
 	precision      int // fractional second digits of a time column
 	// scale is the number of fractional digits of a managed column that is widened on demand, and -1 otherwise.
@@ -214,7 +215,7 @@ func parseTable(results []result) *table {
 		c := column{name: row[0].String, declared: row[2].String, class: classes[row[1].String], scale: -1}
 		c.required, c.generated, c.notNull = yes(results[1], i, 5), yes(results[1], i, 6), yes(results[1], i, 8)
 		c.precision, _ = strconv.Atoi(row[3].String)
-		c.comment = row[7].String
+		c.comment, c.typ = row[7].String, *parseType(c.declared)
 		collation := row[4].String
 		c.folds = collation != "" && collation != "utf8mb4_0900_bin" && collation != "utf8mb4_nopad_bin"
 		if at := columnComment.FindStringSubmatch(row[7].String); at != nil {

@@ -81,9 +81,9 @@ func TestExistingTables(t *testing.T) {
 			{"3", `{"customer": "c", "n": 1.5}`, "", subscription.FaultEvent},
 			{"3", `{"customer": "c", "n": "x"}`, "", subscription.FaultEvent},
 			{"3", `{"customer": "c", "n": 99999999999}`, "1264", subscription.FaultEvent},
-			{"3", `{"customer": "c", "total": "x"}`, "1366", subscription.FaultEvent},
-			{"3", `{"customer": "c", "at": "yesterday"}`, "1292", subscription.FaultEvent},
-			{"3", `{"customer": "c", "feeling": "so"}`, "1265", subscription.FaultEvent},
+			{"3", `{"customer": "c", "total": "x"}`, "", subscription.FaultEvent},
+			{"3", `{"customer": "c", "at": "2026-02-30"}`, "1292", subscription.FaultEvent},
+			{"3", `{"customer": "c", "feeling": "so"}`, "", subscription.FaultEvent},
 			{"3", `{"customer": "c", "latin": "中"}`, "1366", subscription.FaultEvent},
 			{"3", `{"customer": "c\ud800"}`, "", subscription.FaultEvent},
 			// a user's table is never altered

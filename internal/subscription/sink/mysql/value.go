@@ -1,12 +1,14 @@
 package mysql
 
 import (
+	"cmp"
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"regexp"
+	"slices"
 	"strings"
-	"time"
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/filter"
@@ -24,6 +26,8 @@ const (
 	document
 	instant
 	date
+	clock
+	enum
 	binary
 	set
 	uuid
@@ -32,7 +36,7 @@ const (
 var classes = map[string]class{
 	"tinyint": integer, "smallint": integer, "mediumint": integer, "int": integer, "bigint": integer, "bit": integer, "year": integer,
 	"decimal": decimal, "float": float, "double": float, "json": document, "set": set, "uuid": uuid,
-	"datetime": instant, "timestamp": instant, "date": date,
+	"datetime": instant, "timestamp": instant, "date": date, "time": clock, "enum": enum,
 	"binary": binary, "varbinary": binary, "tinyblob": binary, "blob": binary, "mediumblob": binary, "longblob": binary,
 	"vector": binary, "geometry": binary, "point": binary, "linestring": binary, "polygon": binary, "multipoint": binary,
 	"multilinestring": binary, "multipolygon": binary, "geometrycollection": binary, "geomcollection": binary,
@@ -41,7 +45,9 @@ var classes = map[string]class{
 var (
 	errUnpairedSurrogate = errors.New("the string contains an unpaired surrogate, which this column cannot store; use a json column")
 	errWhole             = errors.New("the column requires an integer value")
-	errNoTime            = errors.New("the key column requires a time value")
+	errYear              = errors.New("the column would add a century to a year below 100")
+	errLabel             = errors.New("the value is not one of the column's labels, in their exact spelling")
+	errPadded            = errors.New("the column would pad the value with zero bytes; change the column to varbinary")
 	wholeDigit           = regexp.MustCompile(`^-?[0-9]+$`)
 	anyDigits            = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?$`)
 )
@@ -55,25 +61,35 @@ func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
 		if c.textual && v.Kind == filter.Text && isDocument(v.Text) {
 			return appendText(dst, v.Text), nil
 		}
-		return appendText(dst, string(v.AppendJSON(nil))), nil
+		return c.writeDocument(dst, v.AppendJSON(nil))
 	}
-	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
-		return dst, sqlsink.Refuse(c.name, errUnpairedSurrogate)
-	}
-	switch s := c.format(v); c.class {
-	case integer:
-		if !wholeDigit.MatchString(s) {
-			return dst, sqlsink.Refuse(c.name, errWhole)
-		}
+	s, err := c.format(v)
+	switch {
+	case err != nil:
+		return dst, sqlsink.Refuse(c.name, err)
+	case c.class == integer:
 		return append(dst, s...), nil
-	case binary:
+	case c.class == binary, v.Kind == filter.Bytes:
 		return appendBytes(dst, []byte(s)), nil
-	default:
-		if v.Kind == filter.Bytes {
-			return appendBytes(dst, []byte(s)), nil
-		}
-		return appendText(dst, s), nil
 	}
+	return appendText(dst, s), nil
+}
+
+// writeDocument appends a JSON document. MySQL's json type needs an expression for numbers that its parser would change.
+func (c *column) writeDocument(dst, doc []byte) ([]byte, error) {
+	if c.typ.name == "json" {
+		for _, token := range jsonTokens(doc) {
+			if first := token[0]; first != '-' && (first < '0' || first > '9') || parsesExactly(token) {
+				continue
+			}
+			dst, err := appendJSON(dst, doc)
+			if err != nil {
+				return nil, sqlsink.Refuse(c.name, err)
+			}
+			return dst, nil
+		}
+	}
+	return appendText(dst, string(doc)), nil
 }
 
 // isDocument reports whether s is JSON that cannot be mistaken for an ordinary string.
@@ -81,78 +97,127 @@ func isDocument(s string) bool {
 	return s != "" && strings.IndexByte(`{["`, s[0]) >= 0 && json.Valid([]byte(s))
 }
 
-// format returns a value's text in the column's format.
-func (c *column) format(v filter.Result) string {
+// format returns a value's text in the column's format. It fails if the server would accept the value, but store
+// another one.
+func (c *column) format(v filter.Result) (string, error) {
+	s := v.Text
+	if v.Kind != filter.Bytes && !utf8.ValidString(s) {
+		return "", errUnpairedSurrogate
+	}
 	switch c.class {
 	case integer, decimal, float:
-		if v.Kind == filter.Bool {
-			return map[string]string{"true": "1", "false": "0"}[v.Text]
-		}
-		if c.class == integer {
-			return sqlsink.Integer(v)
-		}
+		return c.formatNumber(v)
 	case instant:
-		return c.formatTime(v.Text)
+		t, err := sqlsink.ReadTimestamp(s)
+		return t.Date + " " + cmp.Or(t.Clock, "00:00:00") + sqlsink.Fraction(t.Fraction+"000000", c.precision) + t.Era, err
 	case date:
-		return sqlsink.FormatTime(v.Text, "2006-01-02")
+		return sqlsink.ReadDate(s)
+	case clock:
+		return sqlsink.ReadClock(s, c.precision, false)
+	case enum:
+		return s, c.checkLabels(s)
 	case set:
-		if v.Kind == filter.JSON {
-			var names []string
+		var names []string
+		if v.Kind == filter.JSON && !v.IsObject() {
 			for _, one := range v.Members() {
 				names = append(names, one.Text)
 			}
-			return strings.Join(names, ",")
+		} else if s != "" {
+			names = strings.Split(s, ",")
 		}
+		return strings.Join(names, ","), c.checkLabels(names...)
 	case binary:
-		if digits, is := strings.CutPrefix(v.Text, `\x`); is && v.Kind == filter.Text {
+		if digits, is := strings.CutPrefix(s, `\x`); is && v.Kind == filter.Text {
 			if b, err := hex.DecodeString(digits); err == nil {
-				return string(b)
+				s = string(b)
 			}
 		}
+		if c.typ.name == "binary" && len(s) < c.typ.size(0) {
+			return "", errPadded
+		}
 	case uuid:
-		return strings.ToLower(v.Text)
+		return strings.ToLower(s), nil
+	case plain:
+		if c.typ.name == "varchar" {
+			return s, sqlsink.CheckSpaces(s, c.typ.size(0))
+		}
+		if limit := maxTextBytes[c.typ.name]; limit > 0 && len(s) > limit && strings.HasSuffix(s, " ") {
+			return "", fmt.Errorf("the string, including its trailing spaces, exceeds the column's limit of %d bytes", limit)
+		}
 	}
-	return v.Text
+	return s, nil
 }
 
-// formatTime truncates a time to the column's precision, because the server would round it.
-func (c *column) formatTime(s string) string {
-	layout := "2006-01-02 15:04:05"
-	if c.precision > 0 {
-		layout += "." + strings.Repeat("0", c.precision)
+// maxTextBytes holds the sizes of the text types that an event can exceed.
+var maxTextBytes = map[string]int{"tinytext": 1<<8 - 1, "text": 1<<16 - 1, "mediumtext": 1<<24 - 1}
+
+// formatNumber is the part of format for numeric columns.
+func (c *column) formatNumber(v filter.Result) (string, error) {
+	switch {
+	case v.Kind == filter.Bool:
+		v = filter.Result{Kind: filter.Number, Text: map[string]string{"true": "1", "false": "0"}[v.Text]}
+	case c.typ.name == "year" && v.Text == "0000":
+		return "0", nil
 	}
-	// a time without a zone, as captured from a column
-	if t, err := time.Parse("2006-01-02T15:04:05.999999999", s); err == nil {
-		return t.Format(layout)
+	n, err := sqlsink.ReadNumber(v)
+	if err != nil {
+		return "", err
 	}
-	return sqlsink.FormatTime(s, layout)
+	if c.class == integer {
+		s := sqlsink.Integer(v)
+		if !wholeDigit.MatchString(s) {
+			return "", errWhole
+		} else if c.typ.name == "year" && len(s) <= 2 && s != "0" {
+			return "", errYear
+		}
+		return s, nil
+	}
+	if c.class == decimal || len(c.typ.sizes) == 2 { // including float(M,D)
+		err = n.CheckScale(c.typ.size(1))
+	}
+	switch {
+	case err != nil:
+	case c.typ.name == "float":
+		_, err = n.Float(32)
+	case c.typ.name == "double":
+		_, err = n.Float(64)
+	}
+	return v.Text, err
+}
+
+// checkLabels rejects names that are not labels of an enum or set. The server would match them under the collation, or
+// read a number as a position. The catalog shows a character outside of utf8mb3 as a question mark.
+func (c *column) checkLabels(names ...string) error {
+	shown := func(r rune) rune {
+		if r > 0xffff {
+			return '?'
+		}
+		return r
+	}
+	for _, name := range names {
+		if !slices.Contains(c.typ.labels, name) && !slices.Contains(c.typ.labels, strings.Map(shown, name)) {
+			return errLabel
+		}
+	}
+	return nil
 }
 
 // key returns the canonical text of a key value, so that values that are equal on the server have equal text.
 func (c *column) key(v filter.Result) (string, error) {
-	if v.Kind != filter.Bytes && !utf8.ValidString(v.Text) {
-		return "", sqlsink.Refuse(c.name, errUnpairedSurrogate)
+	s, err := c.format(v)
+	if err != nil {
+		return "", sqlsink.Refuse(c.name, err)
 	}
-	s := c.format(v)
 	switch c.class {
 	case integer:
 		return s, sqlsink.WholeKey(c.name, s)
 	case decimal:
 		return sqlsink.ShortDecimal(s), nil
-	case instant, date:
-		if s == v.Text && v.Kind != filter.Time && !isColumnTime(s) {
-			return "", sqlsink.Refuse(c.name, errNoTime)
-		}
 	case binary:
 		return `\x` + hex.EncodeToString([]byte(s)), nil
 	}
 	return s, nil
 }
-
-// isColumnTime reports whether s is a time in the format that the server returns.
-func isColumnTime(s string) bool { return givenTime.MatchString(s) }
-
-var givenTime = regexp.MustCompile(`^\d{4}-\d\d-\d\d( \d\d:\d\d:\d\d(\.\d{1,6})?)?$`)
 
 // keyFromServer is like key for a value that the server returned.
 func (c *column) keyFromServer(s string) string {

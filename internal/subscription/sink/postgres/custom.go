@@ -31,7 +31,7 @@ func (d *dialect) parameters(ctx context.Context, s *session) (*[][]column, erro
 	return &paramTypes, err
 }
 
-const describeType = "select " + typeColumns + " from pg_type t" + joinBaseType + " where t.oid = $1::oid"
+const describeType = "select " + typeColumns + ", t.typtype = 'd' from pg_type t" + joinBaseType + " where t.oid = $1::oid"
 
 // types looks up the encoding class of each parameter type OID.
 func (d *dialect) types(ctx context.Context, s *session, all [][]uint32) ([][]column, error) {
@@ -45,8 +45,8 @@ func (d *dialect) types(ctx context.Context, s *session, all [][]uint32) ([][]co
 			}
 			for _, row := range results[0].Rows {
 				c := parseType(row)
-				if c.class != array {
-					c.class = classes[c.cast] // a domain receives the value's text unchanged
+				if c.class == document && string(row[len(row)-1]) == "t" {
+					c.class = plain // a domain over a JSON type receives the value's text unchanged
 				}
 				paramTypes[i][k] = c
 			}

@@ -3,7 +3,9 @@ package postgres
 import (
 	"encoding/hex"
 	"errors"
+	"regexp"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/filter"
@@ -17,50 +19,154 @@ const (
 	plain class = iota // written unchanged
 	integer
 	decimal
+	float4
+	float8
+	money
 	document
 	array
 	instant
+	date
+	clock
+	zonedClock
+	varchar
+	identifierName
+	singleByte
 	bytea
 	uuid
 )
 
 // classes maps base types to their classes. All others are plain.
 var classes = map[string]class{
-	"smallint": integer, "integer": integer, "bigint": integer, "numeric": decimal, "json": document, "jsonb": document,
-	"timestamp with time zone": instant, "timestamp without time zone": instant, "bytea": bytea, "uuid": uuid,
+	"smallint": integer, "integer": integer, "bigint": integer, "numeric": decimal, "real": float4,
+	"double precision": float8, "money": money, "json": document, "jsonb": document,
+	"timestamp with time zone": instant, "timestamp without time zone": instant, "date": date,
+	"time without time zone": clock, "time with time zone": zonedClock,
+	"character varying": varchar, "name": identifierName, `"char"`: singleByte, "bytea": bytea, "uuid": uuid,
 }
 
-// inUTC is the layout for timestamps. It includes the zone, which the server ignores for a column without one.
-const inUTC = "2006-01-02T15:04:05.999999Z07:00"
-
-var errZero = errors.New("the string contains U+0000 or an unpaired surrogate, which this column cannot store; use a json column")
+var (
+	errZero      = errors.New("the string contains U+0000 or an unpaired surrogate, which this column cannot store; use a json column")
+	errTruncated = errors.New("the column would truncate the string; change the column to text")
+)
 
 // write returns a value in the column's input format. null is true for SQL NULL.
 func (c *column) write(v filter.Result) (s string, null bool, err error) {
 	if v.Kind <= filter.Null && !c.jsonNull {
 		return "", true, nil
 	}
-	switch c.class {
-	case document:
-		return string(v.AppendJSON(nil)), false, nil
-	case array:
-		return c.arrayLiteral(v, c.arrays, c.dimensions), false, nil
+	if c.class == array {
+		s, err = c.arrayLiteral(v, c.arrays, c.dimensions)
+	} else {
+		s, err = c.scalar(c.class, v)
+	}
+	if err != nil {
+		return "", false, sqlsink.Refuse(c.name, err)
+	}
+	return s, false, nil
+}
+
+// typmodHeader is added to the type modifiers of numeric and varchar.
+const typmodHeader = 4
+
+// scalar returns the text of a value or of an array element. It fails if the server would accept the value, but store
+// another one.
+func (c *column) scalar(of class, v filter.Result) (string, error) {
+	s := v.Text
+	switch {
+	case of == document:
+		return string(v.AppendJSON(nil)), nil
+	case of == bytea && v.Kind == filter.Bytes:
+		return `\x` + hex.EncodeToString([]byte(s)), nil
+	case of != bytea && strings.IndexByte(s, 0) >= 0, !utf8.ValidString(s):
+		return "", errZero
+	}
+	switch of {
 	case integer:
-		return sqlsink.Integer(v), false, nil
-	case instant:
-		if v.Kind == filter.Time {
-			return micros(v.Text), false, nil
+		_, err := sqlsink.ReadNumber(v)
+		return sqlsink.Integer(v), err
+	case decimal, float4, float8, money:
+		return s, c.checkNumber(of, v)
+	case instant, date:
+		if s == "infinity" || s == "-infinity" {
+			return s, nil
+		} else if of == date {
+			return sqlsink.ReadDate(s)
 		}
-		return sqlsink.FormatTime(v.Text, inUTC), false, nil
+		return c.timestamp(v)
+	case clock, zonedClock:
+		return sqlsink.ReadClock(s, c.precision(), of == zonedClock)
+	case varchar:
+		if c.modifier >= typmodHeader {
+			return s, sqlsink.CheckSpaces(s, c.modifier-typmodHeader)
+		}
+	case identifierName, singleByte:
+		if len(s) > maxNameLength || of == singleByte && len(s) > 1 && !octalByte.MatchString(s) {
+			return "", errTruncated
+		}
 	case bytea:
-		if v.Kind == filter.Bytes {
-			return `\x` + hex.EncodeToString([]byte(v.Text)), false, nil
+		if !hexBytes.MatchString(s) { // the server would interpret backslashes
+			return `\x` + hex.EncodeToString([]byte(s)), nil
 		}
 	}
-	if strings.IndexByte(v.Text, 0) >= 0 || !utf8.ValidString(v.Text) {
-		return "", false, sqlsink.Refuse(c.name, errZero)
+	return s, nil
+}
+
+// The output formats of bytea, and of a "char" outside of ASCII.
+var (
+	hexBytes  = regexp.MustCompile(`^\\x(?:[0-9a-fA-F]{2})*$`)
+	octalByte = regexp.MustCompile(`^\\[23][0-7]{2}$`)
+)
+
+// checkNumber rejects a value that a numeric, floating-point or money column would change.
+func (c *column) checkNumber(of class, v filter.Result) error {
+	if v.Text == "NaN" || v.Text == "Infinity" || v.Text == "-Infinity" {
+		return nil
 	}
-	return v.Text, false, nil
+	n, err := sqlsink.ReadNumber(v)
+	switch {
+	case of == money && err != nil && strings.ContainsFunc(v.Text, isCurrency):
+		return nil // formatted for a locale, such as $1,000.00 or 5,00 zł
+	case err != nil:
+	case of == money:
+		err = n.CheckScale(c.modifier)
+	case of == float4:
+		_, err = n.Float(32)
+	case of == float8:
+		_, err = n.Float(64)
+	case c.modifier >= typmodHeader:
+		const sign = 1 << 10 // the scale is a signed number in the low 11 bits
+		err = n.CheckScale(((c.modifier-typmodHeader)&(2*sign-1) ^ sign) - sign)
+	}
+	return err
+}
+
+func isCurrency(r rune) bool {
+	return unicode.Is(unicode.Sc, r) || unicode.IsLetter(r) && r != 'e' && r != 'E'
+}
+
+// precision returns the number of fractional digits of a time or timestamp column.
+func (c *column) precision() int {
+	if c.modifier < 0 {
+		return 6
+	}
+	return c.modifier
+}
+
+// timestamp returns the text of a timestamp. It includes the zone Z, which the server ignores for a column without one.
+// The text of a key is stored in gesta_deleted, so the format must not change.
+func (c *column) timestamp(v filter.Result) (string, error) {
+	t, err := sqlsink.ReadTimestamp(v.Text)
+	if err != nil || t.Clock == "" {
+		return v.Text, err
+	}
+	fraction, zone := sqlsink.Fraction(t.Fraction, c.precision()), ""
+	if t.UTC {
+		zone = "Z"
+	}
+	if t.UTC && v.Kind != filter.Time {
+		fraction = sqlsink.ShortDecimal(fraction)
+	}
+	return t.Date + "T" + t.Clock + fraction + zone + t.Era, nil
 }
 
 // key returns the canonical text of a key value, so that values that are equal on the server have equal text.
@@ -79,40 +185,38 @@ func (c *column) key(v filter.Result) (string, error) {
 	return s, nil
 }
 
-// micros truncates a UTC timestamp to microseconds.
-func micros(s string) string {
-	const integer = len("2006-01-02T15:04:05.000000")
-	if len(s) <= integer {
-		return s
-	}
-	return s[:integer] + "Z"
-}
-
 var escapeElement = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // arrayLiteral converts a JSON list to the literal for an array type that is nested the given number of times. A nested
 // list is another dimension, unless the element type can hold a list itself and the declared dimensions are used up.
 // Any other value is passed unchanged.
-func (c *column) arrayLiteral(v filter.Result, arrays, dimensions int) string {
+func (c *column) arrayLiteral(v filter.Result, arrays, dimensions int) (string, error) {
 	if v.Kind != filter.JSON || v.IsObject() {
-		return v.Text
+		return c.scalar(plain, v)
 	}
 	var parts []string
 	for _, element := range v.Members() {
-		s := element.Text
+		var s string
+		var err error
+		quoted := true
 		switch {
 		case element.Kind == filter.Null:
-			parts = append(parts, "NULL")
-			continue
+			s, quoted = "NULL", false
 		case arrays > 1:
-			s = c.arrayLiteral(element, arrays-1, 1)
+			s, err = c.arrayLiteral(element, arrays-1, 1)
 		case element.Kind == filter.JSON && !element.IsObject() && (c.element != document || dimensions > 1):
-			parts = append(parts, c.arrayLiteral(element, arrays, dimensions-1))
-			continue
-		case c.element == document:
-			s = string(element.AppendJSON(nil))
+			s, err = c.arrayLiteral(element, arrays, dimensions-1)
+			quoted = false
+		default:
+			s, err = c.scalar(c.element, element)
 		}
-		parts = append(parts, `"`+escapeElement.Replace(s)+`"`)
+		if err != nil {
+			return "", err
+		}
+		if quoted {
+			s = `"` + escapeElement.Replace(s) + `"`
+		}
+		parts = append(parts, s)
 	}
-	return "{" + strings.Join(parts, c.delimiter) + "}"
+	return "{" + strings.Join(parts, c.delimiter) + "}", nil
 }

@@ -49,6 +49,7 @@ func openPool(url string, secretURL bool) (*pool, error) {
 	if config.ConnConfig.RuntimeParams["application_name"] == "" {
 		config.ConnConfig.RuntimeParams["application_name"] = "gesta"
 	}
+	config.ConnConfig.RuntimeParams["client_encoding"] = "UTF8" // the default is the database's encoding
 	if config.ConnConfig.ConnectTimeout == 0 {
 		config.ConnConfig.ConnectTimeout = 10 * time.Second
 	}

@@ -120,7 +120,7 @@ func (d *dialect) switchOver(live, rebuilt *table, r *subscription.Replacement) 
 	keys, others, added := d.columnsToCopy(live, rebuilt)
 	var all []query
 	for _, c := range added {
-		all = append(all, query{sql: fmt.Sprintf("alter table %s add column %s %s", d.live, quote(c.name), c.cast)})
+		all = append(all, query{sql: fmt.Sprintf("alter table %s add column %s %s", d.live, quote(c.name), c.declared)})
 	}
 	all = append(all, merge(d.live, d.target(), keys, others)...)
 	if deleted := d.qualified(internalTables[1].name); d.plan.Version != "" {

@@ -19,14 +19,20 @@ func (d *dialect) Diagnose(ctx context.Context, s *session, w *sqlsink.Work, err
 	if errors.As(err, &f) && f.Code == "57014" && w.Events == 1 {
 		f.Fault = subscription.FaultUnclear // the batch cannot shrink, and the server may be slow in general
 	}
-	if !errors.As(err, &f) || f.Code == "" || f.Fault == subscription.FaultTransient || f.Fault == subscription.FaultSize {
+	// A failure with a column but no code is a value that this package has rejected for the column's cached type.
+	if !errors.As(err, &f) || f.Code == "" && f.Column == "" || f.Fault == subscription.FaultTransient || f.Fault == subscription.FaultSize {
 		return err
 	}
 	s.Rollback()
+	known := d.known.Load()
 	switch d.detectSchemaChange(ctx, s) {
 	case replacedTable:
 		return subscription.ErrMoved
 	case columnsChanged:
+		now := d.known.Load()
+		if f.Code == "" && known != nil && now != nil && reflect.DeepEqual(known.find(f.Column), now.find(f.Column)) {
+			return f
+		}
 		f.Fault = subscription.FaultTransient
 		return f
 	}
@@ -89,7 +95,7 @@ func (d *dialect) findRejectedColumn(ctx context.Context, s *session, b *sqlsink
 		}
 		read := query{sql: "select jsonb_populate_record(null::" + d.target() + ", jsonb_build_object($1::text, $2::text))", params: []param{text(c.name), text(written)}}
 		if c.class == document {
-			read = query{sql: "select $1::text::" + c.cast, params: []param{text(written)}}
+			read = query{sql: "select $1::text::" + c.declared, params: []param{text(written)}}
 		}
 		var dbErr *pgconn.PgError
 		if _, err := s.run(ctx, read); errors.As(err, &dbErr) && dbErr.Code == code {

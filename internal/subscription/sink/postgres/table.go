@@ -29,8 +29,12 @@ type table struct {
 }
 
 type column struct {
-	name, cast string
-	class      class
+	name string
+	// declared is the column's type. cast is that type without domains and modifiers.
+	declared, cast string
+	class          class
+	// modifier is the length, precision or scale of the base type in the catalog's encoding, or -1.
+	modifier int
 	// element is the class of an array's innermost elements. arrays exceeds 1 for an array of a domain over an array.
 	element   class
 	arrays    int
@@ -67,7 +71,7 @@ func (t *table) named(names []string) []*column {
 	columns := make([]*column, len(names))
 	for i, name := range names {
 		if columns[i] = t.find(name); columns[i] == nil {
-			columns[i] = &column{name: name, cast: "text"}
+			columns[i] = &column{name: name, cast: "text", modifier: -1}
 		}
 	}
 	return columns
@@ -117,9 +121,8 @@ func checkFieldNames(names []string) error {
 // systemColumns lists the hidden columns that every table has.
 var systemColumns = []string{"tableoid", "xmin", "cmin", "xmax", "cmax", "ctid"}
 
-// describe is the catalog query for a table. The cast types omit lengths, because a cast to varchar(3) would truncate a
-// string that an assignment rejects. Array dimensions are read from the table $2, because CREATE TABLE LIKE does not
-// copy them to a shadow table.
+// describe is the catalog query for a table. Array dimensions are read from the table $2, because CREATE TABLE LIKE
+// does not copy them to a shadow table.
 const describe = `
 select c.oid::text,
 	exists (select from pg_constraint where conrelid = c.oid and contype = 'c')
@@ -128,35 +131,41 @@ select c.oid::text,
 		or c.relkind not in ('r', 'p'),
 	coalesce(obj_description(c.oid, 'pg_class') like 'Made by Gesta%', false),
 	exists (select from pg_attribute d where d.attrelid = c.oid and d.attisdropped),
-	a.attname, ` + typeColumns + `,
+	a.attname,
 	a.attnotnull and not a.atthasdef and a.attidentity = '',
 	a.attgenerated <> '',
 	coalesce((select not collisdeterministic from pg_collation l where l.oid = a.attcollation), false),
 	a.attnotnull or base.not_null,
 	a.attidentity = 'a',
 	greatest(t.typndims, (select attndims from pg_attribute where attrelid = to_regclass($2) and attname = a.attname)),
-	col_description(c.oid, a.attnum)
+	col_description(c.oid, a.attnum),
+	format_type(a.atttypid, a.atttypmod), a.atttypmod, ` + typeColumns + `
 from pg_class c
 	left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
 	left join pg_type t on t.oid = a.atttypid` + joinBaseType + `
 where c.oid = to_regclass($1) order by a.attnum`
 
-// joinBaseType resolves the type t through any number of domains and arrays. base.arrays counts the arrays.
+// joinBaseType resolves the type t through any number of domains and arrays. base.arrays counts the arrays, base.outer_type
+// is the first type that is not a domain, and base.modifier is the type modifier of a domain.
 const joinBaseType = `
 	left join lateral (
-		with recursive chain(oid, step, arrays, not_null) as (
-			select t.oid, 0, 0, false
+		with recursive chain(oid, step, arrays, not_null, modifier, outer_type) as (
+			select t.oid, 0, 0, false, -1, t.oid
 			union all
 			select case p.typtype when 'd' then p.typbasetype else p.typelem end, step + 1, arrays + (p.typtype <> 'd')::int,
-				not_null or p.typnotnull
+				not_null or p.typnotnull, greatest(modifier, p.typtypmod),
+				case when arrays = 0 and p.typtype = 'd' then p.typbasetype else outer_type end
 			from chain join pg_type p on p.oid = chain.oid where p.typtype = 'd' or p.typcategory = 'A')
 		select * from chain order by step desc limit 1) base on true`
 
-// typeColumns selects the values that parseType reads.
-const typeColumns = `format_type(t.oid, -1), format_type(base.oid, -1), base.arrays, t.typdelim`
+// typeColumns selects the values that parseType reads. The type for casts omits domains and lengths, because a cast to
+// varchar(3) would truncate a string that an assignment rejects. The modifier of money is the scale of its currency.
+const typeColumns = `format_type(base.outer_type, -1), format_type(base.oid, -1), base.arrays, t.typdelim,
+	case when base.oid = 'money'::regtype then scale(0::money::numeric) else base.modifier end`
 
 func parseType(row [][]byte) column {
 	c := column{cast: string(row[0]), class: classes[string(row[1])], delimiter: string(row[3])}
+	c.modifier, _ = strconv.Atoi(string(row[4]))
 	if c.arrays, _ = strconv.Atoi(string(row[2])); c.arrays > 0 {
 		c.class, c.element = array, c.class
 	}
@@ -175,12 +184,14 @@ func parseTable(r *pgconn.Result) *table {
 		yes := func(i int) bool { return string(row[i]) == "t" }
 		t.oid, t.strict, t.managed = string(row[0]), yes(1), yes(2) && !yes(3)
 		if row[4] != nil {
-			c := parseType(row[5:9])
-			c.name, c.required, c.generated = string(row[4]), yes(9), yes(10)
-			c.jsonNull, c.identity = c.class == document && yes(12), yes(13)
-			c.comment = string(row[15])
-			c.dimensions, _ = strconv.Atoi(string(row[14]))
-			c.folds = yes(11) ||
+			c := parseType(row[14:])
+			c.name, c.required, c.generated = string(row[4]), yes(5), yes(6)
+			c.jsonNull, c.identity = c.class == document && yes(8), yes(9)
+			c.dimensions, _ = strconv.Atoi(string(row[10]))
+			c.comment, c.declared = string(row[11]), string(row[12])
+			modifier, _ := strconv.Atoi(string(row[13]))
+			c.modifier = max(c.modifier, modifier)
+			c.folds = yes(7) ||
 				!slices.Contains([]class{integer, decimal, uuid}, c.class) && c.cast != "text" && c.cast != "character varying"
 			t.columns = append(t.columns, c)
 		}

@@ -28,6 +28,8 @@ type column struct {
 	name     string
 	declared string // the declared type
 	affinity affinity
+	// converts is set if the column stores numeric text as a number.
+	converts bool
 	// required is set if an insert must supply a value. generated is set if SQLite computes it.
 	required, generated bool
 	// jsonNull is set for a JSON column that does not accept NULL, and therefore stores a null as the JSON value.
@@ -81,20 +83,23 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 		t.mark = at[1]
 	}
 	found, err := tx.QueryContext(ctx, `select name, type, "notnull" and dflt_value is null and hidden = 0, hidden > 1,
-		"notnull" and lower(type) in ('json', 'jsonb') from pragma_table_xinfo(?) where hidden <> 1`, name)
+		"notnull" and lower(type) in ('json', 'jsonb'), lower(type) = 'any' and (select strict from pragma_table_list(?1))
+		from pragma_table_xinfo(?1) where hidden <> 1`, name)
 	if err != nil {
 		return nil, err
 	}
 	defer found.Close()
 	for found.Next() {
 		var c column
-		if err := found.Scan(&c.name, &c.declared, &c.required, &c.generated, &c.jsonNull); err != nil {
+		var verbatim bool
+		if err := found.Scan(&c.name, &c.declared, &c.required, &c.generated, &c.jsonNull, &verbatim); err != nil {
 			return nil, err
 		}
 		c.affinity = affinityOf(c.declared)
 		if c.declared == "" {
 			c.affinity = blob
 		}
+		c.converts = c.affinity != text && c.affinity != blob && !verbatim
 		t.columns = append(t.columns, c)
 	}
 	return t, found.Err()

@@ -2,13 +2,13 @@ package sqlite
 
 import (
 	"errors"
-	"math/big"
 	"strconv"
 	"strings"
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
 )
 
 // affinity is a column's SQLite type affinity.
@@ -74,41 +74,52 @@ func (c *column) write(v filter.Result) (any, error) {
 	case filter.Time:
 		return sqlsink.FormatTime(v.Text, sortable), nil
 	case filter.Number:
-		if c.affinity != text && c.affinity != blob {
-			return number(v.Text, c.affinity == float), nil
+		if c.converts {
+			return c.convert(v)
+		} else if c.affinity == anything {
+			return number(v.Text), nil
+		}
+	case filter.Text:
+		if c.converts && numeric.MatchString(v.Text) {
+			return c.convert(v)
 		}
 	}
 	return v.Text, nil
 }
 
+var errNoInteger = errors.New("the column requires an integer of at most 64 bits")
+
+// convert returns the number to store in a column that converts numeric text. It fails if the value would change.
+func (c *column) convert(v filter.Result) (any, error) {
+	n, err := sqlsink.ReadNumber(v)
+	if err != nil {
+		return nil, sqlsink.Refuse(c.name, err)
+	}
+	if whole, ok := n.Int64(); ok && c.affinity != float {
+		return whole, nil
+	} else if c.affinity == integer {
+		return nil, sqlsink.Refuse(c.name, errNoInteger)
+	}
+	f, err := n.Float(64)
+	if err != nil {
+		return nil, sqlsink.Refuse(c.name, err)
+	}
+	return f, nil
+}
+
 // number returns an int64 or a float64 if that preserves all digits, and the text otherwise.
-func number(digits string, float bool) any {
-	if n, err := strconv.ParseInt(digits, 10, 64); err == nil && !float {
+func number(digits string) any {
+	if n, err := strconv.ParseInt(digits, 10, 64); err == nil {
 		return n
 	}
-	f, err := strconv.ParseFloat(digits, 64)
-	if err != nil || !float && !sameNumber(digits, strconv.FormatFloat(f, 'e', -1, 64)) {
-		return digits
+	if f, exact := sqltext.ExactFloat(digits, 64); exact {
+		return f
 	}
-	return f
+	return digits
 }
 
 // exactDigits is the number of decimal digits that a float64 always preserves.
 const exactDigits = 15
-
-// sameNumber reports whether two decimal strings denote exactly the same number.
-func sameNumber(a, b string) bool {
-	if len(a) <= exactDigits && !strings.ContainsAny(a, "eE") {
-		return true
-	}
-	const bits = 4096
-	if len(a) > 300 {
-		return false
-	}
-	x, _, err1 := big.ParseFloat(a, 10, bits, big.ToNearestEven)
-	y, _, err2 := big.ParseFloat(b, 10, bits, big.ToNearestEven)
-	return err1 == nil && err2 == nil && x.Cmp(y) == 0
-}
 
 // key returns the text of a key value. An integer column accepts only canonical integers, because 007 would collide
 // with 7.
@@ -118,22 +129,19 @@ func (c *column) key(v filter.Result) (string, error) {
 	case nil:
 		return "", err
 	case string:
-		if n, err := strconv.ParseInt(value, 10, 64); c.affinity != integer || err == nil && strconv.FormatInt(n, 10) == value {
+		if c.affinity != integer {
 			return value, nil
 		}
 	case int64:
-		return strconv.FormatInt(value, 10), nil
+		if s := strconv.FormatInt(value, 10); c.affinity != integer || v.Kind == filter.Number || s == v.Text {
+			return s, nil
+		}
 	case []byte:
 		return string(value), nil
 	case bool:
 		return v.Text, nil
 	case float64:
-		if c.affinity != integer {
-			return strconv.FormatFloat(value, 'g', -1, 64), nil
-		}
-		if whole := int64(value); float64(whole) == value {
-			return strconv.FormatInt(whole, 10), nil
-		}
+		return strconv.FormatFloat(value, 'g', -1, 64), nil
 	}
 	return "", sqlsink.Refuse(c.name, errors.New("the key is not an integer in canonical form (for example, 007 would collide with 7)"))
 }

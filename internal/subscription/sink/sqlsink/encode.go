@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/filter"
 )
@@ -59,6 +60,15 @@ func WholeKey(column, s string) error {
 }
 
 var errNotWhole = fmt.Errorf("the key is not an integer in canonical form (for example, 007 would collide with 7)")
+
+// CheckSpaces rejects a string that exceeds a column's length and ends with a space. A database rejects any other string
+// that is too long, but silently removes trailing spaces.
+func CheckSpaces(s string, length int) error {
+	if strings.HasSuffix(s, " ") && utf8.RuneCountInString(s) > length {
+		return fmt.Errorf("the string, including its trailing spaces, exceeds the column's length of %d", length)
+	}
+	return nil
+}
 
 // ShortDecimal removes trailing zeros from a fraction, so that 1.50 and 1.5 are the same key.
 func ShortDecimal(s string) string {

@@ -1,0 +1,106 @@
+package sqlsink
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/filter"
+)
+
+// Decimal is an exact number. Its zero value is 0, and equal numbers compare as equal.
+type Decimal struct {
+	negative bool
+	// The absolute value is digits × 10^exponent. digits has no leading or trailing zeros.
+	digits   string
+	exponent int
+}
+
+func isDigits(s string) bool {
+	for i := range len(s) {
+		if s[i] < '0' || s[i] > '9' {
+			return false
+		}
+	}
+	return s != ""
+}
+
+// parseDecimal parses a number in JSON notation.
+func parseDecimal(s string) (d Decimal, ok bool) {
+	s, d.negative = strings.CutPrefix(s, "-")
+	if at := strings.IndexAny(s, "eE"); at >= 0 {
+		exponent, err := strconv.ParseInt(s[at+1:], 10, 24)
+		if err != nil {
+			return d, false
+		}
+		s, d.exponent = s[:at], int(exponent)
+	}
+	whole, fraction, point := strings.Cut(s, ".")
+	if !isDigits(whole) || point && !isDigits(fraction) || len(whole) > 1 && whole[0] == '0' {
+		return d, false
+	}
+	all := strings.TrimLeft(whole+fraction, "0")
+	if d.digits = strings.TrimRight(all, "0"); d.digits == "" {
+		return Decimal{}, true
+	}
+	d.exponent += len(all) - len(d.digits) - len(fraction)
+	return d, true
+}
+
+var errNoNumber = errors.New(`the column requires a number, and the value is not one in plain notation ` +
+	`(for example, "007" would become 7); change the column to a text type`)
+
+// ReadNumber returns the value for a numeric column. It accepts a string only if that is unmistakably a number, unlike
+// "007", "+49" or "12E3".
+func ReadNumber(v filter.Result) (Decimal, error) {
+	d, ok := parseDecimal(v.Text)
+	if !ok || v.Kind != filter.Number && strings.ContainsAny(v.Text, "eE") && !strings.ContainsAny(v.Text[1:], ".+-") {
+		return d, errNoNumber
+	}
+	return d, nil
+}
+
+// String returns the number in exponent notation.
+func (d Decimal) String() string { return d.signed() + "e" + strconv.Itoa(d.exponent) }
+
+func (d Decimal) signed() string {
+	if d.negative {
+		return "-" + d.digits
+	}
+	return cmp.Or(d.digits, "0")
+}
+
+// Int64 returns the number as an int64, if it is one.
+func (d Decimal) Int64() (n int64, ok bool) {
+	const maxDigits = 19
+	if d.exponent < 0 || d.exponent > maxDigits {
+		return 0, false
+	}
+	n, err := strconv.ParseInt(d.signed()+strings.Repeat("0", d.exponent), 10, 64)
+	return n, err == nil
+}
+
+// CheckScale rejects a number that a column with the given number of fractional digits would round.
+func (d Decimal) CheckScale(scale int) error {
+	if d.digits != "" && -d.exponent > scale {
+		return fmt.Errorf("the number has %d fractional digits, and the column would round it to %d; "+
+			"increase the column's scale", max(-d.exponent, 0), scale)
+	}
+	return nil
+}
+
+// Float returns the nearest floating-point number of 32 or 64 bits. It fails unless that has all of the number's
+// digits, as for 0.1 and 0.10000000000000001, but not 9007199254740993.
+func (d Decimal) Float(bits int) (float64, error) {
+	f, err := strconv.ParseFloat(d.String(), bits)
+	printsAs := func(precision int) bool {
+		printed, _ := parseDecimal(strconv.FormatFloat(f, 'e', precision, bits))
+		return printed == d
+	}
+	if err != nil || !printsAs(-1) && !printsAs(len(d.digits)-1) {
+		return 0, fmt.Errorf("a %d-bit floating-point column would round the number; change the column's type", bits)
+	}
+	return f, nil
+}
