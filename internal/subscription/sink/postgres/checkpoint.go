@@ -85,7 +85,7 @@ func (d *dialect) lock(ctx context.Context, s *session, lane subscription.Lane, 
 	if wait {
 		forUpdate = " for update"
 	}
-	results, err := s.run(ctx, append(begin(),
+	results, err := s.run(ctx, append(begin(), rowSecurityActive(d.accesses()),
 		query{sql: "select counter, encode(cursor, 'hex'), paused, table_oid::text from " + d.qualified(internalTables[0].name) + whereLane + forUpdate, params: laneParams(lane)},
 		// a separate query, so that it runs after the lock is granted
 		query{sql: "select to_regclass($1)::oid::text", params: []param{text(d.target())}},
@@ -97,6 +97,7 @@ func (d *dialect) lock(ctx context.Context, s *session, lane subscription.Lane, 
 	} else if err != nil {
 		return r, err
 	}
+	s.rowSecurity = len(results[len(results)-3].Rows) > 0
 	rows, now := results[len(results)-2].Rows, results[len(results)-1].Rows
 	if len(rows) != 1 {
 		return r, subscription.ErrMoved

@@ -58,6 +58,9 @@ func (d *dialect) types(ctx context.Context, s *session, all [][]uint32) ([][]co
 // PrepareCalls returns the function that queues the custom statements. It reads their parameter types first if they are
 // not cached.
 func (d *dialect) PrepareCalls(ctx context.Context, s *session) (_ sqlsink.Caller, ended bool, err error) {
+	if err := d.checkBatchRowSecurity(ctx, s); err != nil {
+		return nil, false, err
+	}
 	paramTypes := d.paramTypes.Load()
 	if ended = paramTypes == nil; ended {
 		s.Rollback()

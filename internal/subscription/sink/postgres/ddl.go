@@ -92,6 +92,9 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 	if err := checkFieldNames(b.Columns[len(d.plan.Columns):]); err != nil {
 		return nil, false, err
 	}
+	if err := d.checkBatchRowSecurity(ctx, s); err != nil {
+		return nil, false, err
+	}
 	t := d.known.Load()
 	if t != nil && t.writesJSONNull(b) {
 		results, err := s.run(ctx, d.describe())

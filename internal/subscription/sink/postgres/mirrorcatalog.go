@@ -118,18 +118,22 @@ func (*mirrorDialect) Identify(ctx context.Context, s *session, names []mirror.N
 }
 
 // SuspendTriggers sets session_replication_role if a table or one of its partitions has a trigger or a rule. Foreign
-// keys are implemented as triggers. Other tables are written without that privilege.
+// keys are implemented as triggers. Other tables are written without that privilege. It also checks row-level security.
 func (d *mirrorDialect) SuspendTriggers(ctx context.Context, s *session, tables []*mirror.Table) error {
-	oids := make([]string, len(tables))
+	oids, accesses := make([]string, len(tables)), make([]access, len(tables))
 	for i, t := range tables {
-		oids[i] = t.ID.Mark
+		oids[i], accesses[i] = t.ID.Mark, access{quoteName(t.Name), updatesAndDeletes}
 	}
-	_, err := s.flush(ctx, query{params: []param{text("{" + strings.Join(oids, ",") + "}")}, sql: `
+	s.queue(query{params: []param{text("{" + strings.Join(oids, ",") + "}")}, sql: `
 		select set_config('session_replication_role', 'replica', true)
 		from (select $1::oid[] || array(select relid::oid from unnest($1::oid[]) o, pg_partition_tree(o)) oids) t
 		where current_setting('session_replication_role') <> 'replica' and (
 			exists (select from pg_trigger where tgrelid = any(oids) and tgenabled = 'O') or
 			exists (select from pg_rewrite where ev_class = any(oids) and ev_enabled = 'O'))`})
+	secured, err := s.flush(ctx, rowSecurityActive(accesses))
+	if err == nil && len(secured.Rows) > 0 {
+		return d.checkRowSecurity(ctx, s, accesses)
+	}
 	return addHint(err, "42501", "the target has foreign keys or triggers, which must not act on mirrored rows; as a "+
 		"superuser, run: GRANT SET ON PARAMETER session_replication_role TO %s (in PostgreSQL 14: "+
 		"ALTER ROLE %[1]s SET session_replication_role = replica)", quote(d.pool.user))

@@ -17,6 +17,9 @@ func (d *dialect) Check(ctx context.Context, s *session) error {
 	if _, err := s.run(ctx, append(d.internalDDL(results[len(results)-2]), query{sql: "select"})...); err != nil {
 		return d.addGrantHint(err)
 	}
+	if err := d.checkRowSecurity(ctx, s, d.accesses()); err != nil {
+		return err
+	}
 	if d.plan.Custom() {
 		_, err := d.parameters(ctx, s)
 		return err

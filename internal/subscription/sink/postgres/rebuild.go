@@ -69,6 +69,9 @@ func (d *dialect) BlockLive(ctx context.Context, s *session, r *subscription.Rep
 
 // Switch copies the shadow table's rows and checkpoints, drops it and commits.
 func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replacement) (done bool, err error) {
+	if err := d.checkRowSecurity(ctx, s, d.accesses()); err != nil {
+		return false, err
+	}
 	results, err := s.run(ctx, describeTable(d.live, d.live), d.describe())
 	if err != nil {
 		return false, err

@@ -96,6 +96,8 @@ type session struct {
 	pool *pool
 	// queued holds the statements that are sent together with COMMIT.
 	queued []query
+	// rowSecurity is set if row-level security applied to one of the plan's tables when the checkpoint was locked.
+	rowSecurity bool
 }
 
 // failedQuery is an error together with the custom statement that caused it, if any.

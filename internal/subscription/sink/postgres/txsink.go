@@ -29,6 +29,8 @@ type dialect struct {
 	paramTypes atomic.Pointer[[][]column]
 	// live is the quoted name of the live table while the target is a shadow table, and "" otherwise.
 	live string
+	// statementAccesses lists the tables that the custom statements change.
+	statementAccesses []access
 }
 
 // Open returns the sink for a subscription. url is the database URL with its secrets resolved. The sink connects on
@@ -58,7 +60,11 @@ func (p *Pools) openDialect(s *resource.Subscription, url string) (*dialect, err
 	if err != nil {
 		return nil, err
 	}
-	return &dialect{pool: of, plan: plan, release: func() {
+	var accesses []access
+	for _, statement := range plan.Statements() {
+		accesses = append(accesses, accessesOf(statement.SQL)...)
+	}
+	return &dialect{pool: of, plan: plan, statementAccesses: accesses, release: func() {
 		if p.pools.Release(url) {
 			of.Close()
 		}

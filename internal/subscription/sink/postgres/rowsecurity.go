@@ -1,0 +1,95 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"regexp"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// An UPDATE or DELETE silently skips the rows that row-level security hides, and its result is the same as if they did
+// not exist. The sink therefore writes to a table only if its policies cannot hide a row from the sink's role.
+
+// access is a table, as a name for to_regclass, and the policy commands that must not hide any of its rows.
+type access struct{ table, commands string }
+
+// The commands, as in pg_policy.polcmd. SELECT policies also apply to UPDATE and DELETE.
+const (
+	updates           = "rw"
+	deletes           = "rd"
+	updatesAndDeletes = "rwd"
+)
+
+// changedTable matches the table of an UPDATE, DELETE or MERGE. Other uses of these words yield no existing table.
+var changedTable = regexp.MustCompile(`(?i)\b(update|delete\s+from|merge\s+into)\s+(?:only\s+)?(` +
+	identifier + `(?:\s*\.\s*` + identifier + `)?)`)
+
+// accessesOf returns the tables that a custom statement updates or deletes from.
+func accessesOf(statement string) (all []access) {
+	for _, at := range changedTable.FindAllStringSubmatch(statement, -1) {
+		commands := map[string]string{"u": updates, "d": deletes, "m": updatesAndDeletes}[strings.ToLower(at[1][:1])]
+		all = append(all, access{at[2], commands})
+	}
+	return all
+}
+
+// accesses returns the tables that the plan changes. For a rebuild, that is the live table.
+func (d *dialect) accesses() []access {
+	switch {
+	case d.plan.Table == "":
+		return d.statementAccesses
+	case d.live != "":
+		return []access{{d.live, updatesAndDeletes}}
+	}
+	return []access{{d.target(), updatesAndDeletes}}
+}
+
+func accessParams(all []access) []param {
+	var tables, commands textArray
+	for _, a := range all {
+		tables.add(a.table)
+		commands.add(a.commands)
+	}
+	return []param{tables.param(), commands.param()}
+}
+
+// rowSecurityActive returns a query that has a row if any of the tables needs checkRowSecurity. It is cheap enough for
+// every batch.
+func rowSecurityActive(all []access) query {
+	return query{sql: "select from unnest($1) t where row_security_active(to_regclass(t))", params: accessParams(all)[:1]}
+}
+
+// hidingPolicies selects a table and a command for which the role has no unconditional permissive policy, or has a
+// conditional restrictive one.
+const hidingPolicies = `
+select to_regclass(name), case command when 'r' then 'SELECT' when 'w' then 'UPDATE' else 'DELETE' end
+from unnest($1, $2) t(name, commands), regexp_split_to_table(commands, '') command
+where row_security_active(to_regclass(name)) and (
+	select bool_or(polpermissive and always) and bool_and(polpermissive or always)
+	from pg_policy, lateral (select pg_get_expr(polqual, polrelid) = 'true' as always) q
+	where polrelid = to_regclass(name) and polcmd::text in (command, '*') and polqual is not null
+		and exists (select from unnest(polroles) r where case r when 0 then true else pg_has_role(r, 'usage') end)
+	) is not true
+limit 1`
+
+// checkRowSecurity sends the queued statements, and fails if row-level security could hide a row of one of the tables.
+func (d *dialect) checkRowSecurity(ctx context.Context, s *session, all []access) error {
+	found, err := s.flush(ctx, query{sql: hidingPolicies, params: accessParams(all)})
+	if err != nil || len(found.Rows) == 0 {
+		return err
+	}
+	table, command := string(found.Rows[0][0]), string(found.Rows[0][1])
+	return &subscription.Failure{Fault: subscription.FaultSink, Table: table, Message: fmt.Sprintf(
+		"row-level security could hide rows of %s from %s, so that changes would be lost without an error; give the "+
+			"sink's role the BYPASSRLS attribute, or a policy FOR ALL with USING (true) and no restrictive policy", table, command)}
+}
+
+// checkBatchRowSecurity is checkRowSecurity for a transaction that has locked its checkpoint.
+func (d *dialect) checkBatchRowSecurity(ctx context.Context, s *session) error {
+	if !s.rowSecurity {
+		return nil
+	}
+	return d.checkRowSecurity(ctx, s, d.accesses())
+}

@@ -1,0 +1,71 @@
+package postgres
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
+)
+
+func TestRowSecurity(t *testing.T) {
+	db := fresh(t)
+	role := fmt.Sprint("writer", serial)
+	db.exec(fmt.Sprintf(`create role %s login; grant create on schema public to %[1]s;
+		create table t (id text primary key, n int); grant all on t to %[1]s`, role))
+	url := strings.Replace(db.url, "postgres@", role+"@", 1)
+	upsert := openAs(t, url, `{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`, sqlsinktest.Lane("upsert"))
+	custom := openAs(t, url, `{"statements": {"A": {"sql": "UPDATE public.t SET n = 2 WHERE id = $1", "args": ["key"]}}}`,
+		sqlsinktest.Lane("custom"))
+	mirrored := func() error {
+		s, err := upsert.dialect.Connect(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer s.Release()
+		d := &mirrorDialect{dialect: upsert.dialect}
+		table, err := d.Describe(t.Context(), s, mirror.Name{Schema: "public", Table: "t"})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return d.SuspendTriggers(t.Context(), s, []*mirror.Table{table})
+	}
+	upsert.Write(event{"A", "a", `{"n": 1}`})
+	db.exec("alter table t enable row level security") // while the sinks are running
+	for _, step := range []struct{ sql, hidesFromUpsert, hidesFromStatement string }{
+		{"select", "SELECT", "SELECT"},
+		{"create policy admin on t to postgres using (true); create policy few on t using (n > 5)", "SELECT", "SELECT"},
+		{"create policy s on t for select using (true)", "UPDATE", "UPDATE"},
+		{"create policy u on t for update to " + role + " using (true)", "DELETE", ""},
+		{"create policy everything on t using (true)", "", ""},
+		{"create policy r on t as restrictive for update using (n > 5)", "UPDATE", "UPDATE"},
+		{"alter role " + role + " bypassrls", "", ""},
+	} {
+		db.exec(step.sql)
+		expect := func(command string, all ...error) {
+			t.Helper()
+			for _, err := range all {
+				if command == "" && err != nil {
+					t.Errorf("%s: %v", step.sql, err)
+				} else if command != "" && !strings.Contains(sqlsinktest.WantFailure(t, err, subscription.FaultSink, "").Message, command) {
+					t.Errorf("%s: got %v, want %s", step.sql, err, command)
+				}
+			}
+		}
+		expect(step.hidesFromUpsert, upsert.Reach(t.Context()), upsert.Try(event{"gesta.deleted", "a", ""}), mirrored())
+		expect(step.hidesFromStatement, custom.Reach(t.Context()), custom.Try(event{"A", "a", "{}"}))
+	}
+	if got := db.rows("select * from t"); got != "[]" {
+		t.Error(got)
+	}
+}
+
+func TestAccessesOf(t *testing.T) {
+	got := accessesOf(`with d as (Delete From only "a b".c returning *) merge into m using d on true when matched then do nothing`)
+	if want := []access{{`"a b".c`, deletes}, {"m", updatesAndDeletes}}; !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
+}
