@@ -41,6 +41,7 @@ func (n *Node) startWebhooks(all []webhook.Config) {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stopWebhooks = stop
 	for _, c := range all {
+		c.Reload = n.config.readWebhooks
 		n.serving.Go(func() {
 			webhook.Serve(ctx, c, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
 				return n.gate.Attach(ctx, gateway.Caller{Name: "webhook", Addr: c.URL, Identity: authz.Server()}, hello, h)

@@ -30,6 +30,8 @@ type Config struct {
 	Timeout time.Duration
 	// RequestBytes limits the size of the events in one request. Longer histories are folded in parts.
 	RequestBytes int
+	// Reload, if not nil, reads the configuration again. It is called when the webhook refuses the credentials.
+	Reload func() ([]Config, error)
 
 	kinds map[string]*entity.KindConfig // the validated kinds of Hello, by name
 }

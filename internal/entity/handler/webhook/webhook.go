@@ -1,7 +1,6 @@
 package webhook
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -15,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -72,6 +72,7 @@ type hook struct {
 	attached   chan struct{} // closed when out is set
 	ended      chan error    // receives the reason when the dispatcher ends the attachment
 	running    sync.WaitGroup
+	rotated    atomic.Pointer[credentials] // replaces those of config, if not nil
 
 	mu      sync.Mutex
 	closed  bool                    // no more work may be started
@@ -240,17 +241,7 @@ func (h *hook) post(t *entity.Task, q *request) *entity.Result {
 	}
 	reached := false
 	ctx := httptrace.WithClientTrace(h.ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { reached = true }})
-	post, err := http.NewRequestWithContext(ctx, http.MethodPost, h.config.URL, bytes.NewReader(body))
-	if err != nil {
-		return failedResult(t.ID, err)
-	}
-	post.Header.Set("Content-Type", typeJSON)
-	post.Header.Set("User-Agent", "gesta")
-	post.Header["Idempotency-Key"] = nil // not sent; lets net/http retry if an idle connection was closed
-	if h.config.Authorization != "" {
-		post.Header.Set("Authorization", h.config.Authorization)
-	}
-	response, err := h.client.Do(post)
+	response, err := h.roundTrip(ctx, body)
 	if err != nil {
 		h.log.Warn("webhook request failed", "kind", t.Kind, "error", err)
 		r := unavailableResult(t.ID, "the webhook is unreachable or timed out")
