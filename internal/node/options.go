@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/backed"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/supervisor"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
@@ -44,10 +45,18 @@ type options struct {
 	// backedWriter and backedReader write to and read from the Kafka topics behind Kafka-backed topics.
 	backedWriter backed.Factory
 	backedReader source.Factory
+	// secrets detects rotations of the secrets that the connectors read. It may be nil.
+	secrets *supervisor.Secrets
 	// certificates is loaded from the settings. It is nil without TLS.
 	certificates *certificates
 	// onListen is called once the node's addresses are bound, before the node logs anything.
 	onListen func(*Node)
+}
+
+// WithSecrets makes the node restart a source or subscription when one of its secrets changes. read returns a secret's
+// current value.
+func WithSecrets(read func(name string) (string, error)) Option {
+	return func(o *options) { o.secrets = supervisor.NewSecrets(read) }
 }
 
 func newOptions(with []Option) *options {

@@ -47,7 +47,7 @@ const busyBytes = 1 << 20
 func (n *Node) startSubscriptions(o *options) {
 	language := sync.OnceValue(filter.New)
 	n.subscriptions = subscription.NewSubscriptions(subscription.Options{
-		Mine: n.ownsFiles, Leads: n.leadsShard,
+		Mine: n.ownsFiles, Leads: n.leadsShard, Secrets: o.secrets,
 		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().TopicShards, Factories: o.sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (subscription.Condition, error) { return language().Compile(text) },

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/rand"
 	"log/slog"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -27,6 +28,8 @@ type Options struct {
 	Leads func(shard uint32) bool
 	// Factories holds the available connectors, keyed by the source type used in a definition.
 	Factories map[string]Factory
+	// Secrets detects rotated secrets. It may be nil.
+	Secrets *supervisor.Secrets
 	// BackedFactory creates the connector for a Kafka-backed topic; it is nil if this build has none. Observer returns
 	// the observer of such a topic.
 	BackedFactory Factory
@@ -84,6 +87,9 @@ type source struct {
 	// topics.
 	reading     event.Reading
 	fingerprint uint64
+	// secrets names the secrets that the connector reads when it is created. secretVersion is their version.
+	secrets       []string
+	secretVersion uint64
 }
 
 // running is a source on one shard of this node, for one version of its definition and one pause state. Its fields are
@@ -99,19 +105,27 @@ func (r *running) key() sourceKey { return sourceKey{r.def.id, r.shard} }
 
 // matches reports whether the source can continue to run under the definition s.
 func (r *running) matches(s source) bool {
-	return s.change == r.def.change && s.fingerprint == r.def.fingerprint && s.paused == r.def.paused && s.name == r.def.name
+	return s.change == r.def.change && s.fingerprint == r.def.fingerprint && s.paused == r.def.paused && s.name == r.def.name &&
+		s.secretVersion == r.def.secretVersion
 }
 
 // NewSources returns a Sources. No source runs until Lead is called.
 func NewSources(o Options) *Sources { return &Sources{o: o} }
 
-// Lead runs the sources of a shard on its leader until ctx is done. A source whose definition has changed is replaced,
-// and resumes from its checkpoint.
+// Lead runs the sources of a shard on its leader until ctx is done. A source whose definition or secrets have changed is
+// replaced, and resumes from its checkpoint.
 func (m *Sources) Lead(ctx context.Context, shard uint32, log Log) {
 	m.all.Run(ctx, supervisor.Loop[sourceKey, source, *running]{
 		Plan: func() supervisor.Plan[sourceKey, source] {
 			declared, change, changed, reading := m.currentResources()
-			return supervisor.Plan[sourceKey, source]{Want: m.sources(declared, reading, shard), Version: change, Resources: changed}
+			plan := supervisor.Plan[sourceKey, source]{Want: m.sources(declared, reading, shard), Version: change, Resources: changed}
+			watched := slices.DeleteFunc(slices.Collect(maps.Values(plan.Want)), func(s source) bool { return s.secrets == nil })
+			if len(watched) > 0 {
+				plan.Outdated = func() bool {
+					return slices.ContainsFunc(watched, func(s source) bool { return m.o.Secrets.Version(s.secrets) != s.secretVersion })
+				}
+			}
+			return plan
 		},
 		Keep: (*running).matches,
 		New:  func(_ sourceKey, s source, _ *running) *running { return m.newRunning(s, shard, log) },
@@ -173,6 +187,10 @@ func (m *Sources) sources(declared []resource.Resource, by event.Reading, shard 
 			s := source{
 				name: r.Name, id: r.ID, change: r.Version().Change, paused: r.Paused, from: r.From, scopes: r.Scopes,
 				spread: r.Shard == 0 && backing == nil, spec: spec, backing: backing,
+			}
+			if spec.Kafka == nil { // Kafka clients read their secrets on every login
+				s.secrets = (&resource.Declaration{Body: spec}).Secrets()
+				s.secretVersion = m.o.Secrets.Version(s.secrets)
 			}
 			if by != nil && spec.Events != nil {
 				s.reading, s.fingerprint = by, by.Mark(spec.Events.Reads)

@@ -31,6 +31,9 @@ type subscription struct {
 	// topics in that view, or 0 if their events are read as stored.
 	reading    event.Reading
 	schemaMark uint64
+	// secrets names the secrets that the sink reads when it is opened. secretVersion is their version.
+	secrets       []string
+	secretVersion uint64
 }
 
 // forLane returns a copy of the subscription with the pause state of one lane.
@@ -42,7 +45,8 @@ func (s subscription) forLane(lane int) subscription {
 
 // canKeepWorker reports whether a worker that was started for s can continue to run for o.
 func (s *subscription) canKeepWorker(o *subscription) bool {
-	return s.change == o.change && s.schemaMark == o.schemaMark && s.paused == o.paused && s.policySuspended == o.policySuspended
+	return s.change == o.change && s.schemaMark == o.schemaMark && s.paused == o.paused && s.policySuspended == o.policySuspended &&
+		s.secretVersion == o.secretVersion
 }
 
 // lanes returns the number of lanes per shard: the configured number for each scope.

@@ -49,6 +49,8 @@ type Options struct {
 	Leads func(shard uint32) bool
 	// Factories maps each sink type in a subscription's `to` to its implementation in this build.
 	Factories map[string]Factory
+	// Secrets detects rotated secrets. It may be nil.
+	Secrets *supervisor.Secrets
 	// Compile compiles a filter expression. The result is used by one goroutine at a time.
 	Compile func(expression string) (Condition, error)
 	// Mine reports whether node names this node, for SQLite files. An empty name refers to the only node.
@@ -113,7 +115,7 @@ func (m *Subscriptions) Follow(ctx context.Context, shards func() map[uint32]Log
 }
 
 // supervise keeps the lanes of the selected subscriptions and shards in line with the resources until ctx is done. A
-// lane whose definition has changed is replaced, and resumes from its checkpoint.
+// lane whose definition or secrets have changed is replaced, and resumes from its checkpoint.
 func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]Log, which func(*subscription) bool) {
 	var (
 		logs    map[uint32]Log
@@ -126,25 +128,34 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 		if changed != known || change != version {
 			all = slices.DeleteFunc(m.subscriptions(declared), func(s subscription) bool { return !which(&s) })
 			for i := range all {
-				if s := &all[i]; reading != nil {
+				s := &all[i]
+				if reading != nil {
 					s.reading, s.schemaMark = reading, reading.Mark(s.spec.Reads)
+				}
+				if s.spec.To.Kafka == nil { // Kafka clients read their secrets on every login
+					s.secrets = (&resource.Declaration{Body: s.spec}).Secrets()
 				}
 			}
 			known, version = changed, change
 			m.pruneDeleted(declared, change)
 		}
+		for i := range all {
+			all[i].secretVersion = m.o.Secrets.Version(all[i].secrets)
+		}
+		rotated := func(s subscription) bool { return m.o.Secrets.Version(s.secrets) != s.secretVersion }
 		topics, topicsChanged := m.topics()
 		logs = shards()
 		return supervisor.Plan[laneKey, subscription]{
 			Want: lanesOf(all, topics, logs), Version: change, Resources: changed, Placement: topicsChanged,
-			Outdated: func() bool { return len(shards()) != len(logs) },
+			Outdated: func() bool { return len(shards()) != len(logs) || slices.ContainsFunc(all, rotated) },
 		}
 	}
 	m.lanes.Run(ctx, supervisor.Loop[laneKey, subscription, *laneRunner]{
 		Plan: plan,
 		Keep: (*laneRunner).adopt,
 		BeforeStop: func(r *laneRunner, next subscription) {
-			if next.change != r.sub.change || next.schemaMark != r.sub.schemaMark || next.paused && !r.sub.paused && !r.sub.isTransactional() {
+			if next.change != r.sub.change || next.schemaMark != r.sub.schemaMark || next.secretVersion != r.sub.secretVersion ||
+				next.paused && !r.sub.paused && !r.sub.isTransactional() {
 				r.flushCheckpoint(ctx)
 			}
 		},

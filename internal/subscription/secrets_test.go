@@ -1,0 +1,40 @@
+package subscription
+
+import (
+	"log/slog"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/supervisor"
+)
+
+func TestRotatedSecretReopensSink(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var secret atomic.Value
+		var opened atomic.Int32
+		secret.Store("first")
+		store := newMemStore()
+		declare(store, "mails", `{"topic":"orders","to":{"http":{"url":"http://mail.example","headers":{"A":{"secret":"token"}}}}}`)
+		m := NewSubscriptions(Options{
+			Declared: store.Declared, Logger: slog.New(slog.DiscardHandler), Shard: func(uint32) (uint64, bool) { return 0, false },
+			Secrets: supervisor.NewSecrets(func(string) (string, error) { return secret.Load().(string), nil }),
+			Factories: map[string]Factory{"http": func(*resource.Subscription) (Receiver, error) {
+				opened.Add(1)
+				return Receiver{Sink: &memHook{}}, nil
+			}},
+		})
+		done := make(chan struct{})
+		go func() { defer close(done); m.Lead(t.Context(), 1, newMemLog()) }()
+		t.Cleanup(func() { <-done })
+		for want := range int32(2) {
+			<-time.After(time.Minute)
+			if got := opened.Load(); got != want+1 {
+				t.Fatalf("the sink was opened %d times, want %d", got, want+1)
+			}
+			secret.Store("second")
+		}
+	})
+}
