@@ -310,7 +310,7 @@ func (s *Settings) isOverdue(now time.Time, h Hold) bool {
 // blame attributes a failure to the event, and applies the error policy once its attempts are exhausted.
 func (c *Core) blame(p HoldKey) {
 	h, ok := c.cursor.Holds[p]
-	if !ok || h.Parked() {
+	if !ok || h.Parked() || h.Tries == 0 { // the hold may have moved on to an event that has not failed
 		return
 	}
 	h.Proven++

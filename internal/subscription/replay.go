@@ -18,6 +18,7 @@ type StreamRead struct {
 	UpTo     uint64
 	Epoch    uint64
 
+	replay   *replay           // the replay that requested the read
 	replays  int               // the number of replays that share the lane's memory
 	retained position.Position // for a deferred stream, the position after which no event may have been trimmed
 }
@@ -26,7 +27,7 @@ type StreamRead struct {
 func (c *Core) Replayed(now time.Time, ask StreamRead, events []Event, more bool) {
 	c.now = now
 	r := c.retries.replayOf(ask.HoldKey)
-	if ask.Epoch != c.epoch || r == nil {
+	if ask.Epoch != c.epoch || r != ask.replay {
 		return
 	}
 	r.read, r.more = ioDone, more
@@ -41,7 +42,7 @@ func (c *Core) Replayed(now time.Time, ask StreamRead, events []Event, more bool
 
 // ReplayFailed records that a held stream could not be read. The read is retried later.
 func (c *Core) ReplayFailed(now time.Time, ask StreamRead) {
-	if c.now = now; ask.Epoch == c.epoch && c.retries.replayOf(ask.HoldKey) != nil {
+	if c.now = now; ask.Epoch == c.epoch && c.retries.replayOf(ask.HoldKey) == ask.replay {
 		c.retries.postpone(c.now, ask.HoldKey, time.Second)
 	}
 }

@@ -42,7 +42,7 @@ func (c *Core) replaysDue() (reads []StreamRead) {
 		}
 		h := q.holds[r.key]
 		r.read, r.upTo = ioPending, position.Offset
-		read := StreamRead{HoldKey: r.key, Revision: h.Revision, UpTo: r.upTo, Epoch: c.epoch, replays: len(q.replays)}
+		read := StreamRead{HoldKey: r.key, Revision: h.Revision, UpTo: r.upTo, Epoch: c.epoch, replay: r, replays: len(q.replays)}
 		if h.deferred() {
 			read.retained = position
 			read.retained.Offset = h.Offset - 1
@@ -123,11 +123,16 @@ func (q *retries) pickReplay(batchSize int, strict, mayRetry bool) ([]*item, *re
 	return nil, nil
 }
 
-// postponeReplay postpones the replay that a failed delivery belongs to, if any, until the given time.
+// postponeReplay postpones the replay that a failed delivery belongs to, if any, until the given time. It moves the
+// hold past filtered events to the one that failed, so that an operator can skip it.
 func (q *retries) postponeReplay(now time.Time, d *Delivery, until time.Time) {
-	if d.replay != nil {
-		q.postpone(now, d.replay.key, until.Sub(now))
+	if d.replay == nil || q.replayOf(d.replay.key) != d.replay {
+		return
 	}
+	h := q.holds[d.replay.key]
+	h.Revision = d.items[0].event.View.Revision
+	q.holds[d.replay.key] = h
+	q.postpone(now, d.replay.key, until.Sub(now))
 }
 
 // honorRetryAfter delays the next retry of an event for as long as the sink requested.

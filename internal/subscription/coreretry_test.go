@@ -1,0 +1,104 @@
+package subscription
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+)
+
+// streamA is the stream whose retries the tests in this file control.
+var streamA = HoldKey{Topic: "t", Key: "a"}
+
+// eventsOf returns events of a stream whose offsets equal their revisions.
+func eventsOf(key string, revisions ...uint64) (events []Event) {
+	for _, n := range revisions {
+		events = append(events, Event{View: eventwire.View{Topic: []byte("t"), Key: []byte(key), Offset: n, Revision: n}})
+	}
+	return events
+}
+
+// loadedCore returns a core that has loaded a checkpoint, and that delivers one event per call.
+func loadedCore(now time.Time, set Settings, at Cursor) *Core {
+	set.Batch = 1
+	c := NewCore(set)
+	c.Next(now)
+	c.Loaded(now, at, Row{}, 1)
+	return c
+}
+
+// TestRecoveredStreamIsNotBlamed checks that the error policy does not apply to the event after one whose retry has
+// succeeded before its failure was attributed.
+func TestRecoveredStreamIsNotBlamed(t *testing.T) {
+	now, set := time.Now(), testSettings
+	set.Attempts, set.AtLeast, set.OnError = 1, time.Millisecond, SkipEvent
+	c := loadedCore(now, set, Cursor{})
+	c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2, 3)...), position.Position{Offset: 3})
+	first := c.Next(now).Deliver
+	c.Delivered(now, first[0].ID, nil)
+	c.Delivered(now, first[1].ID, &Failure{Code: "500"})
+	now = now.Add(100 * time.Millisecond)
+	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), true)
+	c.Delivered(now, c.Next(now).Deliver[0].ID, nil)
+	c.Next(now.Add(witnessWait))
+	if h := c.cursor.Holds[streamA]; c.counts.Skipped > 0 || h.Revision != 3 {
+		t.Errorf("an event that has not failed was skipped: %+v", h)
+	}
+}
+
+// TestStaleReplayReadIsIgnored checks that a replay does not deliver the events that an earlier replay has requested.
+func TestStaleReplayReadIsIgnored(t *testing.T) {
+	now := time.Now()
+	c := loadedCore(now, testSettings, Cursor{
+		Position: position.Position{Offset: 2}, Holds: map[HoldKey]Hold{streamA: {Revision: 1, Offset: 1, Tries: 1, Next: 1}},
+	})
+	stale := c.Next(now).Streams[0]
+	if err := c.Skip(now, streamA, 1); err != nil {
+		t.Fatal(err)
+	}
+	k := c.Next(now)
+	c.Written(now, k.Write, nil)
+	c.Replayed(now, stale, eventsOf("a", 1, 2), false)
+	c.Replayed(now, k.Streams[0], eventsOf("a", 2), false)
+	var got []uint64
+	for k = c.Next(now); len(k.Deliver) > 0; k = c.Next(now) {
+		got = append(got, k.Deliver[0].Events[0].View.Revision)
+		c.Delivered(now, k.Deliver[0].ID, nil)
+	}
+	if !slices.Equal(got, []uint64{2}) {
+		t.Errorf("delivered revisions %v, want only 2", got)
+	}
+}
+
+// TestSkipInDeferredStream checks that the failing event of a deferred stream can be skipped if filtered events precede
+// it.
+func TestSkipInDeferredStream(t *testing.T) {
+	now := time.Now()
+	c := loadedCore(now, testSettings, Cursor{
+		Position: position.Position{Offset: 9}, Holds: map[HoldKey]Hold{streamA: {Revision: 2, Offset: 1, Next: 1, Newest: 9}},
+	})
+	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 5, 9), false)
+	c.Delivered(now, c.Next(now).Deliver[0].ID, &Failure{Fault: FaultSink})
+	if err := c.Skip(now, streamA, 5); err != nil || c.cursor.Holds[streamA].Revision != 6 {
+		t.Errorf("Skip returned %v; hold: %+v", err, c.cursor.Holds[streamA])
+	}
+}
+
+// TestSkipDuringRetry checks that a retry that fails after its event was skipped does not block the stream again.
+func TestSkipDuringRetry(t *testing.T) {
+	now := time.Now()
+	c := loadedCore(now, testSettings, Cursor{
+		Position: position.Position{Offset: 2}, Holds: map[HoldKey]Hold{streamA: {Revision: 2, Offset: 2, Tries: 1, Next: 1}},
+	})
+	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), false)
+	retry := c.Next(now).Deliver[0]
+	if err := c.Skip(now, streamA, 2); err != nil {
+		t.Fatal(err)
+	}
+	c.Replayed(now, c.Next(now).Streams[0], nil, false)
+	if c.Delivered(now, retry.ID, &Failure{Fault: FaultSink}); len(c.cursor.Holds) > 0 {
+		t.Errorf("the stream would be delivered again: %+v", c.cursor.Holds)
+	}
+}
