@@ -2,6 +2,7 @@ package subscription
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -100,5 +101,19 @@ func TestSkipDuringRetry(t *testing.T) {
 	c.Replayed(now, c.Next(now).Streams[0], nil, false)
 	if c.Delivered(now, retry.ID, &Failure{Fault: FaultSink}); len(c.cursor.Holds) > 0 {
 		t.Errorf("the stream would be delivered again: %+v", c.cursor.Holds)
+	}
+}
+
+// TestPartialOutageSuggestsNoSkip checks that the status does not suggest skipping an event that lacks only a handler.
+func TestPartialOutageSuggestsNoSkip(t *testing.T) {
+	now := time.Now()
+	c := loadedCore(now, testSettings, Cursor{})
+	for i, key := range []string{"a", "b"} {
+		offset := uint64(i + 1)
+		c.Read(now, c.epoch, eventsOf(key, offset), position.Position{Offset: offset})
+		c.Delivered(now, c.Next(now).Deliver[0].ID, &Failure{Fault: FaultSink, Partial: true, Reason: "no handler"})
+	}
+	if s := c.Status(now); s.State != Retrying || strings.Contains(s.Reason, "skip") {
+		t.Errorf("%s: %s", s.State, s.Reason)
 	}
 }

@@ -156,7 +156,7 @@ func (s *Status) setProgress(at *Cursor) {
 // stallReason describes the failure that is being retried. name is the name of the subscription.
 func (h *health) stallReason(name string) string {
 	text := fmt.Sprintf("delivery is stalled: %s", h.last)
-	if h.revision > 0 && h.last.Fault != FaultSink && h.last.Fault != FaultTransient {
+	if h.revision > 0 && h.last.Fault != FaultSink && h.last.Fault != FaultTransient && !h.last.Partial {
 		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.revision, h.at, skipCommand(name, h.at, h.revision))
 	}
 	return text
