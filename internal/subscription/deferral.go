@@ -14,22 +14,26 @@ const (
 	maxDeferred = maxReplays / 2
 )
 
-// deferred reports whether the hold belongs to a stream that is behind but has not failed.
+// deferred reports whether the hold belongs to a stream that is behind, but is not blocked by a known bad event.
 func (h Hold) deferred() bool { return h.Newest != 0 }
 
 // deferralTime returns when to defer the stream of the window's first event, or zero if it delays no other stream. It
 // assumes that all possible deliveries have started.
 func (c *Core) deferralTime() time.Time {
 	w := &c.window
-	if c.set.Exact || c.set.Strict || c.set.Concurrency == 1 || len(w.items) == 0 || c.health.sinkDown || len(c.deliveries.skipping) > 0 {
+	if c.set.Exact || c.set.Strict || c.set.Concurrency == 1 || len(w.items) == 0 || len(c.deliveries.skipping) > 0 {
 		return time.Time{}
 	}
 	first, full := w.items[0], w.outOfMemory || !c.Wants()
 	var delays bool
-	if len(c.deliveries.inFlight) < c.health.concurrency {
+	switch {
+	case c.health.sinkDown:
+		// The cause may be a run of bad events, and the streams that could show this cannot be read.
+		delays = full && !c.health.repeatAt.IsZero() && first.stream.failing
+	case len(c.deliveries.inFlight) < c.health.concurrency:
 		// The sink has spare capacity, but further events cannot be read, or a retry waits for the position.
 		delays = full || c.retries.awaited > c.cursor.Position.Offset
-	} else {
+	default:
 		// The sink is saturated, and the stream takes more than its share.
 		size := c.set.Window
 		if full {

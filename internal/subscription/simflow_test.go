@@ -173,6 +173,10 @@ func TestSimulationFlow(t *testing.T) {
 			f.failWith(10*time.Millisecond, &Failure{Fault: []Fault{FaultUnclear, FaultUnclear, FaultEvent}[f.r.IntN(3)], Code: "422"})
 			f.appendRun()
 		}},
+		"rejected backlogs": {false, func(f *flowSimulation) {
+			f.failWith(10*time.Millisecond, &Failure{Code: "422"})
+			f.appendStreams("bad", 2+f.r.IntN(2), 200)
+		}},
 		"partial outage": {true, func(f *flowSimulation) {
 			f.failWith(10*time.Millisecond, &Failure{Fault: FaultSink, Partial: true})
 			f.appendRun()
