@@ -103,7 +103,7 @@ func invalidField(field, format string, args ...any) error {
 func (h *handlerConfig) config(prefix string, lim *limits.Limits) (c Config, err error) {
 	c = Config{URL: h.URL, Authorization: h.Authorization, InFlight: cmp.Or(h.InFlight, defaultInFlight), Timeout: defaultTimeout, RequestBytes: cmp.Or(h.RequestBytes, defaultRequestBytes), Hello: &gestav1.Hello{}}
 	if u, err := url.Parse(c.URL); err != nil || u.Host == "" || u.Scheme != "http" && u.Scheme != "https" {
-		return c, invalidField(prefix+"url", "is %q; it must be an http or https URL", c.URL)
+		return c, invalidField(prefix+"url", "must be an http or https URL") // not quoted, because it can contain a password
 	}
 	if c.InFlight < 0 || c.InFlight > maxInFlight {
 		return c, invalidField(prefix+"in_flight", "is %d; it must be between 1 and %d", c.InFlight, maxInFlight)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/limits"
 )
 
 func TestRotatedCredentials(t *testing.T) {
@@ -34,5 +35,14 @@ func TestRotatedCredentials(t *testing.T) {
 		if got := strings.Join(sent, " "); got != step[1] {
 			t.Errorf("with %s configured: sent %q, want %q", configured, got, step[1])
 		}
+	}
+}
+
+// The error is logged if the file is invalid when the credentials are reloaded.
+func TestInvalidURLIsNotQuoted(t *testing.T) {
+	lim := limits.Default()
+	_, err := Parse([]byte(`{"handlers":[{"url":"http://user:new/password@host"}]}`), &lim)
+	if err == nil || strings.Contains(err.Error(), "new/password") {
+		t.Errorf("got %v, want an error without the password", err)
 	}
 }
