@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"encoding/json"
 	"errors"
+	"flag"
 	"fmt"
 	"math/big"
 	"math/rand/v2"
@@ -27,8 +28,12 @@ type ColumnType struct {
 // Values returns a random JSON value, and a function that reports whether a column's text is that value.
 type Values func(r *rand.Rand) (value string, same func(stored string) bool)
 
-// valuesPerType is the number of random values that CheckValues writes to each column.
-const valuesPerType = 40
+// valuesPerType is the number of random values that CheckValues draws for each column. Each takes a transaction, and a
+// rejected one also a catalog query.
+var valuesPerType = flag.Int("values", 12, "the number of random values to write to each column type")
+
+// maxRejected limits the values that CheckValues draws while a column has accepted none.
+const maxRejected = 100
 
 // CheckValues writes random values to a column of each type. Each must be stored exactly, or be rejected as a fault of
 // its event. The values are the same in every run.
@@ -42,7 +47,7 @@ func (d *Database) CheckValues(types []ColumnType) {
 			d.T.Errorf("%s: %s was rejected: %v", typ.SQL, typ.Accepts, err)
 		}
 		r, accepted := rand.New(rand.NewPCG(1, uint64(i))), 0
-		for range valuesPerType {
+		for n := 0; n < *valuesPerType || accepted == 0 && n < maxRejected; n++ {
 			value, same := typ.Values(r)
 			var f *subscription.Failure
 			if err := write(value); err == nil {
