@@ -25,6 +25,7 @@ const (
 	document
 	array
 	instant
+	zonedInstant
 	date
 	clock
 	zonedClock
@@ -39,7 +40,7 @@ const (
 var classes = map[string]class{
 	"smallint": integer, "integer": integer, "bigint": integer, "numeric": decimal, "real": float4,
 	"double precision": float8, "money": money, "json": document, "jsonb": document,
-	"timestamp with time zone": instant, "timestamp without time zone": instant, "date": date,
+	"timestamp with time zone": zonedInstant, "timestamp without time zone": instant, "date": date,
 	"time without time zone": clock, "time with time zone": zonedClock,
 	"character varying": varchar, "name": identifierName, `"char"`: singleByte, "bytea": bytea, "uuid": uuid,
 }
@@ -86,13 +87,17 @@ func (c *column) scalar(of class, v filter.Result) (string, error) {
 		return sqlsink.Integer(v), err
 	case decimal, float4, float8, money:
 		return s, c.checkNumber(of, v)
-	case instant, date:
+	case instant, zonedInstant, date:
 		if s == "infinity" || s == "-infinity" {
 			return s, nil
 		} else if of == date {
 			return sqlsink.ReadDate(s)
 		}
-		return c.timestamp(v)
+		written, err := c.timestamp(v)
+		if err != nil && of == zonedInstant && inNamedZone.MatchString(s) {
+			return s, nil
+		}
+		return written, err
 	case clock, zonedClock:
 		return sqlsink.ReadClock(s, c.precision(), of == zonedClock)
 	case varchar:
@@ -111,6 +116,12 @@ func (c *column) scalar(of class, v filter.Result) (string, error) {
 	return s, nil
 }
 
+// inNamedZone matches a timestamp with a zone such as CET or Europe/Berlin, which the server resolves for timestamptz.
+var inNamedZone = regexp.MustCompile(`^\d{4}-\d\d-\d\d[T ]\d\d:\d\d(:[0-5]\d(\.\d+)?)? [A-Za-z_/-]+$`)
+
+// nonFinite matches the spellings of NaN and infinity that the server accepts.
+var nonFinite = regexp.MustCompile(`^(?i:nan|[-+]?inf(inity)?)$`)
+
 // The output formats of bytea, and of a "char" outside of ASCII.
 var (
 	hexBytes  = regexp.MustCompile(`^\\x(?:[0-9a-fA-F]{2})*$`)
@@ -119,11 +130,10 @@ var (
 
 // checkNumber rejects a value that a numeric, floating-point or money column would change.
 func (c *column) checkNumber(of class, v filter.Result) error {
-	if v.Text == "NaN" || v.Text == "Infinity" || v.Text == "-Infinity" {
-		return nil
-	}
 	n, err := sqlsink.ReadNumber(v)
 	switch {
+	case err != nil && nonFinite.MatchString(v.Text):
+		return nil
 	case of == money && err != nil && strings.ContainsFunc(v.Text, isCurrency):
 		return nil // formatted for a locale, such as $1,000.00 or 5,00 zł
 	case err != nil:

@@ -50,6 +50,15 @@ func TestValuesAreExact(t *testing.T) {
 	})
 }
 
+func TestValuesThatTheServerParses(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Exec("create table t (id text primary key, zoned timestamptz, plain timestamp, clock timetz, f float8)")
+	w := db.Worker(`{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`, "o")
+	w.Write(event{"", "a", `{"zoned": "2026-03-01 09:00:00 Europe/Berlin", "clock": "12:00:00+00:53:28", "f": "-inf"}`})
+	db.Expect("select (zoned at time zone 'UTC')::text, clock::text, f::text from t", "2026-03-01 08:00:00 | 12:00:00+00:53:28 | -Infinity")
+	sqlsinktest.WantFailure(t, w.Try(event{"", "a", `{"plain": "2026-03-01 09:00:00 Europe/Berlin"}`}), subscription.FaultEvent, "")
+}
+
 func TestKeyIsNotTruncatedToItsDomain(t *testing.T) {
 	db := suiteDatabase(t)
 	db.Exec("create domain code as varchar(3)", "create table t (id code primary key, n int)")

@@ -43,7 +43,7 @@ func (w *writer) versionQueries(keys [][]string) []query {
 		names.add(sqlsink.KeyText(key))
 	}
 	version := "t." + quote(w.plan.Version) + "::text"
-	if c := w.table.find(w.plan.Version); c != nil && c.class == instant {
+	if c := w.table.find(w.plan.Version); c != nil && (c.class == instant || c.class == zonedInstant) {
 		version = "(extract(epoch from t." + quote(w.plan.Version) + ") * 1000000)::text"
 	}
 	from, params := keyRows(w.keys, keys).fromClause()

@@ -23,11 +23,11 @@ type Timestamp struct {
 
 const (
 	secondsSyntax = `(?::([0-5]\d)(?:[.,](\d+))?)?`
-	zoneSyntax    = ` ?([Zz]|UTC|GMT|[-+]\d\d(?::?[0-5]\d)?)?`
+	zoneSyntax    = ` ?([Zz]|UTC|GMT|[-+]\d\d(?::?[0-5]\d){0,2})?`
 )
 
 var (
-	timestampSyntax = regexp.MustCompile(`^(\d{4,6}-\d\d-\d\d)(?:[Tt ](\d\d:\d\d)` + secondsSyntax + zoneSyntax + `)?( BC)?$`)
+	timestampSyntax = regexp.MustCompile(`^(\d{4,7}-\d\d-\d\d)(?:[Tt ](\d\d:\d\d)` + secondsSyntax + zoneSyntax + `)?( BC)?$`)
 	clockSyntax     = regexp.MustCompile(`^(-?\d{1,3}:\d\d)` + secondsSyntax + zoneSyntax + `$`)
 
 	errNoTimestamp = errors.New("the column requires a date or time in ISO 8601 format, such as 2026-01-31T12:00:00Z")
@@ -37,11 +37,37 @@ var (
 		"change the column to a timestamp type, or write only the date")
 )
 
+// otherLayouts maps the unambiguous formats that timestampSyntax does not match to formats that it does.
+var otherLayouts = func() map[string]string {
+	const local = "2006-01-02T15:04:05.999999999"
+	all := map[string]string{
+		"20060102T150405Z0700": local + "-0700", "Mon, 2 Jan 2006 15:04:05 -0700": local + "-0700",
+		"Mon, 2 Jan 2006 15:04:05 GMT": local + "Z", "20060102T150405": local, "20060102150405": local,
+	}
+	for _, date := range []string{"20060102", "2006-1-2", "2006/1/2", "2 Jan 2006", "2 January 2006", "Jan 2, 2006", "January 2, 2006"} {
+		all[date], all[date+" 15:04"], all[date+" 15:04:05"] = time.DateOnly, local, local
+	}
+	return all
+}()
+
+// matchTimestamp returns the submatches of timestampSyntax, after converting s from one of otherLayouts if necessary.
+func matchTimestamp(s string) []string {
+	if at := timestampSyntax.FindStringSubmatch(s); at != nil {
+		return at
+	}
+	for from, to := range otherLayouts {
+		if t, err := time.Parse(from, s); err == nil {
+			return timestampSyntax.FindStringSubmatch(t.Format(to))
+		}
+	}
+	return nil
+}
+
 // hasOffset reports whether a match of zoneSyntax differs from UTC.
 func hasOffset(zone string) bool { return strings.ContainsAny(zone, "123456789") }
 
-// ReadTimestamp parses the value for a timestamp column. It rejects the other formats that databases accept, because
-// their meaning depends on settings (01/02/2026) or on the time of delivery (today), or their offset is ignored.
+// ReadTimestamp parses the value for a timestamp column. Databases accept more formats, but the meaning of some
+// depends on settings (01/02/2026) or on the time of delivery (today), and the offset of others is ignored.
 func ReadTimestamp(s string) (Timestamp, error) {
 	const clockAt, fractionAt = len("2006-01-02T"), len("2006-01-02T15:04:05.")
 	if _, err := time.Parse(time.RFC3339Nano, s); err == nil && s[len(s)-1] == 'Z' && s[fractionAt-4] == ':' {
@@ -49,7 +75,7 @@ func ReadTimestamp(s string) (Timestamp, error) {
 		fraction := s[min(fractionAt, len(s)-1) : len(s)-1]
 		return Timestamp{Date: s[:clockAt-1], Clock: s[clockAt : fractionAt-1], Fraction: fraction, UTC: true}, nil
 	}
-	at := timestampSyntax.FindStringSubmatch(s)
+	at := matchTimestamp(s)
 	if at == nil {
 		return Timestamp{}, errNoTimestamp
 	}
@@ -61,7 +87,7 @@ func ReadTimestamp(s string) (Timestamp, error) {
 	if !hasOffset(zone) {
 		return t, nil
 	}
-	local, err := time.Parse(time.DateTime+"-0700", t.Date+" "+t.Clock+(zone + "00")[:len("-0700")])
+	local, err := time.Parse(time.DateTime+"-070000", t.Date+" "+t.Clock+(zone + "0000")[:len("-070000")])
 	if err != nil || t.Era != "" {
 		return t, errNoTimestamp
 	}
