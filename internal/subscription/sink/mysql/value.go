@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -46,6 +47,7 @@ var (
 	errUnpairedSurrogate = errors.New("the string contains an unpaired surrogate, which this column cannot store; use a json column")
 	errWhole             = errors.New("the column requires an integer value")
 	errYear              = errors.New("the column would add a century to a year below 100")
+	errNegative          = errors.New("the column cannot store a negative number")
 	errLabel             = errors.New("the value is not one of the column's labels, in their exact spelling")
 	errPadded            = errors.New("the column would pad the value with zero bytes; change the column to varbinary")
 	wholeDigit           = regexp.MustCompile(`^-?[0-9]+$`)
@@ -169,20 +171,31 @@ func (c *column) formatNumber(v filter.Result) (string, error) {
 			return "", errWhole
 		} else if c.typ.name == "year" && len(s) <= 2 && s != "0" {
 			return "", errYear
+		} else if c.typ.name == "bit" && strings.HasPrefix(n.String(), "-") { // bit(64) would store the two's complement
+			return "", errNegative
 		}
 		return s, nil
 	}
-	if c.class == decimal || len(c.typ.sizes) == 2 { // including float(M,D)
-		err = n.CheckScale(c.typ.size(1))
+	scale := c.typ.size(1)
+	if c.class == decimal {
+		return v.Text, n.CheckScale(scale)
 	}
-	switch {
-	case err != nil:
-	case c.typ.name == "float":
-		_, err = n.Float(32)
-	case c.typ.name == "double":
-		_, err = n.Float(64)
+	bits := 64
+	if c.typ.name == "float" {
+		bits = 32
+	}
+	f, err := n.Float(bits)
+	if err == nil && len(c.typ.sizes) == 2 && roundToScale(f, scale) != f {
+		err = n.CheckScale(scale)
 	}
 	return v.Text, err
+}
+
+// roundToScale rounds a number as a double(M,D) column does. The result is not always the nearest double: such a column
+// stores 1.14 as 1.1400000000000001, which is the value that a source captures.
+func roundToScale(f float64, scale int) float64 {
+	whole, unit := math.Floor(f), math.Pow10(scale)
+	return whole + math.RoundToEven((f-whole)*unit)/unit
 }
 
 // checkLabels rejects names that are not labels of an enum or set. The server would match them under the collation, or

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 )
 
@@ -14,7 +15,7 @@ func TestValuesAreExact(t *testing.T) {
 		db.suite(t).CheckValues([]sqlsinktest.ColumnType{
 			{SQL: "int", Values: numbers, Accepts: `"12"`},
 			{SQL: "bigint unsigned", Values: numbers, Accepts: "18446744073709551615"},
-			{SQL: "bit(9)", Read: "v + 0", Values: numbers, Accepts: "true"},
+			{SQL: "bit(64)", Read: "cast(v as unsigned)", Values: numbers, Accepts: "true"},
 			{SQL: "year", Values: numbers, Accepts: `"0000"`},
 			{SQL: "decimal(8,2)", Values: numbers, Accepts: "19.900"},
 			{SQL: "decimal(65,30)", Values: numbers, Accepts: "1e-30"},
@@ -37,5 +38,26 @@ func TestValuesAreExact(t *testing.T) {
 			{SQL: "date", Values: sqlsinktest.Dates, Accepts: `"2024-00-15"`},
 			{SQL: "time(3)", Values: sqlsinktest.Clocks(time.Millisecond), Accepts: `"-838:59:59"`},
 		})
+	})
+}
+
+// A double(M,D) column must accept the values that such a column holds, although they have more than D digits.
+func TestDoubleWithScale(t *testing.T) {
+	onBoth(t, func(t *testing.T, db *database) {
+		db.exec("create table t (id varchar(9) primary key, v double(12,2)); insert into t values ('a', 1.14), ('b', -0.01)")
+		const captured = "1.1400000000000001; -0.010000000000000009"
+		db.expect("select cast(v as double) from t order by id", captured)
+		s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`)
+		s.Write(event{"", "c", `{"v": 1.1400000000000001}`}, event{"", "d", `{"v": -0.010000000000000009}`})
+		db.expect("select cast(v as double) from t where id > 'b' order by id", captured)
+		sqlsinktest.WantFailure(t, s.Try(event{"", "e", `{"v": 1.141}`}), subscription.FaultEvent, "")
+	})
+}
+
+func TestNegativeBits(t *testing.T) {
+	onBoth(t, func(t *testing.T, db *database) {
+		db.exec("create table t (id varchar(9) primary key, v bit(64))")
+		s := open(t, db.url, `{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`)
+		sqlsinktest.WantFailure(t, s.Try(event{"", "a", `{"v": -1}`}), subscription.FaultEvent, "")
 	})
 }
