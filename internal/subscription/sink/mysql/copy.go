@@ -55,10 +55,13 @@ func (d *dialect) retype(ctx context.Context, s *session, all []conversion) erro
 	return nil
 }
 
-// stores reports whether a column stores JSON documents. MySQL has no arrays.
-func (t *table) stores(name string) (isDocument, isArray bool) {
+// stores describes a column for ResolveCopies.
+func (t *table) stores(name string) sqlsink.Stores {
 	c := t.find(name)
-	return c != nil && c.class == document, false
+	if c == nil {
+		return sqlsink.Stores{}
+	}
+	return sqlsink.Stores{Document: c.class == document, Number: c.class == integer || c.class == decimal}
 }
 
 // mappedTypes holds the types that a mirror gives to the columns of a definition.

@@ -48,10 +48,13 @@ func (d *dialect) retype(t *table, b *sqlsink.Batch) (all []query) {
 	return all
 }
 
-// stores reports whether a column stores JSON documents or arrays.
-func (t *table) stores(name string) (isDocument, isArray bool) {
+// stores describes a column for ResolveCopies.
+func (t *table) stores(name string) sqlsink.Stores {
 	c := t.find(name)
-	return c != nil && c.class == document, c != nil && c.class == array
+	if c == nil {
+		return sqlsink.Stores{}
+	}
+	return sqlsink.Stores{Document: c.class == document, Array: c.class == array, Number: c.class == integer || c.class == decimal}
 }
 
 // copyType returns the type that a mirror gives to a captured column, except that it uses no user-defined types.

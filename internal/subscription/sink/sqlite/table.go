@@ -136,7 +136,13 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 		return nil, false, err
 	}
 	s.target = t.id()
-	return d.writer(s, t, b.Columns), false, b.ResolveCopies(func(string) (document, array bool) { return false, false })
+	return d.writer(s, t, b.Columns), false, b.ResolveCopies(t.stores)
+}
+
+// stores describes a column for ResolveCopies.
+func (t *table) stores(name string) sqlsink.Stores {
+	c := t.find(name)
+	return sqlsink.Stores{Number: c != nil && c.converts}
 }
 
 // prepare creates the table, or adds the columns that are new in the definition or the batch, if permitted.

@@ -124,29 +124,34 @@ func (b *Batch) Retyped(column, comment string, typeOf func(Origin) string) (o O
 	return o, false
 }
 
-// ResolveCopies replaces the copied values whose JSON form is ambiguous. target reports whether a column of the target
-// table stores JSON documents, or is a PostgreSQL array.
-func (b *Batch) ResolveCopies(target func(column string) (document, array bool)) error {
+// Stores reports whether a column of the target table stores JSON documents, PostgreSQL arrays or numbers.
+type Stores struct{ Document, Array, Number bool }
+
+// ResolveCopies replaces the copied values whose JSON form is ambiguous.
+func (b *Batch) ResolveCopies(target func(column string) Stores) error {
 	texts := map[int]map[string]string{} // the column_text entries, by event
 	for i, name := range b.Columns {
 		for _, o := range b.origins[name] {
 			kind := o.Type().Kind
-			if kind != tabledef.JSON && kind != tabledef.JSONText && kind != tabledef.Array {
+			if kind != tabledef.JSON && kind != tabledef.JSONText && kind != tabledef.Array && kind != tabledef.Year {
 				continue
 			}
-			document, array := target(name)
+			stores := target(name)
 			for _, t := range b.Touches {
 				if i >= len(t.Values) || b.events[t.Event].Table != o.Table {
 					continue
 				}
 				v := &t.Values[i]
-				if kind == tabledef.JSONText && document && v.Kind == filter.Text && json.Valid([]byte(v.Text)) {
+				if kind == tabledef.Year && stores.Number && v.Text == "0000" { // the only year that is captured as a string
+					*v = filter.Result{Kind: filter.Number, Text: "0"}
+				}
+				if kind == tabledef.JSONText && stores.Document && v.Kind == filter.Text && json.Valid([]byte(v.Text)) {
 					v.Kind = filter.JSON
 				}
-				if kind == tabledef.JSON && document && v.Kind == filter.Text { // a string, even if it contains JSON
+				if kind == tabledef.JSON && stores.Document && v.Kind == filter.Text { // a string, even if it contains JSON
 					*v = filter.Result{Kind: filter.JSON, Text: string(v.AppendJSON(nil))}
 				}
-				if (kind != tabledef.JSON || v.Kind != filter.Null) && (kind != tabledef.Array || !array || v.Kind != filter.JSON) {
+				if (kind != tabledef.JSON || v.Kind != filter.Null) && (kind != tabledef.Array || !stores.Array || v.Kind != filter.JSON) {
 					continue
 				}
 				if err := b.readColumnText(texts, t.Event); err != nil {

@@ -46,6 +46,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"CopyFollowsRetype", testCopyFollowsRetype},
 		{"CopyOfJSONNull", testCopyOfJSONNull},
 		{"CopyOfJSONText", testCopyOfJSONText},
+		{"CopyOfYearZero", testCopyOfYearZero},
 		{"GeneratedColumns", testGeneratedColumns},
 		{"Version", testVersion},
 		{"TwoWorkers", testTwoWorkers},

@@ -80,6 +80,14 @@ func testCopyOfJSONText(_ *testing.T, db *Database) {
 	db.Expect("select a from t order by id", `[1]; 12; "x"`)
 }
 
+// testCopyOfYearZero checks that MySQL's year 0000, which is captured as a string, fits an integer column.
+func testCopyOfYearZero(_ *testing.T, db *Database) {
+	db.Exec("create table t (id varchar(9) primary key, a smallint, b text)")
+	w := db.Worker(`{"table": "t", "upsert": {"id": "key"}, "columns": {"a": "data.after.a", "b": "data.after.a"}}`, "o")
+	w.deliver(w.row(definition(tabledef.MariaDB, 1, tabledef.Type{Kind: tabledef.Year, Native: "year"}), "1", `"0000"`, ""))
+	db.Expect("select a, b from t", "0 | 0000")
+}
+
 // CheckCopyType checks that a created column has the type of a captured column, and follows a retype. query returns
 // the column's type and value, and want is its result for a captured timestamp.
 func (d *Database) CheckCopyType(query, want string) {
