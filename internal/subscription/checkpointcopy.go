@@ -2,6 +2,7 @@ package subscription
 
 import (
 	"context"
+	"fmt"
 	"time"
 )
 
@@ -19,18 +20,28 @@ type checkpointCopy struct {
 func (w *worker) startWithoutRow(ctx context.Context) (at Cursor, err error) {
 	k := logCursor{log: w.log, key: cursorKey(w.src.Lane)}
 	copied, found, err := k.load(ctx)
-	if err != nil || found && copied.Reached == 0 {
-		return copied, err
+	if err != nil {
+		return at, err
 	}
-	var lost error
-	if found && w.src.Copied && !w.src.Refill { // a deleted SQLite file is recreated
-		lost = &Failure{Fault: FaultStop, Message: "the sink has no checkpoint for this subscription, which was at " +
-			copied.Position.String() + "; the database may have been replaced or restored. Resuming restarts it from its configured starting point"}
+	if w.src.reached != nil {
+		copied.Reached = max(copied.Reached, w.src.reached.Load())
+	}
+	if found && copied.Reached == 0 {
+		return copied, nil
 	}
 	if at.Position, err = startPosition(ctx, w.log, &w.src); err != nil {
 		return at, err
 	}
-	return at, lost
+	const missing = "the sink has no checkpoint for this subscription, which was at %s; the database may have been replaced or restored"
+	switch {
+	case w.core.set.hasStatements() && copied.Reached > 0:
+		at.Reached, at.Applied = copied.Reached, copied.Applied
+		return at, &Failure{Fault: FaultStop, Message: fmt.Sprintf(missing, fmt.Sprintf("offset %d or later", at.Reached))}
+	case found && w.src.Copied && !w.src.Refill: // a deleted SQLite file is recreated
+		return at, &Failure{Fault: FaultStop, Message: fmt.Sprintf(missing+". Resuming restarts it from its configured starting point", copied.Position)}
+	}
+	err = w.checkPredecessors(ctx, &at)
+	return at, err
 }
 
 // copyDue reports whether the copy is out of date. No copy is written before the sink has a checkpoint, because the

@@ -29,6 +29,8 @@ type Settings struct {
 	Lane int
 	// Exact is set for a TxSink. One transaction at a time writes the events and advances the checkpoint.
 	Exact bool
+	// Origin is set for custom statements, which must not be applied twice. It requires Exact.
+	Origin Origin
 	// Units is set for a SQL sink, whose events are grouped into units; see assembler.
 	Units bool
 	// Mirror delivers whole units in log order and never parks a stream. It requires Exact.
@@ -365,6 +367,7 @@ func (c *Core) cursorAfter(d *Delivery) []byte {
 	next := c.cursor
 	n, offset := c.window.edge(c.cursor.Position.Offset, true)
 	next.Position.Offset, next.Ahead, next.Reached = offset, c.window.ahead(n, c.cursor.Ahead), c.cursor.reachedAfter(d)
+	next.Applied = c.appliedAfter(d)
 	if d.replay != nil {
 		next = next.clone()
 		next.advance(d.replay.key, d.items[len(d.items)-1])
@@ -421,6 +424,7 @@ func (c *Core) settle(d *Delivery, err error) {
 	}
 	if c.set.Exact {
 		c.known, c.cursor.Reached = Row{Counter: c.known.Counter + 1, Cursor: d.Next}, c.cursor.reachedAfter(d)
+		c.cursor.Applied = c.appliedAfter(d)
 	}
 	c.succeeded(d)
 }

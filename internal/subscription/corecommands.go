@@ -28,7 +28,7 @@ func (c *Core) Loads() int { return c.loads }
 func (c *Core) Restart(now time.Time, at position.Position) {
 	c.now = now
 	next := Cursor{Position: at, Restart: c.cursor.nextRestart(c.now), Repeated: max(c.cursor.Repeated, c.cursor.Position.Offset, c.sent),
-		Reached: c.cursor.Reached}
+		Reached: c.cursor.Reached, Applied: c.cursor.Applied}
 	if !c.set.Exact {
 		next.Reached = at.Offset
 	}
@@ -135,14 +135,18 @@ var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or its 
 
 // Resume continues after a stop. If a TxSink's table was lost or replaced, the checkpoint is written first to record
 // that the operator has accepted the current table. If the row was paused, it is read again, because clearing the flag
-// has changed it.
-func (c *Core) Resume(now time.Time) {
+// has changed it. Resume fails if the lane would start over and apply custom statements twice.
+func (c *Core) Resume(now time.Time) error {
+	if err := c.checkStartOver(); err != nil {
+		return err
+	}
 	c.now = now
 	if c.known.Paused && !c.known.Lost {
 		c.reload()
 	}
 	c.writes.must = c.writes.must || c.known.Lost
 	c.health.resume()
+	return nil
 }
 
 // Stop halts delivery until an operator resumes the lane.

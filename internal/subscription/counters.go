@@ -1,10 +1,32 @@
 package subscription
 
-import "sync/atomic"
+import (
+	"sync"
+	"sync/atomic"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
 
 // totals holds a subscription's counters on this node. They outlive workers, so they never decrease.
 type totals struct {
 	delivered, attempts, failures, skipped, filterErrors atomic.Uint64
+
+	reached sync.Map // see reachedBy
+}
+
+// reachedBy returns the last value of Cursor.Reached that this node has seen for a lane. file is nil unless the sink is
+// SQLite, where each file has its own checkpoints.
+func (t *totals) reachedBy(lane Lane, file *resource.SQLite) *atomic.Uint64 {
+	key := struct {
+		shard  uint32
+		number int
+		file   string
+	}{shard: lane.Shard, number: lane.Number}
+	if file != nil {
+		key.file = file.File
+	}
+	reached, _ := t.reached.LoadOrStore(key, new(atomic.Uint64))
+	return reached.(*atomic.Uint64)
 }
 
 // reportedCounts holds the counts that a worker has already added to the totals.

@@ -22,6 +22,8 @@ type Cursor struct {
 	// Reached is the offset of the newest delivered event. For a TxSink, it counts only events whose effects are still
 	// in the sink. For other sinks, it includes skipped events.
 	Reached uint64
+	// Applied is set only for custom statements.
+	Applied Applied
 	Holds   map[HoldKey]Hold
 }
 

@@ -131,7 +131,7 @@ const defaultBatch = 1000
 // settings returns the delivery settings, taking a suspended error policy into account.
 func (s *subscription) settings() Settings {
 	set := settingsOf(s.spec)
-	set.Name = s.name
+	set.Name, set.Origin = s.name, s.origin()
 	if s.policySuspended {
 		set.OnError = WaitForIt
 	}
@@ -176,6 +176,10 @@ func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err e
 	src = Source{Lane: lane, Start: s.start(lane), Refill: s.refills(), json: m.o.JSON, totals: m.totalsOf(s.id), memory: m.memory}
 	if m.o.Cluster != nil {
 		src.Cluster = m.o.Cluster()
+	}
+	if s.hasStatements() {
+		src.inScope = func(other Lane) bool { return s.scope(other) == s.scope(lane) }
+		src.reached = src.totals.reachedBy(lane, s.spec.To.SQLite)
 	}
 	spec := event.ReadSpec{Scope: event.ScopeAll, Types: toBytes(s.spec.Types), Tags: toBytes(s.spec.Tags), KeyPrefix: []byte(s.spec.KeyPrefix)}
 	spec.Commits, src.reads = s.spec.To.Rows() != nil, s.topics(lane)

@@ -1,6 +1,7 @@
 package subscription
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -41,17 +42,20 @@ func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) e
 	if failed != nil && name != "" {
 		return failed
 	}
+	var refused error // reported last, so that the other lanes are still resumed
 	for _, r := range inLane(lanes, lane) {
 		if failed != nil && r.sub.isTransactional() {
 			continue
 		}
 		// A lane that was removed meanwhile needs nothing, because its next worker loads the checkpoint afresh.
 		err := m.lanes.Do(ctx, r.key(), func(r *laneRunner) error { return r.clearStop(ctx) })
-		if err != nil && !errors.Is(err, supervisor.ErrRemoved) {
+		if errs.CodeOf(err) == errs.Invalid {
+			refused = err
+		} else if err != nil && !errors.Is(err, supervisor.ErrRemoved) {
 			return err
 		}
 	}
-	return failed
+	return cmp.Or(failed, refused)
 }
 
 // clearStop continues a lane that was stopped by a panic, by a delivery error, or by the pause flag in its sink. Even a
@@ -61,13 +65,14 @@ func (r *laneRunner) clearStop(ctx context.Context) error {
 	if r.Resume(); w == nil {
 		return nil
 	}
-	resume := func(c *Core) error {
-		c.Resume(time.Now())
-		return nil
-	}
-	err := w.execute(ctx, resume)
+	err := w.execute(ctx, func(c *Core) error {
+		if c.Recheck() {
+			return errCheckpointMoved
+		}
+		return c.Resume(time.Now())
+	})
 	if errors.Is(err, errCheckpointMoved) { // the worker reloaded the row, which may have cleared the stop
-		err = w.execute(ctx, resume)
+		err = w.execute(ctx, func(c *Core) error { return c.Resume(time.Now()) })
 	}
 	return err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"time"
 
-	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -88,26 +87,10 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 			if noRewind != nil && at.Offset < c.cursor.Reached {
 				return noRewind
 			}
-			return r.restartCore(c, at, to)
+			return c.Rewind(time.Now(), at, to.Emptied && r.sub.paused, to.Dry)
 		})
 	}
 	return newest - min(at.Offset, newest), err
-}
-
-// restartCore restarts a lane's core, unless that would apply custom statements twice.
-func (r *laneRunner) restartCore(c *Core, at position.Position, to RestartOptions) error {
-	emptied := to.Emptied && r.sub.paused
-	if r.sub.hasStatements() && at.Offset < c.cursor.Reached && !emptied {
-		return errs.New(errs.Invalid, "subscription %s uses custom statements, which would be applied twice; pause it, "+
-			"empty its tables, restart it with --emptied, and resume it", r.name()).With("field", "emptied")
-	}
-	if to.Dry {
-		return nil
-	}
-	if c.Restart(time.Now(), at); emptied {
-		c.cursor.Reached = 0
-	}
-	return nil
 }
 
 // runOnce executes an operator command for a lane without a running worker. It loads the checkpoint, applies do and

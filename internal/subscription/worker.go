@@ -45,6 +45,10 @@ type Source struct {
 	memory   *memory                      // the node's budget; if nil, the worker gets its own
 	// copiesOnly reports whether all rows of the sink's table come from a topic. It is nil if the sink deletes no rows.
 	copiesOnly func(topic string) bool
+	// inScope and reached are set for custom statements. inScope reports whether another lane of the subscription reads
+	// the same topics. For reached, see rememberReached.
+	inScope func(Lane) bool
+	reached *atomic.Uint64
 }
 
 // worker runs the Core of one lane and performs its I/O, for one term of the shard's leader.
@@ -108,6 +112,7 @@ const (
 // newWorker returns a worker that has not been started.
 func newWorker(src Source, set Settings, log Log, throttle Throttle, logger *slog.Logger) *worker {
 	set.Exact, set.Units, set.Lane = src.TxSink != nil, src.Spec.Commits, src.Lane.Number
+	set.Origin.Cluster = src.Cluster
 	if src.memory == nil {
 		src.memory = newMemory(0)
 	}
@@ -130,6 +135,7 @@ func (w *worker) run(ctx context.Context) {
 	defer func() {
 		cancel()
 		w.count()
+		w.rememberReached()
 		close(w.done)
 		w.pool.stop()
 		w.rejectCommands()
@@ -160,6 +166,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 	w.processCommands()
 	w.count()
 	w.checkPostponed()
+	w.rememberReached()
 	for {
 		w.account.count(w.core.window.bytes)
 		w.core.window.outOfMemory = w.account.free() <= 0
@@ -236,8 +243,9 @@ func (w *worker) load(ctx context.Context) {
 	w.post(func() {
 		w.core.Loaded(time.Now(), at, row, end.History)
 		if row.Lost {
-			w.core.Stop(asFailure(err))
+			w.core.stopLost(asFailure(err))
 		}
+		w.updateOrigin()
 	})
 }
 

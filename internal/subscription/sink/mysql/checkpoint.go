@@ -178,3 +178,20 @@ func (d *dialect) PauseCheckpoint(ctx context.Context, s *session, lane subscrip
 	s.script.add(begin + d.ensure(lane) + change)
 	return nil
 }
+
+// ListCheckpoints returns the cursors of all subscriptions for a shard.
+func (d *dialect) ListCheckpoints(ctx context.Context, s *session, shard uint32) (map[subscription.Lane][]byte, error) {
+	results, err := s.query(ctx, fmt.Sprintf("select subscription, lane, `cursor` from %s where shard = %d", d.qualified(cursors), shard))
+	if err != nil {
+		return nil, err
+	}
+	all := map[subscription.Lane][]byte{}
+	for _, row := range results[0] {
+		number, err := strconv.Atoi(row[1].String)
+		if err != nil {
+			return nil, err
+		}
+		all[subscription.Lane{Subscription: row[0].String, Shard: shard, Number: number}] = []byte(row[2].String)
+	}
+	return all, nil
+}

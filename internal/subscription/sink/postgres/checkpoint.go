@@ -153,3 +153,23 @@ func (d *dialect) PauseCheckpoint(ctx context.Context, s *session, lane subscrip
 	s.queue(append(begin(), d.ensure(lane), query{sql: change, params: laneParams(lane)})...)
 	return nil
 }
+
+// ListCheckpoints returns the cursors of all subscriptions for a shard.
+func (d *dialect) ListCheckpoints(ctx context.Context, s *session, shard uint32) (map[subscription.Lane][]byte, error) {
+	results, err := s.run(ctx, query{params: []param{number(shard)},
+		sql: "select subscription, lane, encode(cursor, 'hex') from " + d.qualified(internalTables[0].name) + " where shard = $1"})
+	if err != nil {
+		return nil, err
+	}
+	all := map[subscription.Lane][]byte{}
+	for _, row := range results[0].Rows {
+		lane := subscription.Lane{Subscription: string(row[0]), Shard: shard}
+		if lane.Number, err = strconv.Atoi(string(row[1])); err != nil {
+			return nil, err
+		}
+		if all[lane], err = hex.AppendDecode(nil, row[2]); err != nil {
+			return nil, err
+		}
+	}
+	return all, nil
+}

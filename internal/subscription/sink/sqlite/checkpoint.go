@@ -79,3 +79,24 @@ func (d *dialect) PauseCheckpoint(ctx context.Context, s *session, lane subscrip
 	_, err := s.tx.ExecContext(ctx, pause, append(laneArgs(lane), paused)...)
 	return err
 }
+
+// ListCheckpoints returns the cursors of all subscriptions for a shard.
+func (*dialect) ListCheckpoints(ctx context.Context, s *session, shard uint32) (map[subscription.Lane][]byte, error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, err
+	}
+	found, err := s.tx.QueryContext(ctx, "select subscription, lane, cursor from gesta_cursors where shard = ?", shard)
+	if err != nil {
+		return nil, err
+	}
+	defer found.Close()
+	all := map[subscription.Lane][]byte{}
+	for found.Next() {
+		lane, cursor := subscription.Lane{Shard: shard}, []byte(nil)
+		if err := found.Scan(&lane.Subscription, &lane.Number, &cursor); err != nil {
+			return nil, err
+		}
+		all[lane] = cursor
+	}
+	return all, found.Err()
+}

@@ -48,6 +48,8 @@ type Checkpoints[C Conn] interface {
 	SaveCheckpoint(ctx context.Context, c C, lane subscription.Lane, locked *Checkpoint, next []byte) error
 	// ResetCheckpoint clears the cursor and the table of the locked row, and increments its counter.
 	ResetCheckpoint(ctx context.Context, c C, lane subscription.Lane) error
+	// ListCheckpoints returns the cursors of all subscriptions for a shard. It takes no row locks.
+	ListCheckpoints(ctx context.Context, c C, shard uint32) (map[subscription.Lane][]byte, error)
 	// PauseCheckpoint begins a transaction and sets or clears the pause flag, creating the row if it is missing.
 	PauseCheckpoint(ctx context.Context, c C, lane subscription.Lane, paused bool) error
 }

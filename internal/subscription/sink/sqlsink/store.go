@@ -36,6 +36,15 @@ func (s Store[C]) Pause(ctx context.Context, lane subscription.Lane, paused bool
 	})
 }
 
+// ListCheckpoints implements subscription.CheckpointLister.
+func (s Store[C]) ListCheckpoints(ctx context.Context, shard uint32) (all map[subscription.Lane][]byte, err error) {
+	err = s.WithConn(ctx, func(c C) error {
+		all, err = s.db.ListCheckpoints(ctx, c, shard)
+		return err
+	})
+	return all, err
+}
+
 // CommitRepeatable commits a transaction that the caller can safely repeat. An unknown outcome then only means that the
 // database is unavailable.
 func CommitRepeatable(ctx context.Context, c Conn) error {
