@@ -155,6 +155,8 @@ func (s *session) releaseSavepoint(ctx context.Context) error {
 // runCalls sends the statements of several events together. The statements of a single event are sent one at a time, so
 // that a failure can name its statement.
 func (d *dialect) runCalls(ctx context.Context, s *session, parsed []call, w *sqlsink.Work) error {
+	// The lanes take turns on an extra row of the checkpoint table. Unlike GET_LOCK, a row lock ends with the transaction.
+	s.script.add(strings.TrimSuffix(d.ensure(subscription.Lane{Subscription: w.Subscription + "/lock"}), "; "))
 	s.script.add(savepoint)
 	s.guarded = true
 	for _, c := range w.Calls {

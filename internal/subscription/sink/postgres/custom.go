@@ -66,7 +66,10 @@ func (d *dialect) PrepareCalls(ctx context.Context, s *session) (_ sqlsink.Calle
 		s.Rollback()
 		paramTypes, err = d.parameters(ctx, s)
 	}
-	return func(_ context.Context, w *sqlsink.Work) error { return queueCalls(s, w.Calls, *paramTypes) }, ended, err
+	return func(_ context.Context, w *sqlsink.Work) error {
+		s.queue(query{sql: "select pg_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta statements " + w.Subscription)}})
+		return queueCalls(s, w.Calls, *paramTypes)
+	}, ended, err
 }
 
 // queueCalls queues custom statements, with each argument encoded for its parameter type.

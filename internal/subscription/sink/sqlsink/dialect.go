@@ -102,7 +102,8 @@ type Writer interface {
 	Apply(ctx context.Context, changes []*Change) error
 }
 
-// Caller runs the custom statements of a batch.
+// Caller runs the custom statements of a batch. It first excludes the subscription's other lanes until the transaction
+// ends, so that the statements see the effects of all earlier batches.
 type Caller func(ctx context.Context, w *Work) error
 
 // Rebuilds fills a shadow table and copies its rows to the live table.

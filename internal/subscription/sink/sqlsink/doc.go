@@ -17,6 +17,7 @@
 //
 //   - A batch proceeds only if the checkpoint's counter, table and pause flag are as expected. If two workers compete,
 //     one detects the other, and nothing is written twice.
+//   - The custom statements of a subscription run in one transaction at a time, across all shards and lanes.
 //   - A batch becomes one change per row, merged column by column in event order, including deletions. Applying the
 //     changes yields the same table as applying the events one by one.
 //   - A column keeps its value if the event has none for it or lists it in data.unchanged. A null writes NULL, or

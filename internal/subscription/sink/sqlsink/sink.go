@@ -69,7 +69,7 @@ func (s *Sink[C]) load(ctx context.Context, c C, lane subscription.Lane, r *Chec
 func (s *Sink[C]) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte,
 	events []subscription.Event) error {
 	return s.WithConn(ctx, func(c C) error {
-		w := &Work{Events: len(events)}
+		w := &Work{Subscription: lane.Subscription, Events: len(events)}
 		write := func(beforeWrite func() error) error {
 			return s.commit(ctx, c, lane, known, next, events, w, beforeWrite)
 		}

@@ -10,6 +10,8 @@ import (
 // Work is the result of mapping a batch of events with one plan: changes to its table, calls of its custom statements,
 // or neither.
 type Work struct {
+	// Subscription is the ID of the subscription.
+	Subscription string
 	// Events is the number of events.
 	Events int
 	// Batch is nil if no event affects a row.
