@@ -141,14 +141,20 @@ func (m *Subscriptions) Wait(ctx context.Context, name string, upTo position.Lis
 
 // waitFor blocks until a lane has completed all events up to an offset.
 func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64) error {
+	confirmed := r.sub.spec.To.Rows() == nil
 	for poll := (retry.Backoff{Min: minPollInterval, Max: maxPollInterval}); ; {
 		current := m.lanes.Get(r.key()) // follows the lane across replacements
 		if current == nil {
 			return errs.New(errs.NoLeader, "the leader of shard %d, which subscription %s reads, has changed; retry", r.lane.Shard, r.name())
 		}
 		now := m.status(ctx, current)
-		if done, err := now.handled(want); done || err != nil {
+		done, err := now.handled(want)
+		if done && confirmed || err != nil {
 			return err
+		}
+		if done && current.confirm(ctx) {
+			confirmed = true
+			continue // the checkpoint may have been reloaded since the status was taken
 		}
 		if poll.Wait(ctx) != nil {
 			return errs.New(errs.Unavailable, "subscription %s has not caught up on shard %d: %s", now.Subscription, now.Shard, now.waitReason(want))

@@ -74,6 +74,7 @@ type worker struct {
 	cancelGroup   context.CancelFunc
 	statusWaiters []chan<- Status // pending status requests
 	copies        checkpointCopy
+	check         checkpointCheck
 	counted       reportedCounts // counts already added to the subscription's totals
 	account       memoryAccount
 	pool          deliveryPool
@@ -163,6 +164,9 @@ func (w *worker) run(ctx context.Context) {
 
 // step starts the actions that the core requests, and returns the time at which to call it again.
 func (w *worker) step(ctx context.Context) time.Time {
+	if w.check.running {
+		return time.Time{}
+	}
 	w.processCommands()
 	w.count()
 	w.checkPostponed()
@@ -192,7 +196,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 		}
 		if !k.Load && len(k.Deliver)+len(k.Streams) == 0 && k.Write == nil {
 			w.processCommands()
-			return earliest(earliest(k.Wake, w.copyCursor(ctx)), w.checkTrimmed(ctx))
+			return earliest(earliest(k.Wake, w.copyCursor(ctx)), earliest(w.checkTrimmed(ctx), w.verifyCheckpoint(ctx)))
 		}
 	}
 }

@@ -36,6 +36,17 @@ func (s Store[C]) Pause(ctx context.Context, lane subscription.Lane, paused bool
 	})
 }
 
+// Verify implements subscription.Verifier.
+func (s Store[C]) Verify(ctx context.Context, lane subscription.Lane, known subscription.Row) error {
+	return s.WithConn(ctx, func(c C) error {
+		r, err := s.db.LockCheckpoint(ctx, c, lane, func() {})
+		if err != nil {
+			return err
+		}
+		return r.Check(known, 0)
+	})
+}
+
 // ListCheckpoints implements subscription.CheckpointLister.
 func (s Store[C]) ListCheckpoints(ctx context.Context, shard uint32) (all map[subscription.Lane][]byte, err error) {
 	err = s.WithConn(ctx, func(c C) error {
