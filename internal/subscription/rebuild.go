@@ -154,9 +154,6 @@ func validateRebuild(live *resource.Resource, all, sources []resource.Resource) 
 		return refuse("does not write to a table; use `gesta subscriptions restart` to redeliver events")
 	case of.spec.Mirrors():
 		return refuse("is a mirror and cannot be rebuilt; %s", mirrorRepair(onlySourceOf(spec, sources)))
-	case of.hasStatements():
-		return refuse("uses custom statements and cannot be rebuilt; create another subscription that writes " +
-			"to new tables, or pause this one, empty its tables and restart it with --emptied")
 	case live.Paused || len(live.PausedLanes) > 0:
 		return refuse("is paused: resume it first")
 	case spec.Disabled:
@@ -172,17 +169,6 @@ func validateRebuild(live *resource.Resource, all, sources []resource.Resource) 
 		}
 	}
 	return nil
-}
-
-// sameTable reports whether two sinks write to the same PostgreSQL or SQLite table.
-func sameTable(a, b *resource.To) bool {
-	switch {
-	case a.Postgres != nil && b.Postgres != nil:
-		return a.Postgres.URL == b.Postgres.URL && a.Postgres.Table.Table == b.Postgres.Table.Table
-	case a.SQLite != nil && b.SQLite != nil:
-		return a.SQLite.File == b.SQLite.File && a.SQLite.NodeID == b.SQLite.NodeID && strings.EqualFold(a.SQLite.Table.Table, b.SQLite.Table.Table)
-	}
-	return false
 }
 
 // rebuildOf returns the change that creates the rebuild of a subscription. Applying it does not affect a rebuild that

@@ -390,7 +390,8 @@ func TestValidateRebuild(t *testing.T) {
 		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{hook("orders@rebuild", 2, false, orderTable), hook("mails", 3, false, mails)}},
 		{live: hook("orders", 1, true, orderTable), wantErr: "paused"},
 		{live: hook("mails", 1, false, mails), wantErr: "does not write to a table"},
-		{live: hook("balances", 1, false, balances), wantErr: "statements"},
+		{live: hook("balances", 1, false, balances), others: []resource.Resource{shared}},
+		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{hook("sums", 1, false, strings.Replace(balances, "balance", "public.Orders", 1))}, wantErr: "sums"},
 		{live: hook("orders@rebuild", 1, false, orderTable), wantErr: "itself a rebuild"},
 		{live: hook("orders", 1, false, orderTable), others: []resource.Resource{shared}, wantErr: "payments"},
 	} {

@@ -97,7 +97,7 @@ func (d *dialect) lock(ctx context.Context, s *session, lane subscription.Lane, 
 		how, first = " for update; ", d.ensure(lane)
 	}
 	results, err := s.query(ctx, d.pool.begin+first+
-		"select counter, `cursor`, paused, mark from "+d.qualified(cursors)+whereLane(lane)+how+
+		"select counter, `cursor`, paused, mark, table_name is not null from "+d.qualified(cursors)+whereLane(lane)+how+
 		"select table_comment from information_schema.tables"+d.whereTable())
 	r := &sqlsink.Checkpoint{}
 	var dbErr *driver.MySQLError
@@ -107,7 +107,7 @@ func (d *dialect) lock(ctx context.Context, s *session, lane subscription.Lane, 
 		return r, err
 	}
 	row := results[0][0]
-	r.Paused = row[2].String == "1"
+	r.Paused, r.Saved = row[2].String == "1", row[4].String == "1"
 	r.Stored, r.Current = sqlsink.TableID{Exists: row[3].Valid, Mark: row[3].String}, tableID(results[1])
 	if row[1].String != "" {
 		r.Cursor = []byte(row[1].String)

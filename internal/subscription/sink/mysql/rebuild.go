@@ -70,8 +70,8 @@ func (d *dialect) BlockLive(ctx context.Context, s *session, r *subscription.Rep
 	return err == nil, err
 }
 
-// AfterSwitch drops the shadow table. Switch cannot, because DDL ends a transaction.
-func (d *dialect) AfterSwitch(ctx context.Context, s *session) error {
+// DropShadow drops the shadow table. Switch cannot, because DDL ends a transaction.
+func (d *dialect) DropShadow(ctx context.Context, s *session) error {
 	s.Rollback()
 	return s.run(ctx, d.drop())
 }
@@ -154,6 +154,9 @@ func (d *dialect) planCopy(ctx context.Context, s *session, add bool) (*copyPlan
 
 // Switch makes the live table equal to the shadow table, transfers the checkpoints and commits.
 func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replacement) (done bool, err error) {
+	if d.plan.Custom() {
+		return true, d.transferCheckpoints(ctx, s, r, "null")
+	}
 	both, err := d.planCopy(ctx, s, false)
 	if err != nil || both == nil {
 		return false, err
@@ -167,14 +170,19 @@ func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replac
 		w.add(fmt.Sprintf("delete from %s where mark = %s", d.qualified(deleted), was))
 		w.add(fmt.Sprintf("update %s set mark = %s where mark = %s", d.qualified(deleted), was, now))
 	}
-	of := d.qualified(cursors)
+	return true, d.transferCheckpoints(ctx, s, r, text(both.live.mark))
+}
+
+// transferCheckpoints ends a switch and commits. mark is the live table's mark as an SQL literal.
+func (d *dialect) transferCheckpoints(ctx context.Context, s *session, r *subscription.Replacement, mark string) error {
+	w, of, live := &s.script, d.qualified(cursors), d.qualified(d.live)
 	w.add(fmt.Sprintf("insert into %s (subscription, shard, lane, counter, `cursor`, table_name, mark) "+
 		"select %s, r.shard, r.lane, 1, r.`cursor`, %s, %s from %[1]s as r "+
 		"where r.subscription = %[5]s and r.`cursor` <> '' on duplicate key update counter = %[1]s.counter + 1, "+
 		"`cursor` = values(`cursor`), table_name = values(table_name), mark = values(mark)",
-		of, text(r.Live), text(live), text(both.live.mark), text(r.Rebuilt)))
+		of, text(r.Live), text(live), mark, text(r.Rebuilt)))
 	w.add(d.retire(r.Rebuilt, live))
-	return true, s.Commit(ctx)
+	return s.Commit(ctx)
 }
 
 // merge returns statements that make the rows of into equal to those of from. They compare bytes, because collations

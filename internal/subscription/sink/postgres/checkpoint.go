@@ -86,7 +86,7 @@ func (d *dialect) lock(ctx context.Context, s *session, lane subscription.Lane, 
 		forUpdate = " for update"
 	}
 	results, err := s.run(ctx, append(begin(), rowSecurityActive(d.accesses()),
-		query{sql: "select counter, encode(cursor, 'hex'), paused, table_oid::text from " + d.qualified(internalTables[0].name) + whereLane + forUpdate, params: laneParams(lane)},
+		query{sql: "select counter, encode(cursor, 'hex'), paused, table_oid::text, table_name is not null from " + d.qualified(internalTables[0].name) + whereLane + forUpdate, params: laneParams(lane)},
 		// a separate query, so that it runs after the lock is granted
 		query{sql: "select to_regclass($1)::oid::text", params: []param{text(d.target())}},
 	)...)
@@ -106,7 +106,7 @@ func (d *dialect) lock(ctx context.Context, s *session, lane subscription.Lane, 
 	if !d.plan.Custom() { // custom statements have no single target table
 		r.Stored = tableID(rows[0][3])
 	}
-	r.Paused = string(rows[0][2]) == "t"
+	r.Paused, r.Saved = string(rows[0][2]) == "t", string(rows[0][4]) == "t"
 	if r.Counter, err = strconv.ParseUint(string(rows[0][0]), 10, 64); err == nil && len(rows[0][1]) > 0 {
 		r.Cursor, err = hex.AppendDecode(nil, rows[0][1])
 	}

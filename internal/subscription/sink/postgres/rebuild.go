@@ -72,6 +72,10 @@ func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replac
 	if err := d.checkRowSecurity(ctx, s, d.accesses()); err != nil {
 		return false, err
 	}
+	if d.plan.Custom() {
+		s.queue(d.transferCheckpoints(r, "")...)
+		return true, s.Commit(ctx)
+	}
 	results, err := s.run(ctx, describeTable(d.live, d.live), d.describe())
 	if err != nil {
 		return false, err
@@ -90,8 +94,12 @@ func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replac
 	return true, s.Commit(ctx)
 }
 
-// AfterSwitch does nothing, because Switch has dropped the shadow table.
-func (*dialect) AfterSwitch(context.Context, *session) error { return nil }
+// DropShadow drops the shadow table if it exists.
+func (d *dialect) DropShadow(ctx context.Context, s *session) error {
+	s.Rollback()
+	_, err := s.run(ctx, append(begin(), query{sql: "drop table if exists " + d.target()}, query{sql: "commit"})...)
+	return err
+}
 
 // Progress reads the checkpoints of the live subscription and the rebuild.
 func (d *dialect) Progress(ctx context.Context, s *session, r *subscription.Replacement,
@@ -131,9 +139,14 @@ func (d *dialect) switchOver(live, rebuilt *table, r *subscription.Replacement) 
 		all = append(all, query{sql: "delete from " + deleted + " where table_oid = $1::oid", params: oids[:1]},
 			query{sql: "update " + deleted + " set table_oid = $1::oid where table_oid = $2::oid", params: oids})
 	}
-	all = append(all, query{params: []param{text(r.Live), text(r.Rebuilt), text(d.live), text(live.oid)}, sql: fmt.Sprintf(
+	return append(all, d.transferCheckpoints(r, live.oid)...)
+}
+
+// transferCheckpoints returns the statements that end a switch. oid is that of the live table, or "" if there is none.
+func (d *dialect) transferCheckpoints(r *subscription.Replacement, oid string) (all []query) {
+	all = append(all, query{params: []param{text(r.Live), text(r.Rebuilt), text(d.live), text(oid)}, sql: fmt.Sprintf(
 		`insert into %s as c (subscription, shard, lane, counter, cursor, table_name, table_oid)
-		select $1, shard, lane, 1, cursor, $3, $4::oid from %[1]s where subscription = $2 and cursor <> ''
+		select $1, shard, lane, 1, cursor, $3, nullif($4, '')::oid from %[1]s where subscription = $2 and cursor <> ''
 		on conflict (subscription, shard, lane) do update
 		set counter = c.counter + 1, cursor = excluded.cursor, table_name = excluded.table_name, table_oid = excluded.table_oid`,
 		d.qualified(internalTables[0].name))})

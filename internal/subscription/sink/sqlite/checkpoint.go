@@ -28,8 +28,8 @@ func (d *dialect) LoadCheckpoint(ctx context.Context, s *session, lane subscript
 		return nil, err
 	}
 	r, mark := &sqlsink.Checkpoint{}, sql.NullString{}
-	row := s.tx.QueryRowContext(ctx, "select counter, cursor, paused, mark from gesta_cursors"+whereLane, laneArgs(lane)...)
-	if err := row.Scan(&r.Counter, &r.Cursor, &r.Paused, &mark); err != nil {
+	row := s.tx.QueryRowContext(ctx, "select counter, cursor, paused, mark, table_name is not null from gesta_cursors"+whereLane, laneArgs(lane)...)
+	if err := row.Scan(&r.Counter, &r.Cursor, &r.Paused, &mark, &r.Saved); err != nil {
 		return nil, err
 	}
 	r.Stored = sqlsink.TableID{Exists: mark.Valid, Mark: mark.String}
@@ -65,7 +65,7 @@ func (d *dialect) SaveCheckpoint(ctx context.Context, s *session, lane subscript
 
 // ResetCheckpoint moves the checkpoint to the start.
 func (*dialect) ResetCheckpoint(ctx context.Context, s *session, lane subscription.Lane) error {
-	const reset = "update gesta_cursors set counter = counter + 1, cursor = x'', mark = null" + whereLane
+	const reset = "update gesta_cursors set counter = counter + 1, cursor = x'', table_name = null, mark = null" + whereLane
 	_, err := s.tx.ExecContext(ctx, reset, laneArgs(lane)...)
 	return err
 }

@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"database/sql"
@@ -12,8 +13,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// Shadow redirects the target to a shadow table.
-func (d *dialect) Shadow(name string) { d.live, d.plan = d.plan.Table, d.plan.WithTable(name) }
+// Shadow redirects the target to a shadow table. Custom statements have no live table, so a placeholder marks their
+// switch in the checkpoint rows.
+func (d *dialect) Shadow(name string) {
+	d.live, d.plan = cmp.Or(d.plan.Table, "(statements)"), d.plan.WithTable(name)
+}
 
 // copyTable creates the shadow table. The live table's indexes and triggers are not copied, so they apply only during
 // the switch.
@@ -96,6 +100,12 @@ func (d *dialect) BlockLive(_ context.Context, s *session, r *subscription.Repla
 
 // Switch copies the shadow table's rows and checkpoints, drops it and commits.
 func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replacement) (done bool, err error) {
+	if d.plan.Custom() {
+		if err := d.transferCheckpoints(ctx, s.tx, r, sql.NullString{}); err != nil {
+			return false, err
+		}
+		return true, s.Commit(ctx)
+	}
 	live, err := describe(ctx, s.tx, d.live)
 	if err != nil {
 		return false, err
@@ -110,8 +120,17 @@ func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replac
 	return true, s.Commit(ctx)
 }
 
-// AfterSwitch does nothing, because Switch has dropped the shadow table.
-func (*dialect) AfterSwitch(context.Context, *session) error { return nil }
+// DropShadow drops the shadow table if it exists.
+func (d *dialect) DropShadow(ctx context.Context, s *session) error {
+	s.Rollback()
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	if _, err := s.tx.ExecContext(ctx, "drop table if exists "+quote(d.plan.Table)); err != nil {
+		return err
+	}
+	return s.Commit(ctx)
+}
 
 // Progress reads the checkpoints of the live subscription and the rebuild.
 func (d *dialect) Progress(ctx context.Context, s *session, r *subscription.Replacement,
@@ -158,11 +177,16 @@ func (d *dialect) switchOver(ctx context.Context, tx *sql.Tx, live, rebuilt *tab
 	if _, err := tx.ExecContext(ctx, "update gesta_deleted set mark = ? where mark = ?", was, now); err != nil {
 		return err
 	}
-	_, err = tx.ExecContext(ctx, `insert into gesta_cursors as c (subscription, shard, lane, counter, cursor, table_name, mark)
+	return d.transferCheckpoints(ctx, tx, r, sql.NullString{String: live.mark, Valid: true})
+}
+
+// transferCheckpoints ends a switch. mark is that of the live table, if there is one.
+func (d *dialect) transferCheckpoints(ctx context.Context, tx *sql.Tx, r *subscription.Replacement, mark sql.NullString) error {
+	_, err := tx.ExecContext(ctx, `insert into gesta_cursors as c (subscription, shard, lane, counter, cursor, table_name, mark)
 		select ?1, shard, lane, 1, cursor, ?3, ?4 from gesta_cursors where subscription = ?2 and cursor <> x''
 		on conflict (subscription, shard, lane) do update
 		set counter = c.counter + 1, cursor = excluded.cursor, table_name = excluded.table_name, mark = excluded.mark`,
-		r.Live, r.Rebuilt, d.live, live.mark)
+		r.Live, r.Rebuilt, d.live, mark)
 	if err != nil {
 		return err
 	}

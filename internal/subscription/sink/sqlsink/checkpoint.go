@@ -17,10 +17,15 @@ type Checkpoint struct {
 	subscription.Row
 	// Stored is the table that the checkpoint belongs to, and Current the table that now has the configured name.
 	Stored, Current TableID
+	// Saved is set if the row names a table, as it does after any write but a pause.
+	Saved bool
 }
 
 // TableLost reports whether the checkpoint's table has been dropped or replaced.
 func (r *Checkpoint) TableLost() bool { return r.Stored.Exists && r.Stored != r.Current }
+
+// retired reports whether the row belongs to a rebuild that has finished or was abandoned.
+func (r *Checkpoint) retired() bool { return r.Paused && r.Saved && len(r.Cursor) == 0 }
 
 // Check returns ErrMoved if the row differs from the worker's copy or does not permit writing that many events.
 func (r *Checkpoint) Check(known subscription.Row, events int) error {

@@ -112,6 +112,10 @@ type Rebuilds[C Conn] interface {
 	Inspect(ctx context.Context, c C) (*Relation, error)
 	// TryShadow checks that a shadow table with the given name can be created. It is called after Inspect.
 	TryShadow(ctx context.Context, c C, name string) error
+	// Syntax returns the lexical rules of custom statements.
+	Syntax() Syntax
+	// StatementTable returns a table that the custom statements write. name has the form of Plan.Table.
+	StatementTable(name string) StatementTable[C]
 	// Shadow redirects the target to a shadow table, which is created like the live table. The following methods are
 	// called only after it.
 	Shadow(name string)
@@ -122,10 +126,10 @@ type Rebuilds[C Conn] interface {
 	// node is performing the switch.
 	BlockLive(ctx context.Context, c C, r *subscription.Replacement) (blocked bool, err error)
 	// Switch makes the live table equal to the shadow table, transfers the checkpoints, pauses those of the rebuild
-	// and commits. It returns false if the switch must be attempted again.
+	// and commits. It returns false if the switch must be attempted again. With custom statements, it copies no rows.
 	Switch(ctx context.Context, c C, r *subscription.Replacement) (done bool, err error)
-	// AfterSwitch drops the shadow table if the switch's transaction could not. It may be called repeatedly.
-	AfterSwitch(ctx context.Context, c C) error
+	// DropShadow rolls back any open transaction, and drops the shadow table if it exists.
+	DropShadow(ctx context.Context, c C) error
 	// Abandon pauses the rebuild's checkpoints and drops the shadow table.
 	Abandon(ctx context.Context, c C, subscription string) error
 }

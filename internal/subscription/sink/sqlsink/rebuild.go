@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -23,10 +24,18 @@ type Relation struct {
 }
 
 // Shadow redirects the sink to a shadow table, which is created like the live table.
-func (s *Sink[C]) Shadow(name string) { s.dialect.Shadow(name) }
+func (s *Sink[C]) Shadow(name string) {
+	if s.shadow = new(shadowTables[C]); s.plan.Custom() {
+		s.redirectStatements(name)
+	}
+	s.dialect.Shadow(name)
+}
 
 // Rebuildable checks that a rebuild is possible by creating a shadow table, which it does not keep.
 func (s *Sink[C]) Rebuildable(ctx context.Context) (notes []string, err error) {
+	if s.plan.Custom() {
+		return s.statementsRebuildable(ctx)
+	}
 	var unfit error
 	_, name := s.dialect.Name()
 	err = s.WithConn(ctx, func(c C) error {
@@ -61,7 +70,7 @@ func (s *Sink[C]) Replace(ctx context.Context, r subscription.Replacement) (done
 		if done, err = s.replace(ctx, c, &r); err != nil || !done {
 			return err
 		}
-		return s.dialect.AfterSwitch(ctx, c)
+		return s.dropShadows(ctx, c)
 	})
 	return done && err == nil, err
 }
@@ -73,6 +82,9 @@ func (s *Sink[C]) replace(ctx context.Context, c C, r *subscription.Replacement)
 		return err == nil, err
 	}
 	if behind, err := p.behind(); err != nil || behind > subscription.MaxSwitchLag {
+		return false, err
+	}
+	if err := cmp.Or(s.shadow.unfit, s.checkStatementTables(ctx, c, s.shadow.live)); err != nil {
 		return false, err
 	}
 	if blocked, err := s.dialect.BlockLive(ctx, c, r); err != nil || !blocked {
@@ -87,10 +99,48 @@ func (s *Sink[C]) replace(ctx context.Context, c C, r *subscription.Replacement)
 	if behind, err := p.behind(); err != nil || behind > 0 {
 		return false, err // a checkpoint has moved in the meantime, for example because the rebuild was restarted
 	}
+	for _, t := range s.shadow.tables {
+		if err := t.CopyShadow(ctx, c); err != nil {
+			return false, err
+		}
+	}
 	return s.dialect.Switch(ctx, c, r)
 }
 
 // Abandon drops the shadow table, and prevents workers from recreating it.
 func (s *Sink[C]) Abandon(ctx context.Context, subscription string) error {
-	return s.WithConn(ctx, func(c C) error { return s.dialect.Abandon(ctx, c, subscription) })
+	return s.WithConn(ctx, func(c C) error {
+		if err := s.dialect.Abandon(ctx, c, subscription); err != nil {
+			return err
+		}
+		return s.dropShadows(ctx, c)
+	})
+}
+
+// dropShadows drops the shadow tables that still exist.
+func (s *Sink[C]) dropShadows(ctx context.Context, c C) error {
+	for _, t := range s.shadow.tables {
+		if err := t.DropShadow(ctx, c); err != nil {
+			return err
+		}
+	}
+	return s.dialect.DropShadow(ctx, c)
+}
+
+// cleanupTimeout limits dropIfRetired, which delays a worker that is stopping.
+const cleanupTimeout = 2 * time.Second
+
+// dropIfRetired drops the shadow tables if the rebuild has ended. DDL runs without the checkpoint's lock, so the caller
+// may have recreated a table that a concurrent switch had just dropped. The end of a rebuild also cancels ctx. A
+// failure is ignored, because it leaves only an unused table behind.
+func (s *Sink[C]) dropIfRetired(ctx context.Context, lane subscription.Lane) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
+	defer cancel()
+	_ = s.WithConn(ctx, func(c C) error {
+		r, err := s.dialect.LoadCheckpoint(ctx, c, lane)
+		if err != nil || !r.retired() {
+			return err
+		}
+		return s.dropShadows(ctx, c)
+	})
 }

@@ -12,6 +12,7 @@ type Sink[C Conn] struct {
 	Store[C]
 	plan    *Plan
 	dialect Dialect[C]
+	shadow  *shadowTables[C] // nil unless the sink belongs to a rebuild
 }
 
 var _ subscription.Rebuilder = (*Sink[Conn])(nil)
@@ -34,6 +35,12 @@ func (s *Sink[C]) Reach(ctx context.Context) error {
 // Load returns the lane's row, after waiting for any transaction that has locked it. It also returns the row with a
 // FaultStop failure. Passing that row to Commit continues with the table in its current state.
 func (s *Sink[C]) Load(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
+	if s.shadow != nil {
+		if s.shadow.unfit != nil {
+			return row, s.dialect.Failure(s.shadow.unfit)
+		}
+		defer s.dropIfRetired(ctx, lane)
+	}
 	err = s.WithConn(ctx, func(c C) error {
 		r, err := s.dialect.LoadCheckpoint(ctx, c, lane)
 		if err != nil {
@@ -59,15 +66,28 @@ func (s *Sink[C]) load(ctx context.Context, c C, lane subscription.Lane, r *Chec
 	}
 	// not earlier, or another lane could recreate a lost table that awaits an operator's decision
 	s.dialect.ClearCache()
-	if err := CommitRepeatable(ctx, c); err != nil || r.Paused || s.plan.Custom() {
+	if err := CommitRepeatable(ctx, c); err != nil || r.Paused {
 		return err
 	}
-	return s.dialect.EnsureTable(ctx, c, r)
+	switch {
+	case !s.plan.Custom():
+		return s.dialect.EnsureTable(ctx, c, r)
+	case s.shadow != nil && len(r.Cursor) == 0:
+		return s.createShadows(ctx, c)
+	}
+	return nil
 }
 
 // Commit writes the events and the next checkpoint in one transaction.
 func (s *Sink[C]) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte,
-	events []subscription.Event) error {
+	events []subscription.Event) (err error) {
+	if s.shadow != nil {
+		defer func() {
+			if err != nil {
+				s.dropIfRetired(ctx, lane)
+			}
+		}()
+	}
 	return s.WithConn(ctx, func(c C) error {
 		w := &Work{Subscription: lane.Subscription, Events: len(events)}
 		write := func(beforeWrite func() error) error {

@@ -1,0 +1,58 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
+)
+
+// statementTable implements sqlsink.StatementTable.
+type statementTable struct{ *dialect }
+
+// Syntax returns the lexical rules of MySQL.
+func (*dialect) Syntax() sqlsink.Syntax { return sqlsink.Syntax{MySQL: true} }
+
+// StatementTable returns a table that the custom statements write.
+func (d *dialect) StatementTable(name string) sqlsink.StatementTable[*session] {
+	t := &dialect{pool: d.pool, plan: d.plan.WithTable(name), database: d.database}
+	if database, _ := sqlsink.SplitName(name); database != "" {
+		t.database = database
+	}
+	return statementTable{t}
+}
+
+// Columns returns the column names.
+func (t statementTable) Columns(ctx context.Context, s *session) (names []string, obstacle string, err error) {
+	live, err := t.read(ctx, s, t.name())
+	if err != nil {
+		return nil, "", err
+	}
+	for i := range live.columns {
+		names = append(names, live.columns[i].name)
+	}
+	return names, "", nil
+}
+
+// CreateShadow creates the shadow table if it is missing.
+func (t statementTable) CreateShadow(ctx context.Context, s *session) error {
+	return s.run(ctx, t.copyTable()[0])
+}
+
+// CopyShadow queues the statements that replace the live table's rows.
+func (t statementTable) CopyShadow(ctx context.Context, s *session) error {
+	rebuilt, err := t.read(ctx, s, t.name())
+	if err != nil {
+		return err
+	}
+	var columns []*column
+	for _, c := range rebuilt.columns {
+		if !c.generated {
+			columns = append(columns, &c)
+		}
+	}
+	live := t.qualified(t.live)
+	s.script.add("delete from " + live)
+	s.script.add(fmt.Sprintf("insert into %s (%s) select %[2]s from %s", live, joinColumns(columns, "?", ", "), t.target()))
+	return nil
+}
