@@ -109,6 +109,9 @@ func (s *Server) applyOnce(
 			return nil, 0, err
 		}
 	}
+	if err := s.checkRederivations(ctx, all, effects, a.Items, answer, opts); err != nil {
+		return nil, 0, err
+	}
 	if err := s.checkTableLoops(effects); err != nil {
 		return nil, 0, err
 	}

@@ -1,0 +1,206 @@
+package apply
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// checkRederivations rejects a derived topic that would start over on input events whose results it already has. That
+// happens after a rollback, when an input topic is added again, and when the source is deleted and applied again.
+func (s *Server) checkRederivations(
+	ctx context.Context, all []*resource.Declaration, effects []resource.Effect, items []resource.Item,
+	answer []*gestav1.ResourceEffect, opts applyOptions,
+) error {
+	var problems resource.Problems
+	for i, d := range all {
+		spec, is := d.Body.(*resource.Source)
+		if !is || spec.Events == nil {
+			continue
+		}
+		start := freshStartOf(&effects[i], &items[i], spec)
+		if start == nil {
+			continue
+		}
+		topic, until, err := s.findRederived(ctx, start)
+		if err != nil {
+			return err
+		}
+		if topic == "" {
+			continue
+		}
+		repeats := fmt.Sprintf("topic %s already has results for events of %s, which would be derived twice", spec.Topic, topic)
+		if opts.force && !opts.rollback {
+			answer[i].Notes = append(answer[i].Notes, "warning: "+repeats)
+			continue
+		}
+		problems.Add(d.Problem("from", "is too early: %s; to continue after them, apply the source with from: time:%s; "+
+			"otherwise, write to a new topic, or apply it with --force", repeats, until.UTC().Format(time.RFC3339Nano)))
+	}
+	return problems.Err()
+}
+
+// freshStart describes the input that a derived topic begins to read without a checkpoint.
+type freshStart struct {
+	output string
+	reads  func(topic string) bool
+	from   string // a position token, or "" for the start
+	// was is the source before the change, or nil. If recreated is set, it loses its checkpoint.
+	was       *resource.Resource
+	recreated bool
+}
+
+// freshStartOf returns nil if the source continues from its checkpoint for all topics.
+func freshStartOf(e *resource.Effect, item *resource.Item, spec *resource.Source) *freshStart {
+	f := &freshStart{output: spec.Topic, reads: spec.Events.Reads, from: item.From, was: e.Was, recreated: item.Recreate}
+	if e.Was == nil || item.Recreate {
+		return f
+	}
+	added := len(item.Scopes) - 1
+	if added < max(len(e.Was.Scopes), 1) {
+		return nil
+	}
+	f.from, f.reads = item.Scopes[added].From, func(topic string) bool { return resource.ScopeOf(item.Scopes, topic) == added }
+	return f
+}
+
+// findRederived returns an input topic with events that would be derived twice, or "". until is the recorded time from
+// which events have not been derived.
+func (s *Server) findRederived(ctx context.Context, f *freshStart) (topic string, until time.Time, err error) {
+	var inputs []string
+	filled := false
+	for name, events := range s.log.Topics {
+		if filled = filled || name == f.output && events > 0; f.reads(name) {
+			inputs = append(inputs, name)
+		}
+	}
+	if !filled {
+		return "", until, nil
+	}
+	last, err := s.lastOrphanedInput(ctx, f)
+	if err != nil {
+		return "", until, err
+	}
+	for _, input := range inputs {
+		before := f.derivedUntil(input)
+		if last != nil && string(last.Topic) == input {
+			before = time.Unix(0, last.Recorded+1)
+		}
+		if before.IsZero() {
+			continue
+		}
+		repeats, err := s.hasEventBefore(ctx, input, f.from, before)
+		if err != nil {
+			return "", until, err
+		}
+		if repeats && before.After(until) {
+			topic, until = input, before
+		}
+	}
+	return topic, until, nil
+}
+
+// derivedUntil returns when the last retained version that derived the output from an input topic was replaced, or the
+// zero time if there is no such version.
+func (f *freshStart) derivedUntil(input string) time.Time {
+	if f.was == nil {
+		return time.Time{}
+	}
+	replaced := time.Now()
+	for _, v := range slices.Backward(f.was.Versions) {
+		body, _ := resource.Parse(resource.KindSource, v.Spec)
+		if spec, is := body.(*resource.Source); is && spec.Topic == f.output && spec.Events != nil && spec.Events.Reads(input) {
+			return replaced
+		}
+		replaced = v.Time
+	}
+	return time.Time{}
+}
+
+// lastOrphanedInput returns the input event of the newest recent output event whose source has lost its checkpoint, or
+// nil if there is none. The ID of a derived event begins with the end of its source's ID and the input's position.
+func (s *Server) lastOrphanedInput(ctx context.Context, f *freshStart) (input *eventwire.View, err error) {
+	running := map[string]bool{}
+	sources, _, _ := s.store.Declared(resource.KindSource)
+	for i := range sources {
+		r := &sources[i]
+		if spec, err := r.Source(); err == nil && spec.Topic == f.output && !(f.recreated && r.ID == f.was.ID) {
+			running[r.ID[strings.LastIndexByte(r.ID, '_')+1:]] = true
+		}
+	}
+	var at position.Position
+	newest := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(f.output), From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents}
+	found, err := s.findEvent(ctx, newest, func(v *eventwire.View) bool {
+		source, rest, _ := strings.Cut(string(v.ID), "-")
+		at = leadingPosition(rest)
+		return !running[source] && at.Offset > 0
+	})
+	if found == nil {
+		return nil, err
+	}
+	at.Offset--
+	input, err = s.findEvent(ctx, event.ReadSpec{Scope: event.ScopeAll, Shard: at.Shard, From: event.Point{Kind: event.AtPosition, Position: at}, Limit: 1},
+		func(v *eventwire.View) bool { return v.Offset == at.Offset+1 })
+	if code := errs.CodeOf(err); code == errs.Invalid || code == errs.Trimmed || code == errs.NotFound {
+		return nil, nil // the input has been deleted, or the output was imported from another cluster
+	}
+	return input, err
+}
+
+// leadingPosition parses a position token that ends with the text or at a hyphen. A token can itself contain hyphens.
+// It returns the zero position if there is none.
+func leadingPosition(text string) position.Position {
+	for end := len(text); end > 0; end = strings.LastIndexByte(text[:end], '-') {
+		if at, err := position.Parse(text[:end]); err == nil {
+			return at
+		}
+	}
+	return position.Position{}
+}
+
+// hasEventBefore reports whether a topic has an event after the position token from that was recorded before a time.
+func (s *Server) hasEventBefore(ctx context.Context, topic, from string, before time.Time) (bool, error) {
+	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), Limit: 1}
+	if from != "" {
+		var err error
+		if spec.From, err = event.ParsePoint("pos:"+from, false); err != nil {
+			return false, err
+		}
+	}
+	found, err := s.findEvent(ctx, spec, func(v *eventwire.View) bool { return v.Recorded < before.UnixNano() })
+	return found != nil, err
+}
+
+// findEvent returns the first event of a read that matches, or nil.
+func (s *Server) findEvent(ctx context.Context, spec event.ReadSpec, match func(*eventwire.View) bool) (*eventwire.View, error) {
+	r, err := s.log.Read(ctx, spec)
+	if err != nil {
+		return nil, err
+	}
+	defer r.Close()
+	for {
+		batch, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return nil, nil
+		} else if err != nil {
+			return nil, err
+		}
+		for _, recorded := range batch.Events {
+			var v eventwire.View
+			if eventwire.ViewRecorded(slices.Clone(recorded), &v) == nil && match(&v) {
+				return &v, nil
+			}
+		}
+	}
+}
