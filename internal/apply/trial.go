@@ -69,6 +69,7 @@ func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *re
 		}
 	})
 	misspelled := s.misspelledTypes(ctx, spec, by)
+	misspelled = append(misspelled, s.unusedStatements(ctx, spec, by)...)
 	for _, shard := range s.log.Shards() {
 		if err := t.testShard(ctx, s.log, shard); err != nil && ctx.Err() == nil {
 			return nil, err
@@ -217,7 +218,7 @@ func (t *trial) testEvent(recorded []byte, types [][]byte) error {
 	}
 	t.matched++
 	for _, x := range t.values {
-		if x.kind != "" && x.kind != string(v.Type) {
+		if x.kind != "" && x.kind != statementKey(t.spec, string(v.Type)) {
 			continue
 		}
 		x.evaluated++

@@ -1,6 +1,7 @@
 package sqlsink
 
 import (
+	"bytes"
 	"maps"
 	"regexp"
 	"slices"
@@ -58,12 +59,21 @@ func (s *Statement) Number() int { return s.number }
 // Args returns the statement's number of arguments.
 func (s *Statement) Args() int { return len(s.args) }
 
+// statementsFor returns the statements for an event type. Those under "*" apply to all types that have none of their
+// own, except Gesta's: a catch-all upsert would otherwise recreate the row of a deleted stream.
+func (p *Plan) statementsFor(typ []byte) []*Statement {
+	if list, own := p.statements[string(typ)]; own || bytes.HasPrefix(typ, []byte("gesta.")) {
+		return list
+	}
+	return p.statements["*"]
+}
+
 // Calls returns the statements to run for the events, in order. A missing value is null. An error is a
 // *subscription.Failure.
 func (p *Plan) Calls(events []subscription.Event) (calls []Call, err error) {
 	m := mapping{Plan: p}
 	for i := range events {
-		list := p.statements[string(events[i].View.Type)]
+		list := p.statementsFor(events[i].View.Type)
 		if len(list) == 0 {
 			continue
 		}
