@@ -35,7 +35,7 @@ func (w *worker) startWithoutRow(ctx context.Context) (at Cursor, err error) {
 	const missing = "the sink has no checkpoint for this subscription, which was at %s; the database may have been replaced or restored"
 	switch {
 	case w.core.set.hasStatements() && copied.Reached > 0:
-		at.Reached, at.Applied = copied.Reached, copied.Applied
+		at.Reached, at.Applied = copied.Reached, w.assumeApplied(copied.Reached)
 		return at, &Failure{Fault: FaultStop, Message: fmt.Sprintf(missing, fmt.Sprintf("offset %d or later", at.Reached))}
 	case found && w.src.Copied && !w.src.Refill: // a deleted SQLite file is recreated
 		return at, &Failure{Fault: FaultStop, Message: fmt.Sprintf(missing+". Resuming restarts it from its configured starting point", copied.Position)}

@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -165,22 +166,26 @@ func (w *worker) checkPredecessors(ctx context.Context, at *Cursor) error {
 	return &Failure{Fault: FaultStop, Message: fmt.Sprintf("an earlier definition has already applied events of these topics up to offset %d", reached)}
 }
 
-// updateOrigin schedules a checkpoint write if the loaded checkpoint names another origin, or none. Without an origin,
-// the topics are unknown, and all that the lane reads count as applied.
+// updateOrigin schedules a checkpoint write if the loaded checkpoint names another origin, or none.
 func (w *worker) updateOrigin() {
 	c := w.core
 	if !c.set.hasStatements() || c.cursor.Reached == 0 || c.needsResume() || c.cursor.Applied.Origin == c.set.Origin {
 		return
 	}
-	if c.writes.must = true; c.cursor.Applied.Origin != (Origin{}) || w.src.topics == nil {
-		return
+	if c.writes.must = true; c.cursor.Applied.Origin == (Origin{}) {
+		c.cursor.Applied = w.assumeApplied(c.cursor.Reached)
 	}
-	c.cursor.Applied = Applied{Topics: map[string]uint64{}}
-	for topic := range w.src.topics() {
-		if w.src.reads(topic) {
-			c.cursor.Applied.record(topic, c.cursor.Reached)
+}
+
+// assumeApplied returns the record of a lane that may have applied the events of all its topics up to an offset.
+func (w *worker) assumeApplied(offset uint64) Applied {
+	a := Applied{Origin: w.core.set.Origin, Topics: map[string]uint64{}}
+	for topic, shards := range w.src.topics() {
+		if w.src.reads(topic) && slices.Contains(shards, w.src.Lane.Shard) {
+			a.record(topic, offset)
 		}
 	}
+	return a
 }
 
 // rememberReached keeps Cursor.Reached beyond the worker's lifetime. It is newer than the log's copy, and a SQLite sink
