@@ -53,6 +53,8 @@ type simulation struct {
 	consumers func(*simWorker, *Delivery)
 	// source, if not nil, writes the log like a CDC source, and the sink is a SQL sink.
 	source *simSource
+	// rewinds, if not nil, makes the sink run custom statements.
+	rewinds *simRewinds
 }
 
 // newest is the per-stream state of a sink that discards stale deliveries.
@@ -128,6 +130,8 @@ func (w *simulation) step() {
 	switch {
 	case w.chance(60) || s == nil:
 		w.begin()
+	case w.rewinds != nil && w.chance(25):
+		w.rewind(s)
 	case w.chance(80):
 		w.outage = !w.outage
 		w.logf("outage %v", w.outage)
@@ -231,6 +235,10 @@ func offsets(d *Delivery) (s string) {
 func (w *simulation) load(s *simWorker) {
 	if w.outage && w.set.Exact || w.chance(20) {
 		s.core.LoadFailed(w.now, &Failure{Fault: FaultSink})
+		return
+	}
+	if w.rewinds != nil {
+		w.loadRewound(s.core)
 		return
 	}
 	at := w.cursor()
@@ -388,6 +396,9 @@ func (w *simulation) parkedSingly(e *Event) bool {
 
 // check compares the stored checkpoint with the sink's contents.
 func (w *simulation) check() {
+	if w.rewinds != nil && !w.checkRewinds() {
+		return
+	}
 	c := w.cursor()
 	for _, e := range w.log {
 		o := e.View.Offset
@@ -446,7 +457,7 @@ func (w *simulation) operate(s *simWorker) {
 }
 
 func (w *simulation) replayAll(s *simWorker) {
-	if err := s.core.Replay(w.now, HoldKey{}); err != nil && !errors.Is(err, errReplayRefused) {
+	if err := s.core.Replay(w.now, HoldKey{}); err != nil && !errors.Is(err, errReplayRefused) && !errors.Is(err, errNeedsResume) {
 		w.t.Fatal(err)
 	}
 }
@@ -454,6 +465,9 @@ func (w *simulation) replayAll(s *simWorker) {
 // settle ends all faults and runs a new worker until it has caught up.
 func (w *simulation) settle() {
 	w.calm, w.outage = true, false
+	if w.rewinds != nil && len(w.row.Cursor) == 0 {
+		w.restartPaused(false)
+	}
 	w.poison = map[uint64]bool{}
 	for _, op := range w.late {
 		op()

@@ -59,6 +59,12 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"RebuildByTwoNodes", testRebuildByTwoNodes},
 		{"RebuildOfOtherMappings", testRebuildOfOtherMappings},
 		{"NotRebuildable", testNotRebuildable},
+		{"RecreatedShadow", testRecreatedShadow},
+		{"RebuildOfStatements", testRebuildOfStatements},
+		{"StatementsNotRebuildable", testStatementsNotRebuildable},
+		{"StatementsOfShardsAreSerial", testStatementsOfShardsAreSerial},
+		{"CatchAllStatement", testCatchAllStatement},
+		{"VerifyAndList", testVerifyAndList},
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, fresh(t)) })
 	}
