@@ -97,14 +97,14 @@ func recreated(name, spec string) resource.Resource {
 }
 
 func TestNewLaneDoesNotRepeatStatements(t *testing.T) {
-	addedAgain := hook("balances", 2, false, balances)
-	addedAgain.Scopes = []resource.Scope{{}, {Topics: []string{"orders"}}}
+	readded := hook("balances", 2, false, balances)
+	readded.Scopes = []resource.Scope{{}, {Topics: []string{"orders"}}}
 	for name, next := range map[string]resource.Resource{
 		"same definition":   recreated("balances", balances),
 		"other statement":   recreated("balances", strings.Replace(balances, "+ 1", "+ 2", 1)),
 		"other name":        recreated("totals", balances),
 		"more lanes":        recreated("balances", strings.Replace(balances, "{", `{"lanes":2,`, 1)),
-		"topic added again": addedAgain,
+		"topic added again": readded,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
