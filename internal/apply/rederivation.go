@@ -169,17 +169,28 @@ func leadingPosition(text string) position.Position {
 	return position.Position{}
 }
 
-// hasEventBefore reports whether a topic has an event after the position token from that was recorded before a time.
+// hasEventBefore reports whether a topic may have an event after the position token from that was recorded before a
+// time. A token spans all shards, so it is checked against the next event of any topic in each.
 func (s *Server) hasEventBefore(ctx context.Context, topic, from string, before time.Time) (bool, error) {
-	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), Limit: 1}
-	if from != "" {
-		var err error
-		if spec.From, err = event.ParsePoint("pos:"+from, false); err != nil {
-			return false, err
+	earlier := func(v *eventwire.View) bool { return v.Recorded < before.UnixNano() }
+	found, err := s.findEvent(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), Limit: 1}, earlier)
+	if found == nil || from == "" {
+		return found != nil, err
+	}
+	starts, err := position.ParseList(from)
+	if err != nil {
+		return false, err
+	}
+	for _, at := range starts {
+		next := event.ReadSpec{Scope: event.ScopeAll, Shard: at.Shard, Limit: 1}
+		if at.Offset > 0 {
+			next.From = event.Point{Kind: event.AtPosition, Position: at}
+		}
+		if found, err := s.findEvent(ctx, next, earlier); found != nil || err != nil {
+			return found != nil, err
 		}
 	}
-	found, err := s.findEvent(ctx, spec, func(v *eventwire.View) bool { return v.Recorded < before.UnixNano() })
-	return found != nil, err
+	return false, nil
 }
 
 // findEvent returns the first event of a read that matches, or nil.
