@@ -213,7 +213,12 @@ func TestDerivedTopicLifecycle(t *testing.T) {
 		t.Fatal(err)
 	}
 	order(`{"items":[{"sku":"a","price":53,"n":4}]}`)
+	second := strings.ReplaceAll(largeItems, "ItemOrdered", "ItemAgain")
+	_, _, err := c.Apply(testContext(t), []client.Declarations{{Name: "items.yaml", Text: []byte(second)}})
+	if err == nil || !strings.Contains(err.Error(), "derived twice") {
+		t.Fatalf("applying the deleted source returned %v", err)
+	}
 	// derived in one commit, which groups events by stream
-	apply(strings.ReplaceAll(largeItems, "ItemOrdered", "ItemAgain"))
+	apply(second, client.Force())
 	types("ItemOrdered", "gesta.refused", "ItemSold", "ItemWanted", "ItemAgain", "ItemAgain", "ItemAgain", "gesta.refused")
 }

@@ -197,7 +197,7 @@ func TestAProcedureThatCommits(t *testing.T) {
 			}
 			s.Reload()
 			// committed statements are not repeated, where possible
-			db.expect("select n, `cursor` from sums join gesta_cursors", fmt.Sprint(of.counted, " | ", of.cursor))
+			db.expect("select n, `cursor` from sums join gesta_cursors where shard = 1", fmt.Sprint(of.counted, " | ", of.cursor))
 		}
 		c, err := s.dialect.Connect(t.Context())
 		if err != nil {
