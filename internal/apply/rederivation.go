@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -88,15 +89,12 @@ func (s *Server) findRederived(ctx context.Context, f *freshStart) (topic string
 	if !filled {
 		return "", until, nil
 	}
-	last, err := s.lastOrphanedInput(ctx, f)
+	orphaned, err := s.orphanedInputs(ctx, f, inputs)
 	if err != nil {
 		return "", until, err
 	}
 	for _, input := range inputs {
-		before := f.derivedUntil(input)
-		if last != nil && string(last.Topic) == input {
-			before = time.Unix(0, last.Recorded+1)
-		}
+		before := cmp.Or(orphaned[input], f.derivedUntil(input))
 		if before.IsZero() {
 			continue
 		}
@@ -128,9 +126,9 @@ func (f *freshStart) derivedUntil(input string) time.Time {
 	return time.Time{}
 }
 
-// lastOrphanedInput returns the input event of the newest recent output event whose source has lost its checkpoint, or
-// nil if there is none. The ID of a derived event begins with the end of its source's ID and the input's position.
-func (s *Server) lastOrphanedInput(ctx context.Context, f *freshStart) (input *eventwire.View, err error) {
+// orphanedInputs finds the recent output events whose source has lost its checkpoint. For each of the given topics from
+// which some were derived, it returns the time just after the last such input event.
+func (s *Server) orphanedInputs(ctx context.Context, f *freshStart, topics []string) (map[string]time.Time, error) {
 	running := map[string]bool{}
 	sources, _, _ := s.store.Declared(resource.KindSource)
 	for i := range sources {
@@ -139,23 +137,37 @@ func (s *Server) lastOrphanedInput(ctx context.Context, f *freshStart) (input *e
 			running[r.ID[strings.LastIndexByte(r.ID, '_')+1:]] = true
 		}
 	}
-	var at position.Position
+	var inputs []position.Position
 	newest := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(f.output), From: event.Point{Kind: event.End}, Backwards: true, Limit: trialEvents}
-	found, err := s.findEvent(ctx, newest, func(v *eventwire.View) bool {
+	_, err := s.findEvent(ctx, newest, func(v *eventwire.View) bool {
+		// The ID of a derived event begins with the end of its source's ID and the input's position.
 		source, rest, _ := strings.Cut(string(v.ID), "-")
-		at = leadingPosition(rest)
-		return !running[source] && at.Offset > 0
+		if at := leadingPosition(rest); !running[source] && at.Offset > 0 {
+			inputs = append(inputs, at)
+		}
+		return false
 	})
-	if found == nil {
+	if err != nil {
 		return nil, err
 	}
-	at.Offset--
-	input, err = s.findEvent(ctx, event.ReadSpec{Scope: event.ScopeAll, Shard: at.Shard, From: event.Point{Kind: event.AtPosition, Position: at}, Limit: 1},
-		func(v *eventwire.View) bool { return v.Offset == at.Offset+1 })
-	if code := errs.CodeOf(err); code == errs.Invalid || code == errs.Trimmed || code == errs.NotFound {
-		return nil, nil // the input has been deleted, or the output was imported from another cluster
+	until := map[string]time.Time{}
+	for _, at := range slices.Compact(inputs) {
+		if len(until) == len(topics) {
+			break
+		}
+		at.Offset--
+		next := event.ReadSpec{Scope: event.ScopeAll, Shard: at.Shard, From: event.Point{Kind: event.AtPosition, Position: at}, Limit: 1}
+		input, err := s.findEvent(ctx, next, func(v *eventwire.View) bool { return v.Offset == at.Offset+1 })
+		switch code := errs.CodeOf(err); {
+		case code == errs.Invalid, code == errs.Trimmed, code == errs.NotFound:
+			// the input has been deleted, or the output was imported from another cluster
+		case err != nil:
+			return nil, err
+		case input != nil && slices.Contains(topics, string(input.Topic)) && until[string(input.Topic)].IsZero():
+			until[string(input.Topic)] = time.Unix(0, input.Recorded+1)
+		}
 	}
-	return input, err
+	return until, nil
 }
 
 // leadingPosition parses a position token that ends with the text or at a hyphen. A token can itself contain hyphens.
