@@ -42,6 +42,9 @@ func (t statementTable) CreateShadow(ctx context.Context, s *session) error {
 
 // CopyShadow queues the statements that replace the live table's rows.
 func (t statementTable) CopyShadow(ctx context.Context, s *session) error {
+	if err := t.checkRowSecurity(ctx, s, t.accesses()); err != nil {
+		return err
+	}
 	results, err := s.run(ctx, t.describe())
 	if err != nil {
 		return err
