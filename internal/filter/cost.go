@@ -1,8 +1,6 @@
 package filter
 
 import (
-	"slices"
-
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/operators"
 	"cel.dev/cel-go/common/overloads"
@@ -15,7 +13,7 @@ import (
 func programOptions() []cel.ProgramOption {
 	return []cel.ProgramOption{
 		cel.EvalOptions(cel.OptOptimize), cel.OptimizeRegex(regexFirst), cel.CostTracking(steps{}), cel.CostLimit(maxSteps), cel.InterruptCheckFrequency(64),
-		cel.CustomDecoratorV2(guardComparison),
+		cel.CustomDecoratorV2(replaceOperator),
 	}
 }
 
@@ -25,35 +23,15 @@ func abort(reason string) {
 	panic(interpreter.EvalCancelledError{Cause: interpreter.CostLimitExceeded, Message: reason})
 }
 
-// guardComparison makes ==, != and in check their cost before they run. The library charges for a call afterwards, but
-// a list that is cheap to build can refer to the payload thousands of times. A constant operand bounds the cost anyway.
-func guardComparison(i interpreter.InterpretableV2) (interpreter.InterpretableV2, error) {
-	call, ok := i.(interpreter.InterpretableCall)
-	if !ok {
-		return i, nil
-	}
-	function := call.Function()
-	compare := comparisons[function]
-	if compare == nil || slices.ContainsFunc(call.Args(), isConstant) {
-		return i, nil
-	}
-	return interpreter.NewCall(call.ID(), function, call.OverloadID(), call.Args(), func(args ...ref.Val) ref.Val {
-		if callSteps(function, args) > maxSteps {
+// guardComparison makes a comparison check its cost before it runs. The library charges for a call afterwards, but a
+// list that is cheap to build can refer to the payload thousands of times.
+func guardComparison(function string, compare func(a, b ref.Val) ref.Val) func(a, b ref.Val) ref.Val {
+	return func(a, b ref.Val) ref.Val {
+		if comparisonSteps(function, a, b) > maxSteps {
 			abort("the operands of a comparison are too large for the fixed limit on evaluation steps")
 		}
-		return compare(args[0], args[1])
-	}), nil
-}
-
-var comparisons = map[string]func(a, b ref.Val) ref.Val{
-	operators.Equals:    types.Equal,
-	operators.NotEquals: func(a, b ref.Val) ref.Val { return types.Bool(types.Equal(a, b) != types.True) },
-	operators.In: func(element, in ref.Val) ref.Val {
-		if container, ok := in.(traits.Container); ok {
-			return container.Contains(element)
-		}
-		return types.NoSuchOverloadErr()
-	},
+		return compare(a, b)
+	}
 }
 
 func isConstant(i interpreter.InterpretableV2) bool {
@@ -81,30 +59,44 @@ var smallCosts = func() (list [256]uint64) {
 }()
 
 // CallCost returns the cost of a call. The CEL library invokes it after each call.
-func (steps) CallCost(function, _ string, args []ref.Val, _ ref.Val) *uint64 {
-	n := callSteps(function, args)
+func (steps) CallCost(function, _ string, args []ref.Val, result ref.Val) *uint64 {
+	n := callSteps(function, args) + digitSteps(result)
 	if n < uint64(len(smallCosts)) {
 		return &smallCosts[n]
 	}
 	return &n
 }
 
-func callSteps(function string, args []ref.Val) uint64 {
+func comparisonSteps(function string, a, b ref.Val) uint64 {
 	switch function {
 	case operators.Equals, operators.NotEquals:
-		return 1 + minWeight(args[0], args[1])
+		return 1 + minWeight(a, b)
 	case operators.In, operators.OldIn:
-		return 1 + inSteps(args[0], args[1])
+		return 1 + inSteps(a, b)
+	}
+	return 1 + min(length(a), length(b))
+}
+
+func callSteps(function string, args []ref.Val) uint64 {
+	switch function {
+	case operators.Equals, operators.NotEquals, operators.In, operators.OldIn,
+		operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals:
+		return comparisonSteps(function, args[0], args[1])
 	case operators.Add:
-		return 1 + length(args[0]) + length(args[1])
-	case operators.Less, operators.LessEquals, operators.Greater, operators.GreaterEquals:
-		return 1 + min(length(args[0]), length(args[1]))
+		return 1 + length(args[0]) + length(args[1]) + digitSteps(args[0]) + digitSteps(args[1])
 	case overloads.Matches:
 		// regexFirst checks the program's cost separately, against the same limit
 		return 1 + length(args[0])*bytesPerStep/charsPerStep
 	}
+	if f, ok := functions[function]; ok {
+		return 1 + f.steps(args)
+	}
 	n := uint64(1)
+	if function == operators.Divide && (args[0].Type() == types.DoubleType || args[1].Type() == types.DoubleType) {
+		n += ratSteps
+	}
 	for _, a := range args {
+		n += digitSteps(a)
 		if s, ok := textBytes(a); ok {
 			n += uint64(s / bytesPerStep)
 		}

@@ -25,6 +25,13 @@
 // Numbers in data are doubles, as CEL specifies for JSON. Integers of 2^53 and above are ints, so that adjacent large
 // integers remain distinct. Numbers of different types can be compared with each other.
 //
+// # Arithmetic
+//
+// Unlike in standard CEL, a double stands for the decimal number that it prints as, and arithmetic on doubles is exact
+// (decimal.go): 3 * 19.9 is 59.7. A number that no double prints as keeps its digits in a longDouble, up to a fixed
+// length. Comparisons use the nearest double, because literals are doubles. functions.go adds rounding, sum and string
+// functions.
+//
 // # Matching
 //
 // An event matches if the expression is true. If evaluation fails, for example on a missing field or a comparison of a
@@ -52,7 +59,7 @@
 // The CEL library counts steps, but it charges a single step for some operations whose cost depends on their input,
 // such as taking the length of a string or comparing two payloads. This package therefore computes the cost of every
 // function itself (cost.go), with one step representing less than a microsecond of work. Operations are charged after
-// they run, which is safe because none costs much more than its operands did. The exceptions are regular expressions
-// and comparisons, which are checked in advance. The cost of type-checking is estimated from the syntax tree
-// (typecost.go), and all values computed from one event share a limit on steps and output.
+// they run, which is safe because none costs much more than its operands did. The exceptions are regular expressions,
+// comparisons and the added functions, which are checked in advance. The cost of type-checking is estimated from the
+// syntax tree (typecost.go), and all values computed from one event share a limit on steps and output.
 package filter

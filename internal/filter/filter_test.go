@@ -195,6 +195,7 @@ func expensiveCases() map[string]struct{ text, data string } {
 	long := strings.Repeat("a", 500_000)
 	both := fmt.Sprintf(`{"l": %s, "s": %q}`, list, long)
 	words := `{"l": [` + strings.Repeat(`"aaaaaaaaaaaaaaaa",`, 25_000) + `"b"], "s": "` + long + `"}`
+	short := `{"l": [` + strings.Repeat("0,", 20_000) + `0]}`
 	doubling := strings.Repeat(".map(x, x"+strings.Repeat(" + x", 40)+")", 3)
 	return map[string]struct{ text, data string }{
 		"square":               {`data.l.all(a, data.l.all(b, a == b))`, both},
@@ -216,6 +217,11 @@ func expensiveCases() map[string]struct{ text, data string } {
 		"regex in a loop":      {`data.l.all(x, x.matches("(a+)+$"))`, words},
 		"words in a loop":      {`data.l.all(x, data.l.exists(y, y == x))`, words},
 		"maps made":            {`data.l.map(x, {"a": x}).map(x, {"b": x}).size() == 1`, both},
+		"extreme exponents":    {`data.l.all(x, 1.7e308 / 4.9e-324 + 1e300 * 1e-300 > 0.0)`, short},
+		"divisions in a loop":  {`data.l.all(x, 1.2345678901234567 / 7.654321098765432 / 3.3 / 7.7 / 1.3 > 0.0)`, short},
+		"products in a loop":   {`data.l.all(x, 1.5 * 1.5 * 1.5 * 1.5 * 1.5 * 1.5 * 1.5 * 1.5 * 1.5 * 1.5 > 0.0)`, short},
+		"rounding in a loop":   {`data.l.all(x, round(1.0 / 3.0, 100) > 0.0)`, short},
+		"sums in a loop":       {`data.l.all(x, sum([1e90, 1e-90, 1.0, 1.0, 1.0, 1.0]) > 0.0)`, short},
 		"a deep payload":       {`data == data`, strings.Repeat("[", 9_000) + strings.Repeat("]", 9_000)},
 	}
 }

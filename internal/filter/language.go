@@ -78,6 +78,7 @@ func languageOf(all []variable, member, example string) *Language {
 		cel.EnableMacroCallTracking(), // so that a loop inside a list or an object can be compiled on its own
 		cel.ASTValidators(cel.ValidateTimestampLiterals(), cel.ValidateDurationLiterals(), literalRegex{}),
 	}
+	options = slices.Concat(options, mixedArithmetic(), declareFunctions())
 	var names []string
 	for _, v := range all {
 		options, names = append(options, cel.Variable(v.name, v.kind)), append(names, v.name)

@@ -102,7 +102,7 @@ func optional(text string, present bool) Result {
 	if !present {
 		return Result{}
 	}
-	return Result{Text, strings.Clone(text)}
+	return Result{Kind: Text, Text: strings.Clone(text)}
 }
 
 // walk follows steps through a JSON document. If doc is nil, any step yields no value.
@@ -157,13 +157,13 @@ func fromJSON(v []byte) Result {
 	case 'n':
 		return Result{Kind: Null}
 	case 't', 'f':
-		return Result{Bool, string(v)}
+		return Result{Kind: Bool, Text: string(v)}
 	case '"':
-		return Result{Text, string(jsonwalk.Unquote(v))}
+		return Result{Kind: Text, Text: string(jsonwalk.Unquote(v))}
 	case '{', '[':
-		return Result{JSON, string(v)}
+		return Result{Kind: JSON, Text: string(v)}
 	}
-	return Result{Number, string(v)}
+	return Result{Kind: Number, Text: string(v)}
 }
 
 // document returns a payload as plain JSON, or nil if it is not JSON.

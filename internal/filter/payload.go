@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cost"
 )
 
-// parse returns an event's payload as maps, lists, strings, float64, int64 and bool, or CEL's null if it is not JSON.
+// parse returns an event's payload as maps, lists, strings, numbers and booleans, or CEL's null if it is not JSON.
 // It must be called during an evaluation, which it aborts if the payload is too large to decode.
 func parse(e *eventwire.Event) any {
 	data := unframed(e.ContentType, e.Data)
@@ -112,20 +112,22 @@ const longestExact = 1000
 
 // number converts a JSON number. Values below 2^53 become doubles. Larger integers become int64 or uint64, even if a
 // double could hold them exactly, because a double would also compare equal to neighboring integers. All other values
-// become the nearest double.
+// become doubles. A double keeps any digits that it cannot represent (see longDouble).
 func number(n json.Number) any {
 	f, _ := n.Float64()
-	if math.Abs(f) < exactBelow || math.Abs(f) > 1<<64 || len(n) > longestExact {
+	if len(n) <= exactDigits && math.Abs(f) < exactBelow {
 		return f
+	}
+	if math.Abs(f) < exactBelow || math.Abs(f) > 1<<64 || len(n) > longestExact {
+		return withDigits(f, n.String())
 	}
 	exact, ok := new(big.Rat).SetString(n.String())
 	switch {
 	case !ok || !exact.IsInt():
-		return f
 	case exact.Num().IsInt64():
 		return exact.Num().Int64()
 	case exact.Num().IsUint64():
 		return exact.Num().Uint64()
 	}
-	return f
+	return withDigits(f, n.String())
 }

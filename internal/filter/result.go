@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"errors"
 	"iter"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,7 +40,9 @@ const (
 // Result is the value of an expression for one event.
 type Result struct {
 	Kind Kind
-	Text string
+	// Computed marks a Number that is a double which the expression computed, as opposed to one that it copied.
+	Computed bool
+	Text     string
 }
 
 // AppendJSON appends the value as JSON. A missing value is written as null.
@@ -102,7 +103,7 @@ func (o object) eval(s *Scope) (Result, error) {
 			return Result{}, err
 		}
 	}
-	return Result{JSON, string(append(doc, '}'))}, nil
+	return Result{Kind: JSON, Text: string(append(doc, '}'))}, nil
 }
 
 // list is a list literal. If an element has no value, neither does the list, because omitting the element would shift
@@ -123,7 +124,7 @@ func (l list) eval(s *Scope) (Result, error) {
 			return Result{}, err
 		}
 	}
-	return Result{JSON, string(append(doc, ']'))}, nil
+	return Result{Kind: JSON, Text: string(append(doc, ']'))}, nil
 }
 
 // appendPart appends a member or an element to doc, and accounts for its size.
@@ -174,7 +175,7 @@ func (c stringEquality) eval(s *Scope) (Result, error) {
 	if err != nil || r.Kind == None {
 		return Result{}, err
 	}
-	return Result{Bool, strconv.FormatBool((r.Kind == Text && r.Text == c.text) != c.not)}, nil
+	return Result{Kind: Bool, Text: strconv.FormatBool((r.Kind == Text && r.Text == c.text) != c.not)}, nil
 }
 
 // computed is a subexpression that CEL evaluates.
@@ -235,34 +236,39 @@ func resultOf(v ref.Val, limit int) (Result, error) {
 	case types.Null:
 		return Result{Kind: Null}, nil
 	case types.Bool:
-		return Result{Bool, strconv.FormatBool(bool(v))}, nil
+		return Result{Kind: Bool, Text: strconv.FormatBool(bool(v))}, nil
 	case types.Int:
-		return Result{Number, strconv.FormatInt(int64(v), 10)}, nil
+		return Result{Kind: Number, Text: strconv.FormatInt(int64(v), 10)}, nil
 	case types.Uint:
-		return Result{Number, strconv.FormatUint(uint64(v), 10)}, nil
+		return Result{Kind: Number, Text: strconv.FormatUint(uint64(v), 10)}, nil
 	case types.Double:
 		return double(float64(v))
+	case longDouble:
+		if text, ok := v.decimal(); ok {
+			return Result{Kind: Number, Computed: true, Text: text}, nil
+		}
+		return double(float64(v.Double))
 	case types.String:
-		return Result{Text, strings.Clone(string(v))}, nil
+		return Result{Kind: Text, Text: strings.Clone(string(v))}, nil
 	case types.Bytes:
-		return Result{Bytes, string(v)}, nil
+		return Result{Kind: Bytes, Text: string(v)}, nil
 	case types.Timestamp:
-		return Result{Time, v.UTC().Format(time.RFC3339Nano)}, nil
+		return Result{Kind: Time, Text: v.UTC().Format(time.RFC3339Nano)}, nil
 	case types.Duration:
-		return Result{Text, v.Duration.String()}, nil
+		return Result{Kind: Text, Text: v.Duration.String()}, nil
 	case traits.Mapper, traits.Lister:
 		doc, err := appendValue(nil, v, limit)
-		return Result{JSON, string(doc)}, err
+		return Result{Kind: JSON, Text: string(doc)}, err
 	}
 	return Result{}, errs.New(errs.Invalid, "the expression returns unsupported type %s", v.Type().TypeName())
 }
 
 func double(f float64) (Result, error) {
-	if math.IsNaN(f) || math.IsInf(f, 0) {
+	if !finite(f) {
 		return Result{}, errs.New(errs.Invalid, "the expression returns %v, which is not a finite number", f)
 	}
 	digits, err := json.Marshal(f)
-	return Result{Number, string(digits)}, err
+	return Result{Kind: Number, Computed: true, Text: string(digits)}, err
 }
 
 // appendValue appends a CEL value as JSON. It fails as soon as doc exceeds limit: a list can refer to the same large
@@ -320,4 +326,4 @@ func appendList(doc []byte, l traits.Lister, limit int) (_ []byte, err error) {
 }
 
 // Whole returns a Result for an integer.
-func Whole(n int64) Result { return Result{Number, strconv.FormatInt(n, 10)} }
+func Whole(n int64) Result { return Result{Kind: Number, Text: strconv.FormatInt(n, 10)} }

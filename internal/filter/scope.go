@@ -127,7 +127,7 @@ func (s *Scope) Payload() Result {
 	case len(data) == 0:
 		return Result{Kind: Null}
 	case utf8.Valid(data):
-		return Result{Text, string(data)}
+		return Result{Kind: Text, Text: string(data)}
 	}
-	return Result{Bytes, string(data)}
+	return Result{Kind: Bytes, Text: string(data)}
 }

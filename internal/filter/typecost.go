@@ -138,6 +138,8 @@ func (t *typeEstimate) call(c ast.CallExpr, s loopScope) typeBound {
 		return b
 	case overloads.TypeConvertType:
 		return typeBound{b.size + 1, b.depth + 1, b.open}
+	case "split":
+		return globalType
 	}
 	return scalarType
 }

@@ -13,8 +13,8 @@ import (
 
 // Value is a compiled expression that returns a value. It is safe for concurrent use.
 //
-// CEL represents JSON numbers as doubles, so it evaluates only the parts that need computation. A path copies its value
-// verbatim and preserves all digits. This includes paths that are members of an object literal, elements of a list
+// CEL does not preserve the notation of JSON numbers, so it evaluates only the parts that need computation. A path copies
+// its value verbatim. This includes paths that are members of an object literal, elements of a list
 // literal or branches of a conditional, as in {"order": key, "total": data.total}.
 type Value struct {
 	text, field string

@@ -49,35 +49,35 @@ func TestValue(t *testing.T) {
 	s := scope(t, e, `{"balance": 10.00, "owner": {"id": 7}}`)
 	for text, want := range map[string]Result{
 		// A path copies its value verbatim.
-		`data.total`: {Number, "0.12345678901234567890"}, `data.n`: {Number, "9007199254740993"}, `data.f`: {Number, "1.50"},
-		`data.big`: {Number, "123456789012345678901234567890"}, `data.exp`: {Number, "1E+2"}, `data.paid`: {Bool, "true"}, `data.note`: {Kind: Null},
-		`data.customer`: {JSON, `{"name": "A\u0064a", "tags": [1, 2.0]}`}, `data.customer.name`: {Text, "Ada"}, `data.customer.tags[1]`: {Number, "2.0"},
-		`data["a b"]`: {Text, "x"}, `data["ab\"c"]`: {Number, "1"}, `(data.customer).name`: {Text, "Ada"}, `data.dup`: {Number, "2"},
-		`data.half`: {Text, "\xed\xa0\xbd"}, `data.zero`: {Text, "a\x00b"},
-		`state.balance`: {Number, "10.00"}, `state.owner.id`: {Number, "7"}, `state == null`: {Bool, "false"},
-		`key`: {Text, "o-7"}, `revision`: {Number, "7"}, `offset`: {Number, "42"}, `schema_version`: {Number, "2"}, `recorded`: {Time, "2026-01-02T03:04:06Z"},
-		`tags`: {JSON, `["eu","vip"]`}, `tags[1]`: {Text, "vip"}, `metadata.actor`: {Text, "ada"}, `metadata`: {JSON, `{"actor":"ada","traceparent":"00-x"}`},
+		`data.total`: {Kind: Number, Text: "0.12345678901234567890"}, `data.n`: {Kind: Number, Text: "9007199254740993"}, `data.f`: {Kind: Number, Text: "1.50"},
+		`data.big`: {Kind: Number, Text: "123456789012345678901234567890"}, `data.exp`: {Kind: Number, Text: "1E+2"}, `data.paid`: {Kind: Bool, Text: "true"}, `data.note`: {Kind: Null},
+		`data.customer`: {Kind: JSON, Text: `{"name": "A\u0064a", "tags": [1, 2.0]}`}, `data.customer.name`: {Kind: Text, Text: "Ada"}, `data.customer.tags[1]`: {Kind: Number, Text: "2.0"},
+		`data["a b"]`: {Kind: Text, Text: "x"}, `data["ab\"c"]`: {Kind: Number, Text: "1"}, `(data.customer).name`: {Kind: Text, Text: "Ada"}, `data.dup`: {Kind: Number, Text: "2"},
+		`data.half`: {Kind: Text, Text: "\xed\xa0\xbd"}, `data.zero`: {Kind: Text, Text: "a\x00b"},
+		`state.balance`: {Kind: Number, Text: "10.00"}, `state.owner.id`: {Kind: Number, Text: "7"}, `state == null`: {Kind: Bool, Text: "false"},
+		`key`: {Kind: Text, Text: "o-7"}, `revision`: {Kind: Number, Text: "7"}, `offset`: {Kind: Number, Text: "42"}, `schema_version`: {Kind: Number, Text: "2"}, `recorded`: {Kind: Time, Text: "2026-01-02T03:04:06Z"},
+		`tags`: {Kind: JSON, Text: `["eu","vip"]`}, `tags[1]`: {Kind: Text, Text: "vip"}, `metadata.actor`: {Kind: Text, Text: "ada"}, `metadata`: {Kind: JSON, Text: `{"actor":"ada","traceparent":"00-x"}`},
 		// A missing field has no value, and neither does anything computed from it.
 		`data.nothing`: {}, `data.customer.nothing`: {}, `data.paid.nothing`: {}, `data.items[1]`: {}, `data.items[1].sku`: {}, `tags[2]`: {}, `metadata.nobody`: {},
 		`state.nothing`: {}, `data.nothing * 2.0`: {}, `data.nothing + "x"`: {}, `data.items[7].sku + "x"`: {}, `data.nothing ? 1 : 2`: {},
 		`data.nothing.more.size()`: {}, `data.note.more`: {},
 		// Computed values.
-		`data.customer.name == "Ada"`: {Bool, "true"}, `type != "X"`: {Bool, "true"}, `data.n == "x"`: {Bool, "false"}, `data.note != "x"`: {Bool, "true"}, `data.nothing == "x"`: {},
-		`data.f * 2.0`: {Number, "3"}, `"o/" + key`: {Text, "o/o-7"}, `has(data.total) ? data.total : 0`: {Number, "0.12345678901234567890"},
-		`data.items.map(i, i.sku)`: {JSON, `["a"]`}, `recorded - time`: {Text, "1s"}, `b"ab"`: {Bytes, "ab"}, `1.0 / 3.0`: {Number, "0.3333333333333333"},
-		`data.n + 1`: {Number, "9007199254740994"}, `null`: {Kind: Null}, `"x"`: {Text, "x"},
-		`time + duration("1us")`: {Time, "2026-01-02T03:04:05.000001Z"},
+		`data.customer.name == "Ada"`: {Kind: Bool, Text: "true"}, `type != "X"`: {Kind: Bool, Text: "true"}, `data.n == "x"`: {Kind: Bool, Text: "false"}, `data.note != "x"`: {Kind: Bool, Text: "true"}, `data.nothing == "x"`: {},
+		`data.f * 2.0`: {Kind: Number, Text: "3"}, `"o/" + key`: {Kind: Text, Text: "o/o-7"}, `has(data.total) ? data.total : 0`: {Kind: Number, Text: "0.12345678901234567890"},
+		`data.items.map(i, i.sku)`: {Kind: JSON, Text: `["a"]`}, `recorded - time`: {Kind: Text, Text: "1s"}, `b"ab"`: {Kind: Bytes, Text: "ab"}, `1.0 / 3.0`: {Kind: Number, Text: "0.3333333333333333"},
+		`data.n + 1`: {Kind: Number, Text: "9007199254740994"}, `null`: {Kind: Null}, `"x"`: {Kind: Text, Text: "x"},
+		`time + duration("1us")`: {Kind: Time, Text: "2026-01-02T03:04:05.000001Z"},
 		// Object and list literals also preserve digits.
-		`{"order": key, "total": data.total, "none": data.nothing, "sum": 1 + 1, "in": {"n": data.n}}`: {JSON, `{"order":"o-7","total":0.12345678901234567890,"sum":2,"in":{"n":9007199254740993}}`},
-		`{"half": data.half, "zero": data.zero, "q": "\"\\"}`:                                          {JSON, `{"half":"\ud83d","zero":"a\u0000b","q":"\"\\"}`},
-		`[data.n, "<é>", null]`: {JSON, `[9007199254740993,"<é>",null]`}, `[data.nothing]`: {}, `{}`: {JSON, "{}"},
+		`{"order": key, "total": data.total, "none": data.nothing, "sum": 1 + 1, "in": {"n": data.n}}`: {Kind: JSON, Text: `{"order":"o-7","total":0.12345678901234567890,"sum":2,"in":{"n":9007199254740993}}`},
+		`{"half": data.half, "zero": data.zero, "q": "\"\\"}`:                                          {Kind: JSON, Text: `{"half":"\ud83d","zero":"a\u0000b","q":"\"\\"}`},
+		`[data.n, "<é>", null]`: {Kind: JSON, Text: `[9007199254740993,"<é>",null]`}, `[data.nothing]`: {}, `{}`: {Kind: JSON, Text: "{}"},
 	} {
 		x, err := values.Value(text, "columns.c")
 		if err != nil {
 			t.Errorf("%s: %v", text, err)
 			continue
 		}
-		if got, err := x.Eval(s); err != nil || got != want {
+		if got, err := x.Eval(s); err != nil || got.Kind != want.Kind || got.Text != want.Text {
 			t.Errorf("%s: %v %q, want %v %q (%v)", text, got.Kind, got.Text, want.Kind, want.Text, err)
 		}
 	}
@@ -88,7 +88,7 @@ func TestValueWithoutJSON(t *testing.T) {
 	e.ContentType, e.Data, e.Time = "text/plain", []byte("hello"), time.Time{}
 	s := scope(t, e, "")
 	for text, want := range map[string]Result{
-		`data`: {Kind: Null}, `data.total`: {}, `state`: {Kind: Null}, `state == null`: {Bool, "true"}, `state.x`: {}, `time`: {Kind: Null},
+		`data`: {Kind: Null}, `data.total`: {}, `state`: {Kind: Null}, `state == null`: {Kind: Bool, Text: "true"}, `state.x`: {}, `time`: {Kind: Null},
 	} {
 		x, err := values.Value(text, "c")
 		if err != nil {
@@ -108,7 +108,7 @@ func TestValueSkipsRegistryPrefix(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if got, err := x.Eval(scope(t, e, "")); err != nil || got != (Result{Number, "1.50"}) {
+	if got, err := x.Eval(scope(t, e, "")); err != nil || got != (Result{Kind: Number, Text: "1.50"}) {
 		t.Errorf("%v, %v", got, err)
 	}
 }
