@@ -45,7 +45,7 @@ var classes = map[string]class{
 
 var (
 	errUnpairedSurrogate = errors.New("the string contains an unpaired surrogate, which this column cannot store; use a json column")
-	errWhole             = errors.New("the column requires an integer value")
+	errWhole             = errors.New("the column requires an integer value; use round(x) in the expression to round a fraction")
 	errYear              = errors.New("the column would add a century to a year below 100")
 	errNegative          = errors.New("the column cannot store a negative number")
 	errLabel             = errors.New("the value is not one of the column's labels, in their exact spelling")
@@ -184,7 +184,7 @@ func (c *column) formatNumber(v filter.Result) (string, error) {
 	if c.typ.name == "float" {
 		bits = 32
 	}
-	f, err := n.Float(bits)
+	f, err := n.Float(bits, v.Computed)
 	if err == nil && len(c.typ.sizes) == 2 && roundToScale(f, scale) != f {
 		err = n.CheckScale(scale)
 	}

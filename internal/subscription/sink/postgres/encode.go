@@ -140,9 +140,9 @@ func (c *column) checkNumber(of class, v filter.Result) error {
 	case of == money:
 		err = n.CheckScale(c.modifier)
 	case of == float4:
-		_, err = n.Float(32)
+		_, err = n.Float(32, v.Computed)
 	case of == float8:
-		_, err = n.Float(64)
+		_, err = n.Float(64, v.Computed)
 	case c.modifier >= typmodHeader:
 		const sign = 1 << 10 // the scale is a signed number in the low 11 bits
 		err = n.CheckScale(((c.modifier-typmodHeader)&(2*sign-1) ^ sign) - sign)

@@ -74,7 +74,7 @@ func (c *column) write(v filter.Result) (any, error) {
 	case filter.Time:
 		return sqlsink.FormatTime(v.Text, sortable), nil
 	case filter.Number:
-		if c.converts {
+		if c.converts || c.affinity == anything && v.Computed { // as text, a long result would not sort as a number
 			return c.convert(v)
 		} else if c.affinity == anything {
 			return number(v.Text), nil
@@ -87,7 +87,7 @@ func (c *column) write(v filter.Result) (any, error) {
 	return v.Text, nil
 }
 
-var errNoInteger = errors.New("the column requires an integer of at most 64 bits")
+var errNoInteger = errors.New("the column requires an integer of at most 64 bits; use round(x) in the expression to round a fraction")
 
 // convert returns the number to store in a column that converts numeric text. It fails if the value would change.
 func (c *column) convert(v filter.Result) (any, error) {
@@ -100,7 +100,7 @@ func (c *column) convert(v filter.Result) (any, error) {
 	} else if c.affinity == integer {
 		return nil, sqlsink.Refuse(c.name, errNoInteger)
 	}
-	f, err := n.Float(64)
+	f, err := n.Float(64, v.Computed)
 	if err != nil {
 		return nil, sqlsink.Refuse(c.name, err)
 	}

@@ -86,21 +86,23 @@ func (d Decimal) Int64() (n int64, ok bool) {
 func (d Decimal) CheckScale(scale int) error {
 	if d.digits != "" && -d.exponent > scale {
 		return fmt.Errorf("the number has %d fractional digits, and the column would round it to %d; "+
-			"increase the column's scale", max(-d.exponent, 0), scale)
+			"use round(x, %[2]d) in the expression, or increase the column's scale", max(-d.exponent, 0), scale)
 	}
 	return nil
 }
 
 // Float returns the nearest floating-point number of 32 or 64 bits. It fails unless that has all of the number's
-// digits, as for 0.1 and 0.10000000000000001, but not 9007199254740993.
-func (d Decimal) Float(bits int) (float64, error) {
+// digits, as for 0.1 and 0.10000000000000001, but not 9007199254740993. A number that an expression computed may be
+// rounded, because an exact product or quotient often has more digits than its operands.
+func (d Decimal) Float(bits int, computed bool) (float64, error) {
 	f, err := strconv.ParseFloat(d.String(), bits)
 	printsAs := func(precision int) bool {
 		printed, _ := parseDecimal(strconv.FormatFloat(f, 'e', precision, bits))
 		return printed == d
 	}
-	if err != nil || !printsAs(-1) && !printsAs(len(d.digits)-1) {
-		return 0, fmt.Errorf("a %d-bit floating-point column would round the number; change the column's type", bits)
+	if err != nil || !computed && !printsAs(-1) && !printsAs(len(d.digits)-1) {
+		return 0, fmt.Errorf("a %d-bit floating-point column would round the number; "+
+			"use round(x, places) or double(x) in the expression, or change the column's type", bits)
 	}
 	return f, nil
 }
