@@ -256,6 +256,8 @@ func TestLookupFails(t *testing.T) {
 	r.fill("filler", 3)
 	r.s.tail.limit = 0
 	r.mustAppend(one("a", "2", event.Expect{}, "y")) // drops the tail
+	// A read error during sealing would stop the log.
+	until(t, "the segments are sealed", func() bool { return len(unsealed(r.s.disk.Log, r.s.ix)) == 1 })
 	r.faults.Fail(faultfs.Rule{Op: faultfs.Read, Err: errors.New("injected disk error")})
 	if _, err := r.append(one("a", "1", event.Expect{}, "x")); err == nil || !strings.Contains(err.Error(), "injected disk error") {
 		t.Fatalf("a repeat that cannot be compared: %v", err)
