@@ -23,9 +23,13 @@ const (
 	maxRefusalBytes = 64 << 10
 )
 
-// refusalRemedy describes how to resolve a refusal.
+// refusalRemedy describes how to resolve a refusal. An unknown source may be one that cannot resync, such as Kafka.
 func (h Hold) refusalRemedy() string {
-	return "fix the cause and change the row again or run " + resyncCommand(h.Source) + ", or accept the loss with `gesta subscriptions skip`"
+	recapture := "fix the cause and change the row again or run " + resyncCommand(h.Source)
+	if h.Source == "" {
+		return "repair the copy or accept the loss, then run `gesta subscriptions skip`; if the source captures tables, you can instead " + recapture
+	}
+	return recapture + ", or accept the loss with `gesta subscriptions skip`"
 }
 
 // resyncCommand returns the CLI command that takes a new snapshot. source is empty if its name is not known.

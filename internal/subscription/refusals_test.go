@@ -136,3 +136,15 @@ func TestRefusalNamesItsSource(t *testing.T) {
 		}
 	})
 }
+
+// A record that a Kafka source refused has no table definition, and only a skip resolves it.
+func TestRefusalWithoutTableSuggestsSkip(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := newMemLog()
+		m, table := newCopy(t, log, upsertSpec)
+		log.transaction(refusedChange("shop.orders", "1"))
+		if table.take(); !strings.Contains(one(t, m).Reason, "run `gesta subscriptions skip`; if the source captures tables") {
+			t.Errorf("reason: %s", one(t, m).Reason)
+		}
+	})
+}
