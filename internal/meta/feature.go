@@ -24,7 +24,8 @@ const (
 	// FeatureRemovals adds retention policies and removal records in shard logs.
 	FeatureRemovals = 5
 	// FeatureMirrors adds mirrors and table patterns. An older member would misread a mirror as a sink without a table,
-	// and a pattern as a table name. It also adds external schema registries, which an older member would ignore.
+	// and a pattern as a table name. It also adds the Kafka settings for schema registries, structured CloudEvents, SASL
+	// extensions and MSK IAM, which an older member would ignore.
 	FeatureMirrors = 6
 	// Feature is the highest level that this release supports.
 	Feature = FeatureMirrors
@@ -38,8 +39,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
 	case c.Declare != nil && c.Declare.Replicates():
 		return FeatureMirrors, "a mirror or a table pattern"
-	case c.Declare != nil && c.Declare.UsesSchemaRegistry():
-		return FeatureMirrors, "an external schema registry"
+	case c.Declare != nil && c.Declare.ExtendsKafka():
+		return FeatureMirrors, "using Kafka with a schema registry, structured CloudEvents, SASL extensions or MSK IAM"
 	case c.Declare != nil && c.Declare.Removes():
 		return FeatureRemovals, "a retention policy"
 	case c.DropTopic != nil, c.CloseTopic != nil:

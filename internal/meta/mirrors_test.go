@@ -17,6 +17,14 @@ func TestMirrorsAndPatternsNeedFeatureLevel(t *testing.T) {
 		{resource.KindSource, `{"topic":"a","mysql":{"tables":["*"]}}`, FeatureMirrors},
 		{resource.KindSubscription, `{"topic":"a*","to":{"sqlite":{"table":"a"}}}`, FeatureResources},
 		{resource.KindSubscription, `{"topic":"a","to":{"sqlite":{"mirror":true}}}`, FeatureMirrors},
+		{resource.KindSubscription, `{"topic":"a"}`, FeatureResources},
+		{resource.KindSubscription, `{"topic":"a","to":{"kafka":{"cloudevents":"binary"}}}`, FeatureResources},
+		{resource.KindSubscription, `{"topic":"a","to":{"kafka":{"cloudevents":"structured"}}}`, FeatureMirrors},
+		{resource.KindSubscription, `{"topic":"a","to":{"kafka":{"sasl":{"extensions":{"a":"b"}}}}}`, FeatureMirrors},
+		{resource.KindSource, `{"topic":"a","kafka":{"sasl":{"mechanism":"OAUTHBEARER"}}}`, FeatureResources},
+		{resource.KindSource, `{"topic":"a","kafka":{"schema_registry":{"url":"http://r"}}}`, FeatureMirrors},
+		{resource.KindTopic, `{"kafka":{"sasl":{"mechanism":"PLAIN"}}}`, FeatureKafkaBacked},
+		{resource.KindTopic, `{"kafka":{"sasl":{"mechanism":"AWS_MSK_IAM","aws":{}}}}`, FeatureMirrors},
 	} {
 		apply := command{Declare: &resource.Application{Items: []resource.Item{{Kind: c.kind, Name: "a", Spec: []byte(c.spec)}}}}
 		if got, _ := apply.requiredLevel(); got != c.want {

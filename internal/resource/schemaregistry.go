@@ -2,7 +2,6 @@ package resource
 
 import (
 	"net/url"
-	"slices"
 	"strings"
 )
 
@@ -85,15 +84,4 @@ func (k *Kafka) checkSchema(at string, report reportFunc) {
 // isRegistryCredential reports whether a field holds the password or token for a schema registry.
 func isRegistryCredential(field string) bool {
 	return strings.HasSuffix(field, "schema_registry.password") || strings.HasSuffix(field, "schema_registry.token")
-}
-
-// UsesSchemaRegistry reports whether the application contains a resource that connects to a schema registry.
-func (a *Application) UsesSchemaRegistry() bool {
-	return slices.ContainsFunc(a.Items, func(d Item) bool {
-		if d.Kind != KindSource && d.Kind != KindSubscription && d.Kind != KindTopic {
-			return false
-		}
-		c := clusterOf(d.Kind, d.Spec)
-		return c != nil && c.SchemaRegistry != nil
-	})
 }

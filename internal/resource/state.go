@@ -2,6 +2,7 @@ package resource
 
 import (
 	"encoding/json"
+	"reflect"
 	"slices"
 	"time"
 )
@@ -108,6 +109,22 @@ func (a *Application) Replicates() bool {
 			return body.Mirrors()
 		}
 		return false
+	})
+}
+
+// ExtendsKafka reports whether the application contains a resource that uses a schema registry, structured CloudEvents,
+// SASL extensions or MSK IAM.
+func (a *Application) ExtendsKafka() bool {
+	return slices.ContainsFunc(a.Items, func(d Item) bool {
+		if d.Kind != KindSource && d.Kind != KindSubscription && d.Kind != KindTopic {
+			return false
+		}
+		body, _ := Parse(d.Kind, d.Spec)
+		if s, is := body.(*Subscription); is && s.To != nil && s.To.Kafka != nil && s.To.Kafka.CloudEvents == "structured" {
+			return true
+		}
+		c := clusterIn(reflect.ValueOf(body))
+		return c != nil && (c.SchemaRegistry != nil || c.SASL != nil && (len(c.SASL.Extensions) > 0 || c.SASL.AWS != nil))
 	})
 }
 
