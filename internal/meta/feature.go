@@ -2,9 +2,12 @@ package meta
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // Feature levels. The data that a level introduces is written only once every member supports the level. From then on,
@@ -25,7 +28,7 @@ const (
 	FeatureRemovals = 5
 	// FeatureMirrors adds mirrors and table patterns. An older member would misread a mirror as a sink without a table,
 	// and a pattern as a table name. It also adds the Kafka settings for schema registries, structured CloudEvents, SASL
-	// extensions and MSK IAM, which an older member would ignore.
+	// extensions and MSK IAM, which an older member would ignore, and catch-all statements and rebuilds of statements.
 	FeatureMirrors = 6
 	// Feature is the highest level that this release supports.
 	Feature = FeatureMirrors
@@ -41,6 +44,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureMirrors, "a mirror or a table pattern"
 	case c.Declare != nil && c.Declare.ExtendsKafka():
 		return FeatureMirrors, "using Kafka with a schema registry, structured CloudEvents, SASL extensions or MSK IAM"
+	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, extendsStatements):
+		return FeatureMirrors, "a catch-all statement or a rebuild of custom statements"
 	case c.Declare != nil && c.Declare.Removes():
 		return FeatureRemovals, "a retention policy"
 	case c.DropTopic != nil, c.CloseTopic != nil:
@@ -66,6 +71,21 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	default:
 		return FeatureCluster, ""
 	}
+}
+
+// extendsStatements reports whether an item is a subscription with a catch-all statement, or the rebuild of one with
+// custom statements. An older member would skip the events of the former, and run the latter against the live tables.
+func extendsStatements(item resource.Item) bool {
+	if item.Kind != resource.KindSubscription {
+		return false
+	}
+	body, _ := resource.Parse(item.Kind, item.Spec)
+	s, is := body.(*resource.Subscription)
+	if !is || s.To == nil || s.To.Rows() == nil {
+		return false
+	}
+	statements := s.To.Rows().Statements
+	return len(statements["*"]) > 0 || len(statements) > 0 && strings.HasSuffix(item.Name, "@rebuild")
 }
 
 // awaitLevel waits until the cluster has the feature level that a command requires. If a member does not support it, it
