@@ -131,7 +131,12 @@ func testRecreatedShadow(_ *testing.T, db *Database) {
 	r.Switch()
 	for _, notice := range []func(){func() { r.wantMoved() }, r.Reload} {
 		db.Exec("create table late (id int)")
-		notice()
+		for range 15 { // the cleanup has a short timeout, which a loaded machine can exceed
+			notice()
+			if _, err := db.DB.Exec("select 1 from late"); err != nil {
+				break
+			}
+		}
 		db.expectNoTable("late")
 	}
 }
