@@ -138,7 +138,7 @@ type Table struct {
 	// the table again and requires upsert.
 	OnLoss string `json:"on_loss,omitempty" enum:"stop,refill" default:"stop"`
 	// Statements maps event types to custom SQL. Each value is one statement or a list of statements that run in order.
-	// This field cannot be combined with table.
+	// The key "*" matches any other type without the prefix `gesta.`. This field cannot be combined with table.
 	Statements map[string]Statements `json:"statements,omitempty"`
 }
 
