@@ -68,7 +68,7 @@ func TestReaderNeverJumps(t *testing.T) {
 	if records, err := r.Next(ctx); err != nil || len(records) != 1 {
 		t.Fatalf("%d records, %v", len(records), err)
 	}
-	library := r.client.(*kgo.Client)
+	library := r.client.(timedClient)
 	library.PauseFetchTopics(topic)
 	write(3)
 	forget(9)
