@@ -146,8 +146,8 @@ type EraseRequest struct {
 	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
 	// The keys of the streams to erase, at most 1,000.
 	Keys []string `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"`
-	// Erase only these events, at most 1,000. Requires exactly one key. A stream's last event cannot be erased, nor can
-	// entity events that the latest snapshot does not cover.
+	// Erase only these events, at most 1,000. Requires exactly one key, or none for events without a key. A stream's last
+	// event cannot be erased, nor can entity events that the latest snapshot does not cover.
 	EventIds []string `protobuf:"bytes,3,rep,name=event_ids,json=eventIds,proto3" json:"event_ids,omitempty"`
 	// Rewrite files immediately. By default, rewriting waits until the events leave the deduplication window (at most one
 	// day), so that late retries of their appends are still recognized.
@@ -297,7 +297,7 @@ type Erasure struct {
 	Requested *timestamppb.Timestamp `protobuf:"bytes,7,opt,name=requested,proto3" json:"requested,omitempty"`
 	// The time at which files will be rewritten. Unset for a deletion, which waits until compaction is worthwhile.
 	Due *timestamppb.Timestamp `protobuf:"bytes,8,opt,name=due,proto3" json:"due,omitempty"`
-	// The nodes, subscriptions and sources that may still have a copy. Empty if none is known.
+	// The locations that may still have a copy. Empty if none is known.
 	Holders []*ErasureHolder `protobuf:"bytes,9,rep,name=holders,proto3" json:"holders,omitempty"`
 	// The revision of the tombstone (gesta.deleted), or 0 if there is none.
 	Revision uint64 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
@@ -414,12 +414,13 @@ func (x *Erasure) GetBefore() bool {
 	return false
 }
 
-// ErasureHolder is a node, subscription or source that may still have a copy of erased events.
+// ErasureHolder is a location that may still have a copy of erased events.
 type ErasureHolder struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// One of node, removed_node, subscription or source (of a derived topic).
+	// One of node, removed_node, subscription, sink (an earlier destination of a subscription), file (SQLite), source (of
+	// a derived topic) or topic (a former derived topic).
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// The name of the node, subscription or source.
+	// The name of the node, subscription, file, source or topic.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Why the copy remains, or what to do about it.
 	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`

@@ -718,7 +718,10 @@ type RebuildSubscriptionRequest struct {
 	// Report whether a rebuild is possible and what it involves, without starting one.
 	DryRun bool `protobuf:"varint,2,opt,name=dry_run,json=dryRun,proto3" json:"dry_run,omitempty"`
 	// Cancel the rebuild in progress.
-	Cancel        bool `protobuf:"varint,3,opt,name=cancel,proto3" json:"cancel,omitempty"`
+	Cancel bool `protobuf:"varint,3,opt,name=cancel,proto3" json:"cancel,omitempty"`
+	// Rebuild even though events have expired, and lose the data that they produced. Without it, such a rebuild fails with
+	// `invalid`.
+	AcceptLoss    bool `protobuf:"varint,4,opt,name=accept_loss,json=acceptLoss,proto3" json:"accept_loss,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -770,6 +773,13 @@ func (x *RebuildSubscriptionRequest) GetDryRun() bool {
 func (x *RebuildSubscriptionRequest) GetCancel() bool {
 	if x != nil {
 		return x.Cancel
+	}
+	return false
+}
+
+func (x *RebuildSubscriptionRequest) GetAcceptLoss() bool {
+	if x != nil {
+		return x.AcceptLoss
 	}
 	return false
 }
@@ -1558,11 +1568,13 @@ const file_gesta_v1_subscriptions_proto_rawDesc = "" +
 	"\x06_shardB\a\n" +
 	"\x05_lane\"5\n" +
 	"\x1bRestartSubscriptionResponse\x12\x16\n" +
-	"\x06events\x18\x01 \x01(\x04R\x06events\"a\n" +
+	"\x06events\x18\x01 \x01(\x04R\x06events\"\x82\x01\n" +
 	"\x1aRebuildSubscriptionRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x17\n" +
 	"\adry_run\x18\x02 \x01(\bR\x06dryRun\x12\x16\n" +
-	"\x06cancel\x18\x03 \x01(\bR\x06cancel\"e\n" +
+	"\x06cancel\x18\x03 \x01(\bR\x06cancel\x12\x1f\n" +
+	"\vaccept_loss\x18\x04 \x01(\bR\n" +
+	"acceptLoss\"e\n" +
 	"\x1bRebuildSubscriptionResponse\x12\x18\n" +
 	"\arebuild\x18\x01 \x01(\tR\arebuild\x12\x16\n" +
 	"\x06events\x18\x02 \x01(\x04R\x06events\x12\x14\n" +
