@@ -23,6 +23,10 @@ type Call struct {
 	// RequestContext is opaque data, such as headers, that is passed from the caller to the handler. It is not part of
 	// the command: it is not stored, and may differ on a retry.
 	RequestContext []byte
+	// Receipt, if not nil, is stored atomically with the command's events. If its stream is not at the expected
+	// revision, nothing is written and the call fails with an error for which event.IsReceiptConflict is true. An
+	// outcome without events does not store it.
+	Receipt *event.Receipt
 	// Expected is the revision that the entity must have, if Expects is set.
 	Expected uint64
 	Expects  bool

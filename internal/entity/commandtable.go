@@ -90,9 +90,11 @@ func (t *commandTable) pruneQueue(e *entity) bool {
 // endCommitted answers a command whose write has been stored in the log, and records the write's position in the
 // entity.
 func (t *commandTable) endCommitted(e *entity, cmd *command) {
-	o := &cmd.write.call.Outcome
-	e.durable = o.Position
-	t.end(cmd, Outcome{Reply: cmd.reply, Revision: cmd.revision, Position: o.Position, State: cmd.state, Events: cmd.events}, nil)
+	e.durable = cmd.write.call.Outcome.Position
+	if cmd.call.Receipt != nil {
+		e.durable.Offset = cmd.write.call.Outcome.Streams[0].LastOffset // the commit ends with the receipt
+	}
+	t.end(cmd, Outcome{Reply: cmd.reply, Revision: cmd.revision, Position: e.durable, State: cmd.state, Events: cmd.events}, nil)
 }
 
 // endDuplicate answers a command whose ID the log has already stored. o and digest are the outcome and the content hash
@@ -113,7 +115,7 @@ func duplicateOutcome(o *event.Outcome) Outcome {
 
 // endIfResolved is called for each decided command of a broken entity. It answers the command if its write was stored,
 // was a duplicate or failed permanently. It returns false if the command must be decided again, because it has no write
-// or its write conflicted.
+// or its write conflicted on the entity's stream.
 func (t *commandTable) endIfResolved(e *entity, cmd *command) bool {
 	if cmd.write == nil {
 		return false
@@ -128,7 +130,7 @@ func (t *commandTable) endIfResolved(e *entity, cmd *command) bool {
 		t.end(cmd, o, nil)
 	case w.Err == nil:
 		t.endCommitted(e, cmd)
-	case errs.CodeOf(w.Err) != errs.Conflict:
+	case errs.CodeOf(w.Err) != errs.Conflict, event.IsReceiptConflict(w.Err):
 		t.end(cmd, Outcome{}, mapSchemaViolation(w.Err))
 	case cmd.tries >= maxConflictRetries:
 		t.end(cmd, Outcome{}, errs.New(errs.Busy, "concurrent writes to %s/%s conflicted with the command %d times; nothing was written; retry later", e.kind.name, e.key, cmd.tries))

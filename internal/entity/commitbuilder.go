@@ -44,6 +44,9 @@ func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision
 	}
 	n := len(w.append[0].Events)
 	w.append[0].Expect = event.Expect{Kind: event.Exact, Revision: e.revision}
+	if r := cmd.call.Receipt; r != nil {
+		w.commit.With(r.Commit())
+	}
 	w.call.Commit, w.call.User = &w.commit, w
 	if e.lastWrite != nil {
 		w.commit.ExpectedID = e.lastWrite.write.lastEventID()

@@ -195,6 +195,9 @@ func (a *appender) createTopics(ctx context.Context, c *Call) error {
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
 	for i := range c.Commit.Streams {
+		if c.Commit.Streams[i].IsReceipt() {
+			continue
+		}
 		name := string(c.Commit.Streams[i].Topic)
 		created, err := a.topics.ensureTopic(ctx, name, Layout{}, c.Commit.NoCreate)
 		if err != nil {

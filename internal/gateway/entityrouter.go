@@ -195,8 +195,9 @@ func (er *entityRouter) forwardCommand(node uint64, c *entity.Call) {
 		c.Crashes = max(c.Crashes, er.dispatcher.CrashCount(c))
 	}
 	body, err := proto.Marshal(requestOf(c))
-	if err == nil && (c.Crashes > 0 || len(c.RequestContext) > 0) {
-		body, err = proto.MarshalOptions{}.MarshalAppend(body, &peerv1.CommandLosses{Losses: uint32(c.Crashes), Aside: c.RequestContext})
+	if err == nil && (c.Crashes > 0 || len(c.RequestContext) > 0 || c.Receipt != nil) {
+		extras := &peerv1.CommandLosses{Losses: uint32(c.Crashes), Aside: c.RequestContext, Receipt: receiptMessage(c.Receipt)}
+		body, err = proto.MarshalOptions{}.MarshalAppend(body, extras)
 	}
 	if err != nil {
 		c.Err = errs.New(errs.Invalid, "cannot forward command to the node that owns %s/%s: %w", c.Kind, c.Key, err)
@@ -289,7 +290,7 @@ func (er *entityRouter) ExecuteForPeer(body []byte, deadline time.Time, done fun
 		return
 	}
 	c := callOf(q)
-	c.Crashes, c.RequestContext = int(lost.GetLosses()), lost.GetAside()
+	c.Crashes, c.RequestContext, c.Receipt = int(lost.GetLosses()), lost.GetAside(), receiptOf(lost.GetReceipt())
 	c.Received, c.Deadline, c.Forwarded = er.clock.Now(), deadline, true
 	c.Done = func(c *entity.Call) {
 		response, err := proto.Marshal(replyOf(c))

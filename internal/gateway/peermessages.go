@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/entity"
@@ -42,6 +43,22 @@ func callOf(q *gestav1.ExecuteRequest) *entity.Call {
 		c.Metadata = append(c.Metadata, event.Pair{Name: name, Value: q.GetMetadata()[name]})
 	}
 	return c
+}
+
+// receiptMessage converts a command's receipt, which may be nil, to its message.
+func receiptMessage(r *event.Receipt) *peerv1.Receipt {
+	if r == nil {
+		return nil
+	}
+	return &peerv1.Receipt{Key: r.Key, ExpectedRevision: r.Expected, Id: r.ID, Data: r.Data}
+}
+
+// receiptOf is the inverse of receiptMessage.
+func receiptOf(m *peerv1.Receipt) *event.Receipt {
+	if m == nil {
+		return nil
+	}
+	return &event.Receipt{Key: m.GetKey(), Expected: m.GetExpectedRevision(), ID: m.GetId(), Data: m.GetData()}
 }
 
 // replyOf converts the outcome or error of a forwarded command to a reply.

@@ -15,7 +15,10 @@ func (r *Router) Locate(commit *event.Commit) (shard uint32, known bool, err err
 	for i := range commit.Streams {
 		s := &commit.Streams[i]
 		t, ok := r.o.Topics.Topic(s.Topic)
-		if !ok {
+		switch {
+		case !ok && i > 0 && s.IsReceipt(): // it goes to the shard of the other streams
+			continue
+		case !ok:
 			return 0, false, nil
 		}
 		if len(t.Partitions) > 0 && len(s.Key) == 0 {

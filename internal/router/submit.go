@@ -2,6 +2,7 @@ package router
 
 import (
 	"cmp"
+	"context"
 	"slices"
 	"sync"
 	"time"
@@ -82,6 +83,11 @@ func (s *Shard) Submit(calls []*event.Call) {
 		s.send(calls)
 	}
 	s.refuse(refused)
+}
+
+// Append submits one commit to this shard and waits for its outcome.
+func (s *Shard) Append(ctx context.Context, commit *event.Commit) (event.Outcome, error) {
+	return await(ctx, commit, s.Submit)
 }
 
 // admit limits the bytes queued on this node, since the leader's own limit does not apply while there is no leader. It

@@ -56,7 +56,7 @@ func (t *Transport) Recall(to uint64, shard uint32) {
 func (c *commit) fill(w *forwardCall) {
 	m := c.call.Commit
 	w.shard, w.commit, w.reply, w.restsOn, w.newLife = c.shard, m, m.Reply, m.ExpectedID, m.NewLife
-	w.state, w.states = m.State, m.EarlierStates
+	w.state, w.states, w.receipt = m.State, m.EarlierStates, m.Receipt()
 	if m.Request != nil {
 		w.digest = m.Request[:]
 	}

@@ -26,6 +26,7 @@ type forwardCall struct {
 	states  []event.State  // snapshots after each event except the last
 	restsOn []byte         // required ID of the event at the first stream's expected revision
 	newLife [][]byte       // topics whose deleted streams the commit may recreate
+	receipt *event.Receipt // the commit's last stream, which an AppendRequest cannot express
 
 	command []byte // non-nil if the call is an entity command instead of a commit
 	err     error  // set if this call, but not the frame, is malformed
@@ -55,6 +56,7 @@ func (w *forwardCall) fields(c *wire.Codec) {
 			stateFields(c, wire.Item(c, &w.states, i))
 			c.Close()
 		}
+		receiptField(c, 13, &w.receipt)
 	}
 }
 
@@ -78,10 +80,13 @@ func encodeForwardRequest(batch []*outgoingCall, size int, now time.Time) rpc.En
 	return encoded(b)
 }
 
-// appendCommit encodes a commit as a gesta.v1.AppendRequest. Events are copied unchanged.
+// appendCommit encodes a commit as a gesta.v1.AppendRequest. Events are copied unchanged, and a receipt is omitted.
 func appendCommit(c *wire.Codec, commit *event.Commit) {
 	for i := range commit.Streams {
 		s := &commit.Streams[i]
+		if s.IsReceipt() {
+			continue
+		}
 		size := len(s.Topic) + len(s.Key)
 		for j := range s.Events {
 			size += len(s.Events[j].Bytes) + 2
@@ -140,12 +145,24 @@ func (w *forwardCall) decodeCommit(lim *limits.Limits, newID func() string) (*ev
 	if w.err != nil {
 		return nil, w.err
 	}
+	if r := w.receipt; r != nil && (r.Key == "" || r.ID == "" || len(r.Key)+len(r.ID)+len(r.Data) > maxReceiptBytes) {
+		return nil, malformed("a receipt")
+	}
+	if w.receipt != nil && len(w.request) == 0 {
+		return w.receipt.Commit(), nil
+	}
 	c, err := event.DecodeAppendRequest(w.request, lim, newID)
 	if err != nil {
 		return nil, err
 	}
+	if w.receipt != nil {
+		c.With(w.receipt.Commit())
+	}
 	return c, w.attachExtras(c, lim)
 }
+
+// maxReceiptBytes limits the key, ID and data of a forwarded receipt together.
+const maxReceiptBytes = limits.KiB
 
 // attachExtras adds the call's digest, reply and snapshots to a commit, and checks their size limits.
 func (w *forwardCall) attachExtras(c *event.Commit, lim *limits.Limits) error {

@@ -62,13 +62,28 @@ func stateFields(c *wire.Codec, state *event.State) {
 	}
 }
 
+// receiptField encodes or decodes an optional receipt.
+func receiptField(c *wire.Codec, number uint32, p **event.Receipt) {
+	if !c.Open(number, *p != nil) {
+		return
+	}
+	r := wire.Made(c, p)
+	for c.Fields("receipt") {
+		c.Text(1, &r.Key)
+		wire.Number(c, 2, &r.Expected)
+		c.Text(3, &r.ID)
+		c.Data(4, &r.Data)
+	}
+	c.Close()
+}
+
 // peerDecodeOptions defines how unknown fields in peer messages are handled.
 var peerDecodeOptions = wire.Options{Unknown: func(message string, number, _ int) error {
 	switch message {
-	case "position", "payload", "state":
+	case "position", "payload", "state", "receipt":
 		return malformed("a " + message)
 	case "forwarded commit":
-		if number > 12 {
+		if number > 13 {
 			return errs.New(errs.Unsupported,
 				"forwarded commit has a field that this version does not support; nothing was written, upgrade this node")
 		}

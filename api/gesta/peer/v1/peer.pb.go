@@ -732,6 +732,8 @@ type ForwardCall struct {
 	NewLife [][]byte `protobuf:"bytes,11,rep,name=new_life,json=newLife,proto3" json:"new_life,omitempty"`
 	// The state after each event of the first stream except the last, or empty.
 	EarlierStates []*CarriedState `protobuf:"bytes,12,rep,name=earlier_states,json=earlierStates,proto3" json:"earlier_states,omitempty"`
+	// A receipt to store with the commit. If append is empty, the commit consists of the receipt alone.
+	Receipt       *Receipt `protobuf:"bytes,13,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -850,20 +852,98 @@ func (x *ForwardCall) GetEarlierStates() []*CarriedState {
 	return nil
 }
 
+func (x *ForwardCall) GetReceipt() *Receipt {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
+}
+
+// Receipt is a conditional append of one event to the system topic that records the outcomes of delivered commands.
+type Receipt struct {
+	state            protoimpl.MessageState `protogen:"open.v1"`
+	Key              string                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
+	ExpectedRevision uint64                 `protobuf:"varint,2,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
+	Id               string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
+	Data             []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *Receipt) Reset() {
+	*x = Receipt{}
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Receipt) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Receipt) ProtoMessage() {}
+
+func (x *Receipt) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
+func (*Receipt) Descriptor() ([]byte, []int) {
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Receipt) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *Receipt) GetExpectedRevision() uint64 {
+	if x != nil {
+		return x.ExpectedRevision
+	}
+	return 0
+}
+
+func (x *Receipt) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *Receipt) GetData() []byte {
+	if x != nil {
+		return x.Data
+	}
+	return nil
+}
+
 // CommandLosses is appended to the encoded gesta.v1.ExecuteRequest of a forwarded command.
 type CommandLosses struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The number of handler processes on other nodes that crashed while deciding this command.
 	Losses uint32 `protobuf:"varint,1000,opt,name=losses,proto3" json:"losses,omitempty"`
 	// Opaque data that the receiving API passes to the handler with the command.
-	Aside         []byte `protobuf:"bytes,1001,opt,name=aside,proto3" json:"aside,omitempty"` // released name; plain-words:ignore
+	Aside []byte `protobuf:"bytes,1001,opt,name=aside,proto3" json:"aside,omitempty"` // released name; plain-words:ignore
+	// The receipt to store with the command's events.
+	Receipt       *Receipt `protobuf:"bytes,1002,opt,name=receipt,proto3" json:"receipt,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CommandLosses) Reset() {
 	*x = CommandLosses{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -875,7 +955,7 @@ func (x *CommandLosses) String() string {
 func (*CommandLosses) ProtoMessage() {}
 
 func (x *CommandLosses) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -888,7 +968,7 @@ func (x *CommandLosses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommandLosses.ProtoReflect.Descriptor instead.
 func (*CommandLosses) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CommandLosses) GetLosses() uint32 {
@@ -905,6 +985,13 @@ func (x *CommandLosses) GetAside() []byte {
 	return nil
 }
 
+func (x *CommandLosses) GetReceipt() *Receipt {
+	if x != nil {
+		return x.Receipt
+	}
+	return nil
+}
+
 // Payload is application data with its content type.
 type Payload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -917,7 +1004,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -929,7 +1016,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -942,7 +1029,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Payload) GetContentType() string {
@@ -977,7 +1064,7 @@ type CarriedState struct {
 
 func (x *CarriedState) Reset() {
 	*x = CarriedState{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -989,7 +1076,7 @@ func (x *CarriedState) String() string {
 func (*CarriedState) ProtoMessage() {}
 
 func (x *CarriedState) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1002,7 +1089,7 @@ func (x *CarriedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedState.ProtoReflect.Descriptor instead.
 func (*CarriedState) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *CarriedState) GetVersion() uint32 {
@@ -1031,7 +1118,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1043,7 +1130,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1056,7 +1143,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ForwardResponse) GetReplies() []*ForwardReply {
@@ -1089,7 +1176,7 @@ type ForwardReply struct {
 
 func (x *ForwardReply) Reset() {
 	*x = ForwardReply{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1101,7 +1188,7 @@ func (x *ForwardReply) String() string {
 func (*ForwardReply) ProtoMessage() {}
 
 func (x *ForwardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1114,7 +1201,7 @@ func (x *ForwardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardReply.ProtoReflect.Descriptor instead.
 func (*ForwardReply) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ForwardReply) GetId() uint64 {
@@ -1198,7 +1285,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1210,7 +1297,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1223,7 +1310,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *Outcome) GetStreams() []*Written {
@@ -1274,7 +1361,7 @@ type Written struct {
 
 func (x *Written) Reset() {
 	*x = Written{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1286,7 +1373,7 @@ func (x *Written) String() string {
 func (*Written) ProtoMessage() {}
 
 func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1299,7 +1386,7 @@ func (x *Written) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Written.ProtoReflect.Descriptor instead.
 func (*Written) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Written) GetFirstRevision() uint64 {
@@ -1342,7 +1429,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1354,7 +1441,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1367,7 +1454,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Place) GetShard() uint32 {
@@ -1403,7 +1490,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1415,7 +1502,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1428,7 +1515,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Failure) GetCode() string {
@@ -1484,7 +1571,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1496,7 +1583,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1509,7 +1596,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReadRequest) GetShard() uint32 {
@@ -1650,7 +1737,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1662,7 +1749,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1675,7 +1762,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReadResponse) GetEvents() [][]byte {
@@ -1742,7 +1829,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1754,7 +1841,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1767,7 +1854,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *FetchRequest) GetGroup() uint32 {
@@ -1813,7 +1900,7 @@ type FetchResponse struct {
 
 func (x *FetchResponse) Reset() {
 	*x = FetchResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1825,7 +1912,7 @@ func (x *FetchResponse) String() string {
 func (*FetchResponse) ProtoMessage() {}
 
 func (x *FetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1838,7 +1925,7 @@ func (x *FetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchResponse.ProtoReflect.Descriptor instead.
 func (*FetchResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FetchResponse) GetSize() uint64 {
@@ -1898,7 +1985,7 @@ type ShardQuestion struct {
 
 func (x *ShardQuestion) Reset() {
 	*x = ShardQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1910,7 +1997,7 @@ func (x *ShardQuestion) String() string {
 func (*ShardQuestion) ProtoMessage() {}
 
 func (x *ShardQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1923,7 +2010,7 @@ func (x *ShardQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardQuestion.ProtoReflect.Descriptor instead.
 func (*ShardQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ShardQuestion) GetShard() uint32 {
@@ -2013,7 +2100,7 @@ type ShardAnswer struct {
 
 func (x *ShardAnswer) Reset() {
 	*x = ShardAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2025,7 +2112,7 @@ func (x *ShardAnswer) String() string {
 func (*ShardAnswer) ProtoMessage() {}
 
 func (x *ShardAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2038,7 +2125,7 @@ func (x *ShardAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardAnswer.ProtoReflect.Descriptor instead.
 func (*ShardAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ShardAnswer) GetHeads() []*StreamHead {
@@ -2082,7 +2169,7 @@ type StreamHead struct {
 
 func (x *StreamHead) Reset() {
 	*x = StreamHead{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2094,7 +2181,7 @@ func (x *StreamHead) String() string {
 func (*StreamHead) ProtoMessage() {}
 
 func (x *StreamHead) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2107,7 +2194,7 @@ func (x *StreamHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamHead.ProtoReflect.Descriptor instead.
 func (*StreamHead) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *StreamHead) GetKey() []byte {
@@ -2165,7 +2252,7 @@ type LoadQuestion struct {
 
 func (x *LoadQuestion) Reset() {
 	*x = LoadQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2177,7 +2264,7 @@ func (x *LoadQuestion) String() string {
 func (*LoadQuestion) ProtoMessage() {}
 
 func (x *LoadQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2190,7 +2277,7 @@ func (x *LoadQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadQuestion.ProtoReflect.Descriptor instead.
 func (*LoadQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *LoadQuestion) GetShard() uint32 {
@@ -2288,7 +2375,7 @@ type LoadAnswer struct {
 
 func (x *LoadAnswer) Reset() {
 	*x = LoadAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2300,7 +2387,7 @@ func (x *LoadAnswer) String() string {
 func (*LoadAnswer) ProtoMessage() {}
 
 func (x *LoadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2313,7 +2400,7 @@ func (x *LoadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadAnswer.ProtoReflect.Descriptor instead.
 func (*LoadAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LoadAnswer) GetHead() *StreamHead {
@@ -2384,7 +2471,7 @@ type LookQuestion struct {
 
 func (x *LookQuestion) Reset() {
 	*x = LookQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2396,7 +2483,7 @@ func (x *LookQuestion) String() string {
 func (*LookQuestion) ProtoMessage() {}
 
 func (x *LookQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2409,7 +2496,7 @@ func (x *LookQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookQuestion.ProtoReflect.Descriptor instead.
 func (*LookQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LookQuestion) GetShard() uint32 {
@@ -2439,7 +2526,7 @@ type Look struct {
 
 func (x *Look) Reset() {
 	*x = Look{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2451,7 +2538,7 @@ func (x *Look) String() string {
 func (*Look) ProtoMessage() {}
 
 func (x *Look) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2464,7 +2551,7 @@ func (x *Look) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Look.ProtoReflect.Descriptor instead.
 func (*Look) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Look) GetTopic() []byte {
@@ -2498,7 +2585,7 @@ type LookAnswer struct {
 
 func (x *LookAnswer) Reset() {
 	*x = LookAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2510,7 +2597,7 @@ func (x *LookAnswer) String() string {
 func (*LookAnswer) ProtoMessage() {}
 
 func (x *LookAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2523,7 +2610,7 @@ func (x *LookAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookAnswer.ProtoReflect.Descriptor instead.
 func (*LookAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *LookAnswer) GetLooked() []*Looked {
@@ -2544,7 +2631,7 @@ type Looked struct {
 
 func (x *Looked) Reset() {
 	*x = Looked{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2556,7 +2643,7 @@ func (x *Looked) String() string {
 func (*Looked) ProtoMessage() {}
 
 func (x *Looked) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2569,7 +2656,7 @@ func (x *Looked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Looked.ProtoReflect.Descriptor instead.
 func (*Looked) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Looked) GetRevision() uint64 {
@@ -2600,7 +2687,7 @@ type KnownCommand struct {
 
 func (x *KnownCommand) Reset() {
 	*x = KnownCommand{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2612,7 +2699,7 @@ func (x *KnownCommand) String() string {
 func (*KnownCommand) ProtoMessage() {}
 
 func (x *KnownCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2625,7 +2712,7 @@ func (x *KnownCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownCommand.ProtoReflect.Descriptor instead.
 func (*KnownCommand) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *KnownCommand) GetPlace() uint32 {
@@ -2689,7 +2776,7 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\fCallResponse\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\"B\n" +
 	"\x0eForwardRequest\x120\n" +
-	"\x05calls\x18\x01 \x03(\v2\x1a.gesta.peer.v1.ForwardCallR\x05calls\"\x97\x03\n" +
+	"\x05calls\x18\x01 \x03(\v2\x1a.gesta.peer.v1.ForwardCallR\x05calls\"\xc9\x03\n" +
 	"\vForwardCall\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n" +
@@ -2703,10 +2790,17 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\acommand\x18\n" +
 	" \x01(\fR\acommand\x12\x19\n" +
 	"\bnew_life\x18\v \x03(\fR\anewLife\x12B\n" +
-	"\x0eearlier_states\x18\f \x03(\v2\x1b.gesta.peer.v1.CarriedStateR\rearlierStates\"?\n" +
+	"\x0eearlier_states\x18\f \x03(\v2\x1b.gesta.peer.v1.CarriedStateR\rearlierStates\x120\n" +
+	"\areceipt\x18\r \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\"l\n" +
+	"\aReceipt\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12+\n" +
+	"\x11expected_revision\x18\x02 \x01(\x04R\x10expectedRevision\x12\x0e\n" +
+	"\x02id\x18\x03 \x01(\tR\x02id\x12\x12\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\"r\n" +
 	"\rCommandLosses\x12\x17\n" +
 	"\x06losses\x18\xe8\a \x01(\rR\x06losses\x12\x15\n" +
-	"\x05aside\x18\xe9\a \x01(\fR\x05aside\"T\n" +
+	"\x05aside\x18\xe9\a \x01(\fR\x05aside\x121\n" +
+	"\areceipt\x18\xea\a \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\"T\n" +
 	"\aPayload\x12!\n" +
 	"\fcontent_type\x18\x01 \x01(\tR\vcontentType\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x12\n" +
@@ -2882,7 +2976,7 @@ func file_gesta_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_gesta_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 35)
+var file_gesta_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
 var file_gesta_peer_v1_peer_proto_goTypes = []any{
 	(StreamClass)(0),         // 0: gesta.peer.v1.StreamClass
 	(ReadScope)(0),           // 1: gesta.peer.v1.ReadScope
@@ -2897,30 +2991,31 @@ var file_gesta_peer_v1_peer_proto_goTypes = []any{
 	(*CallResponse)(nil),     // 10: gesta.peer.v1.CallResponse
 	(*ForwardRequest)(nil),   // 11: gesta.peer.v1.ForwardRequest
 	(*ForwardCall)(nil),      // 12: gesta.peer.v1.ForwardCall
-	(*CommandLosses)(nil),    // 13: gesta.peer.v1.CommandLosses
-	(*Payload)(nil),          // 14: gesta.peer.v1.Payload
-	(*CarriedState)(nil),     // 15: gesta.peer.v1.CarriedState
-	(*ForwardResponse)(nil),  // 16: gesta.peer.v1.ForwardResponse
-	(*ForwardReply)(nil),     // 17: gesta.peer.v1.ForwardReply
-	(*Outcome)(nil),          // 18: gesta.peer.v1.Outcome
-	(*Written)(nil),          // 19: gesta.peer.v1.Written
-	(*Place)(nil),            // 20: gesta.peer.v1.Place
-	(*Failure)(nil),          // 21: gesta.peer.v1.Failure
-	(*ReadRequest)(nil),      // 22: gesta.peer.v1.ReadRequest
-	(*ReadResponse)(nil),     // 23: gesta.peer.v1.ReadResponse
-	(*FetchRequest)(nil),     // 24: gesta.peer.v1.FetchRequest
-	(*FetchResponse)(nil),    // 25: gesta.peer.v1.FetchResponse
-	(*ShardQuestion)(nil),    // 26: gesta.peer.v1.ShardQuestion
-	(*ShardAnswer)(nil),      // 27: gesta.peer.v1.ShardAnswer
-	(*StreamHead)(nil),       // 28: gesta.peer.v1.StreamHead
-	(*LoadQuestion)(nil),     // 29: gesta.peer.v1.LoadQuestion
-	(*LoadAnswer)(nil),       // 30: gesta.peer.v1.LoadAnswer
-	(*LookQuestion)(nil),     // 31: gesta.peer.v1.LookQuestion
-	(*Look)(nil),             // 32: gesta.peer.v1.Look
-	(*LookAnswer)(nil),       // 33: gesta.peer.v1.LookAnswer
-	(*Looked)(nil),           // 34: gesta.peer.v1.Looked
-	(*KnownCommand)(nil),     // 35: gesta.peer.v1.KnownCommand
-	nil,                      // 36: gesta.peer.v1.Failure.DetailsEntry
+	(*Receipt)(nil),          // 13: gesta.peer.v1.Receipt
+	(*CommandLosses)(nil),    // 14: gesta.peer.v1.CommandLosses
+	(*Payload)(nil),          // 15: gesta.peer.v1.Payload
+	(*CarriedState)(nil),     // 16: gesta.peer.v1.CarriedState
+	(*ForwardResponse)(nil),  // 17: gesta.peer.v1.ForwardResponse
+	(*ForwardReply)(nil),     // 18: gesta.peer.v1.ForwardReply
+	(*Outcome)(nil),          // 19: gesta.peer.v1.Outcome
+	(*Written)(nil),          // 20: gesta.peer.v1.Written
+	(*Place)(nil),            // 21: gesta.peer.v1.Place
+	(*Failure)(nil),          // 22: gesta.peer.v1.Failure
+	(*ReadRequest)(nil),      // 23: gesta.peer.v1.ReadRequest
+	(*ReadResponse)(nil),     // 24: gesta.peer.v1.ReadResponse
+	(*FetchRequest)(nil),     // 25: gesta.peer.v1.FetchRequest
+	(*FetchResponse)(nil),    // 26: gesta.peer.v1.FetchResponse
+	(*ShardQuestion)(nil),    // 27: gesta.peer.v1.ShardQuestion
+	(*ShardAnswer)(nil),      // 28: gesta.peer.v1.ShardAnswer
+	(*StreamHead)(nil),       // 29: gesta.peer.v1.StreamHead
+	(*LoadQuestion)(nil),     // 30: gesta.peer.v1.LoadQuestion
+	(*LoadAnswer)(nil),       // 31: gesta.peer.v1.LoadAnswer
+	(*LookQuestion)(nil),     // 32: gesta.peer.v1.LookQuestion
+	(*Look)(nil),             // 33: gesta.peer.v1.Look
+	(*LookAnswer)(nil),       // 34: gesta.peer.v1.LookAnswer
+	(*Looked)(nil),           // 35: gesta.peer.v1.Looked
+	(*KnownCommand)(nil),     // 36: gesta.peer.v1.KnownCommand
+	nil,                      // 37: gesta.peer.v1.Failure.DetailsEntry
 }
 var file_gesta_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: gesta.peer.v1.ExchangeRequest.stream_class:type_name -> gesta.peer.v1.StreamClass
@@ -2929,43 +3024,45 @@ var file_gesta_peer_v1_peer_proto_depIdxs = []int32{
 	6,  // 3: gesta.peer.v1.ExchangeRequest.health:type_name -> gesta.peer.v1.Health
 	8,  // 4: gesta.peer.v1.ExchangeResponse.pong:type_name -> gesta.peer.v1.Pong
 	12, // 5: gesta.peer.v1.ForwardRequest.calls:type_name -> gesta.peer.v1.ForwardCall
-	14, // 6: gesta.peer.v1.ForwardCall.reply:type_name -> gesta.peer.v1.Payload
-	15, // 7: gesta.peer.v1.ForwardCall.state:type_name -> gesta.peer.v1.CarriedState
-	15, // 8: gesta.peer.v1.ForwardCall.earlier_states:type_name -> gesta.peer.v1.CarriedState
-	14, // 9: gesta.peer.v1.CarriedState.payload:type_name -> gesta.peer.v1.Payload
-	17, // 10: gesta.peer.v1.ForwardResponse.replies:type_name -> gesta.peer.v1.ForwardReply
-	18, // 11: gesta.peer.v1.ForwardReply.outcome:type_name -> gesta.peer.v1.Outcome
-	21, // 12: gesta.peer.v1.ForwardReply.failure:type_name -> gesta.peer.v1.Failure
-	19, // 13: gesta.peer.v1.Outcome.streams:type_name -> gesta.peer.v1.Written
-	20, // 14: gesta.peer.v1.Outcome.place:type_name -> gesta.peer.v1.Place
-	14, // 15: gesta.peer.v1.Outcome.reply:type_name -> gesta.peer.v1.Payload
-	36, // 16: gesta.peer.v1.Failure.details:type_name -> gesta.peer.v1.Failure.DetailsEntry
-	1,  // 17: gesta.peer.v1.ReadRequest.scope:type_name -> gesta.peer.v1.ReadScope
-	20, // 18: gesta.peer.v1.ReadResponse.place:type_name -> gesta.peer.v1.Place
-	28, // 19: gesta.peer.v1.ShardAnswer.heads:type_name -> gesta.peer.v1.StreamHead
-	20, // 20: gesta.peer.v1.ShardAnswer.place:type_name -> gesta.peer.v1.Place
-	28, // 21: gesta.peer.v1.LoadAnswer.head:type_name -> gesta.peer.v1.StreamHead
-	15, // 22: gesta.peer.v1.LoadAnswer.carried:type_name -> gesta.peer.v1.CarriedState
-	20, // 23: gesta.peer.v1.LoadAnswer.place:type_name -> gesta.peer.v1.Place
-	32, // 24: gesta.peer.v1.LookQuestion.looks:type_name -> gesta.peer.v1.Look
-	34, // 25: gesta.peer.v1.LookAnswer.looked:type_name -> gesta.peer.v1.Looked
-	35, // 26: gesta.peer.v1.Looked.known:type_name -> gesta.peer.v1.KnownCommand
-	18, // 27: gesta.peer.v1.KnownCommand.outcome:type_name -> gesta.peer.v1.Outcome
-	3,  // 28: gesta.peer.v1.Peer.Exchange:input_type -> gesta.peer.v1.ExchangeRequest
-	9,  // 29: gesta.peer.v1.Peer.Call:input_type -> gesta.peer.v1.CallRequest
-	11, // 30: gesta.peer.v1.Peer.Forward:input_type -> gesta.peer.v1.ForwardRequest
-	22, // 31: gesta.peer.v1.Peer.Read:input_type -> gesta.peer.v1.ReadRequest
-	24, // 32: gesta.peer.v1.Peer.Fetch:input_type -> gesta.peer.v1.FetchRequest
-	7,  // 33: gesta.peer.v1.Peer.Exchange:output_type -> gesta.peer.v1.ExchangeResponse
-	10, // 34: gesta.peer.v1.Peer.Call:output_type -> gesta.peer.v1.CallResponse
-	16, // 35: gesta.peer.v1.Peer.Forward:output_type -> gesta.peer.v1.ForwardResponse
-	23, // 36: gesta.peer.v1.Peer.Read:output_type -> gesta.peer.v1.ReadResponse
-	25, // 37: gesta.peer.v1.Peer.Fetch:output_type -> gesta.peer.v1.FetchResponse
-	33, // [33:38] is the sub-list for method output_type
-	28, // [28:33] is the sub-list for method input_type
-	28, // [28:28] is the sub-list for extension type_name
-	28, // [28:28] is the sub-list for extension extendee
-	0,  // [0:28] is the sub-list for field type_name
+	15, // 6: gesta.peer.v1.ForwardCall.reply:type_name -> gesta.peer.v1.Payload
+	16, // 7: gesta.peer.v1.ForwardCall.state:type_name -> gesta.peer.v1.CarriedState
+	16, // 8: gesta.peer.v1.ForwardCall.earlier_states:type_name -> gesta.peer.v1.CarriedState
+	13, // 9: gesta.peer.v1.ForwardCall.receipt:type_name -> gesta.peer.v1.Receipt
+	13, // 10: gesta.peer.v1.CommandLosses.receipt:type_name -> gesta.peer.v1.Receipt
+	15, // 11: gesta.peer.v1.CarriedState.payload:type_name -> gesta.peer.v1.Payload
+	18, // 12: gesta.peer.v1.ForwardResponse.replies:type_name -> gesta.peer.v1.ForwardReply
+	19, // 13: gesta.peer.v1.ForwardReply.outcome:type_name -> gesta.peer.v1.Outcome
+	22, // 14: gesta.peer.v1.ForwardReply.failure:type_name -> gesta.peer.v1.Failure
+	20, // 15: gesta.peer.v1.Outcome.streams:type_name -> gesta.peer.v1.Written
+	21, // 16: gesta.peer.v1.Outcome.place:type_name -> gesta.peer.v1.Place
+	15, // 17: gesta.peer.v1.Outcome.reply:type_name -> gesta.peer.v1.Payload
+	37, // 18: gesta.peer.v1.Failure.details:type_name -> gesta.peer.v1.Failure.DetailsEntry
+	1,  // 19: gesta.peer.v1.ReadRequest.scope:type_name -> gesta.peer.v1.ReadScope
+	21, // 20: gesta.peer.v1.ReadResponse.place:type_name -> gesta.peer.v1.Place
+	29, // 21: gesta.peer.v1.ShardAnswer.heads:type_name -> gesta.peer.v1.StreamHead
+	21, // 22: gesta.peer.v1.ShardAnswer.place:type_name -> gesta.peer.v1.Place
+	29, // 23: gesta.peer.v1.LoadAnswer.head:type_name -> gesta.peer.v1.StreamHead
+	16, // 24: gesta.peer.v1.LoadAnswer.carried:type_name -> gesta.peer.v1.CarriedState
+	21, // 25: gesta.peer.v1.LoadAnswer.place:type_name -> gesta.peer.v1.Place
+	33, // 26: gesta.peer.v1.LookQuestion.looks:type_name -> gesta.peer.v1.Look
+	35, // 27: gesta.peer.v1.LookAnswer.looked:type_name -> gesta.peer.v1.Looked
+	36, // 28: gesta.peer.v1.Looked.known:type_name -> gesta.peer.v1.KnownCommand
+	19, // 29: gesta.peer.v1.KnownCommand.outcome:type_name -> gesta.peer.v1.Outcome
+	3,  // 30: gesta.peer.v1.Peer.Exchange:input_type -> gesta.peer.v1.ExchangeRequest
+	9,  // 31: gesta.peer.v1.Peer.Call:input_type -> gesta.peer.v1.CallRequest
+	11, // 32: gesta.peer.v1.Peer.Forward:input_type -> gesta.peer.v1.ForwardRequest
+	23, // 33: gesta.peer.v1.Peer.Read:input_type -> gesta.peer.v1.ReadRequest
+	25, // 34: gesta.peer.v1.Peer.Fetch:input_type -> gesta.peer.v1.FetchRequest
+	7,  // 35: gesta.peer.v1.Peer.Exchange:output_type -> gesta.peer.v1.ExchangeResponse
+	10, // 36: gesta.peer.v1.Peer.Call:output_type -> gesta.peer.v1.CallResponse
+	17, // 37: gesta.peer.v1.Peer.Forward:output_type -> gesta.peer.v1.ForwardResponse
+	24, // 38: gesta.peer.v1.Peer.Read:output_type -> gesta.peer.v1.ReadResponse
+	26, // 39: gesta.peer.v1.Peer.Fetch:output_type -> gesta.peer.v1.FetchResponse
+	35, // [35:40] is the sub-list for method output_type
+	30, // [30:35] is the sub-list for method input_type
+	30, // [30:30] is the sub-list for extension type_name
+	30, // [30:30] is the sub-list for extension extendee
+	0,  // [0:30] is the sub-list for field type_name
 }
 
 func init() { file_gesta_peer_v1_peer_proto_init() }
@@ -2973,7 +3070,7 @@ func file_gesta_peer_v1_peer_proto_init() {
 	if File_gesta_peer_v1_peer_proto != nil {
 		return
 	}
-	file_gesta_peer_v1_peer_proto_msgTypes[15].OneofWrappers = []any{
+	file_gesta_peer_v1_peer_proto_msgTypes[16].OneofWrappers = []any{
 		(*ForwardReply_Outcome)(nil),
 		(*ForwardReply_Failure)(nil),
 		(*ForwardReply_Answer)(nil),
@@ -2984,7 +3081,7 @@ func file_gesta_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_peer_v1_peer_proto_rawDesc), len(file_gesta_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   35,
+			NumMessages:   36,
 			NumExtensions: 0,
 			NumServices:   1,
 		},
