@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 // testServer starts a server for one test and returns its address.
@@ -118,7 +119,7 @@ func TestEventDataIsEscapedForTerminals(t *testing.T) {
 		{"append", "t/\x1b[31m", "T\u202e", "--expect", "4"}, {"read", "\x1b[31m"}, {"\x1b[31m"}} {
 		o := command(t, true, nil, append(args, "--addr", addr)...)
 		for _, line := range strings.Split(o.out+o.err, "\n") {
-			if !isVisible(line) {
+			if !usertext.IsVisible(line) {
 				t.Errorf("gesta %q printed %q", args, line)
 			}
 		}

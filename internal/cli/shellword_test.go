@@ -3,31 +3,11 @@ package cli
 import (
 	"bytes"
 	"errors"
-	"os/exec"
 	"strings"
 	"testing"
-)
 
-// TestShellWordRoundTrip checks that a real shell parses each quoted word back to the original text.
-func TestShellWordRoundTrip(t *testing.T) {
-	shell, err := exec.LookPath("bash")
-	if err != nil {
-		t.Skip("bash is not installed")
-	}
-	for _, text := range []string{
-		"orders/42", "", "a b", "it's", `back\slash`, "$(exit 3)", "`exit 3`", "*", "~", "=ls", "a;b&c|d", "two\nlines", "tab\t'and'\\",
-		"bell\a", "\u202eright to left", "👨\u200d👩\u200d👧 family", "line\u2028end", "ünï 日本", "# no comment", "{a,b}", "!!",
-	} {
-		word := shellWord(text)
-		if !isVisible(word) {
-			t.Errorf("%q is quoted as %q, which has invisible characters", text, word)
-		}
-		out, err := exec.Command(shell, "-c", "set -- "+word+`; printf '%s|%s' "$#" "$1"`).Output()
-		if got := string(out); err != nil || got != "1|"+text {
-			t.Errorf("%q is quoted as %s and parsed as %q, %v", text, word, got, err)
-		}
-	}
-}
+	"github.com/gesta-db/gesta/internal/usertext"
+)
 
 func TestFlagWordJoinsDashedValue(t *testing.T) {
 	for value, want := range map[string]string{"a": "--id a", "-a": "--id=-a", "-a b": "'--id=-a b'"} {
@@ -71,7 +51,7 @@ func TestUserTextCannotInjectLines(t *testing.T) {
 			a.fail(err)
 		}
 		for line := range strings.Lines(output.String()) {
-			if strings.HasPrefix(strings.TrimSpace(line), "gesta: internal: the") || !isVisible(strings.TrimRight(line, "\n")) {
+			if strings.HasPrefix(strings.TrimSpace(line), "gesta: internal: the") || !usertext.IsVisible(strings.TrimRight(line, "\n")) {
 				t.Errorf("%s: user text injected the line %q", name, line)
 			}
 		}

@@ -5,12 +5,14 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 // visible makes s safe to print on one line. It escapes invalid UTF-8 and characters that could move the cursor, ring
 // the bell, or reorder or hide text. Other strings are returned unchanged.
 func visible(s string) string {
-	if isVisible(s) {
+	if usertext.IsVisible(s) {
 		return s
 	}
 	var b strings.Builder
@@ -20,20 +22,6 @@ func visible(s string) string {
 		i += size
 	}
 	return b.String()
-}
-
-// isVisible reports whether s can be printed without escaping.
-func isVisible(s string) bool {
-	if !utf8.ValidString(s) {
-		return false
-	}
-	return strings.IndexFunc(s, isHidden) < 0
-}
-
-// isHidden reports whether r is a control character (C0, DEL or C1), a format character (including the bidirectional
-// controls), or a separator that some terminals treat as a line break.
-func isHidden(r rune) bool {
-	return unicode.IsControl(r) || unicode.In(r, unicode.Cf, unicode.Zl, unicode.Zp)
 }
 
 // writeVisible writes r, whose encoding is raw, escaping it if it is invalid or hidden.
@@ -47,9 +35,9 @@ func writeVisible(b *strings.Builder, r rune, raw string) {
 		b.WriteString(`\r`)
 	case r == '\t':
 		b.WriteString(`\t`)
-	case r < 0x80 && isHidden(r):
+	case r < 0x80 && usertext.IsHidden(r):
 		fmt.Fprintf(b, `\x%02x`, r)
-	case isHidden(r):
+	case usertext.IsHidden(r):
 		writeUnicodeEscape(b, r)
 	default:
 		b.WriteString(raw)
@@ -69,7 +57,7 @@ func writeUnicodeEscape(b *strings.Builder, r rune) {
 // visibleJSON escapes characters that JSON allows in strings but that a terminal would interpret. Outside strings, JSON
 // contains only whitespace and ASCII, so the value is unchanged.
 func visibleJSON(line []byte) []byte {
-	if isVisible(string(line)) {
+	if usertext.IsVisible(string(line)) {
 		return line
 	}
 	var b strings.Builder
@@ -81,7 +69,7 @@ func visibleJSON(line []byte) []byte {
 			b.WriteString(`\ufffd`)
 		case r == '\n' || r == '\r' || r == '\t':
 			b.WriteByte(' ')
-		case isHidden(r):
+		case usertext.IsHidden(r):
 			writeUnicodeEscape(&b, r)
 		default:
 			b.Write(line[i : i+size])

@@ -6,6 +6,8 @@ import (
 	"testing"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 func TestVisibleEscapesControlCharacters(t *testing.T) {
@@ -59,7 +61,7 @@ func FuzzVisibleJSONKeepsTheValue(f *testing.F) {
 		if before["k"] != after["k"] {
 			t.Errorf("%q became %q", before["k"], after["k"])
 		}
-		if strings.IndexFunc(string(safe), isHidden) >= 0 {
+		if strings.IndexFunc(string(safe), usertext.IsHidden) >= 0 {
 			t.Errorf("%q is not safe", safe)
 		}
 	})

@@ -7,14 +7,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 // The states of a lane.
@@ -170,13 +169,7 @@ func (h *health) unprovenReason(name string) string {
 
 // skipCommand returns the CLI command that skips an event.
 func skipCommand(name string, at HoldKey, revision uint64) string {
-	stream := at.Stream().String()
-	if strings.ContainsFunc(stream, func(r rune) bool {
-		return !unicode.IsLetter(r) && !unicode.IsDigit(r) && !strings.ContainsRune("/._-:@", r)
-	}) {
-		stream = "'" + strings.ReplaceAll(stream, "'", `'\''`) + "'" // shell quoting
-	}
-	return fmt.Sprintf("`gesta subscriptions skip %s %s %d`", name, stream, revision)
+	return fmt.Sprintf("`gesta subscriptions skip %s %s %d`", name, usertext.ShellWord(at.Stream().String()), revision)
 }
 
 // Lanes returns the status of the subscription's lanes on this node. An empty name selects all subscriptions.

@@ -37,6 +37,7 @@ var foundation = map[string]rule{
 	"internal/retry":      {layer: layerFoundation},
 	"internal/supervisor": {layer: layerFoundation, imports: []string{"internal/errs", "internal/retry"}},
 	"internal/suggest":    {layer: layerFoundation},
+	"internal/usertext":   {layer: layerFoundation},
 	"internal/tabledef":   {layer: layerFoundation}, // describes captured tables, for sources and sinks
 	"internal/tlsmux":     {layer: layerFoundation}, // serves TLS and plaintext on one address
 }
