@@ -37,7 +37,7 @@ type TopicRetention struct {
 	Shards []ShardRetention `json:"shards,omitempty"`
 }
 
-// ShardRetention is the retention status of a shard. Retention deletes whole segments from the start of its log.
+// ShardRetention is the retention status of a shard.
 type ShardRetention struct {
 	Shard uint32 `json:"shard"`
 	// Trimmed is the time of the last deletion, or zero if unknown. Oldest is the recorded time of the shard's oldest

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+	"slices"
 
 	"github.com/gesta-db/gesta/internal/errs"
 )
@@ -36,6 +37,9 @@ type Loss struct {
 	// Closed is the topic's newest offset at the time the topic was deleted, or 0 if it never was. Its events up to
 	// that offset are ignored.
 	Closed uint64
+	// Expired is the offset up to which retention has deleted all of the topic's events from segments that remain in
+	// the log, or 0. Expiry is the number of the removal that last advanced it. A shard numbers such removals from 1.
+	Expired, Expiry uint64
 }
 
 // Listed identifies the removal that has the newest list for a segment. Both are entry indexes; a segment is identified
@@ -64,8 +68,13 @@ const (
 	listRepeated
 )
 
+// expiryFormat is the format of a removal record that ends with Expired and Expiry for each loss. Releases below
+// feature level 6 reject it, so it is used only if they are set.
+const expiryFormat = recordFormat + 1
+
 // AppendRemoval appends the payload to dst.
 func AppendRemoval(dst []byte, o *Removal) []byte {
+	format := len(dst)
 	dst = append(dst, recordFormat)
 	settings := AppendSettings(nil, &o.Settings)
 	dst = append(binary.AppendUvarint(dst, uint64(len(settings))), settings...)
@@ -93,6 +102,13 @@ func AppendRemoval(dst []byte, o *Removal) []byte {
 		}
 		dst = o.Lists[i].Gone.append(append(binary.AppendUvarint(dst, o.Lists[i].Segment), flags))
 	}
+	if !slices.ContainsFunc(o.Losses, func(l Loss) bool { return l.Expired > 0 }) {
+		return dst
+	}
+	dst[format] = expiryFormat
+	for _, l := range o.Losses {
+		dst = binary.AppendUvarint(binary.AppendUvarint(dst, l.Expired), l.Expiry)
+	}
 	return dst
 }
 
@@ -100,7 +116,12 @@ func AppendRemoval(dst []byte, o *Removal) []byte {
 // errs.Unsupported for a newer format.
 func DecodeRemoval(b []byte) (Removal, error) {
 	r := payloadReader{b: b, kind: KindRemoval}
-	r.format()
+	hasExpiry := len(b) > 0 && b[0] == expiryFormat
+	if hasExpiry {
+		r.take(1)
+	} else {
+		r.format()
+	}
 	var o Removal
 	var err error
 	if settings := r.bytes(); r.err == nil {
@@ -121,6 +142,11 @@ func DecodeRemoval(b []byte) (Removal, error) {
 		o.Lists = append(o.Lists, List{
 			Segment: segment, Erase: flags&listErase != 0, Hold: flags&listHold != 0, Relisted: flags&listRepeated != 0, Gone: r.offsets(),
 		})
+	}
+	if hasExpiry {
+		for i := range o.Losses {
+			o.Losses[i].Expired, o.Losses[i].Expiry = number(), number()
+		}
 	}
 	return o, r.end()
 }

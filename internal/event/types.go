@@ -251,6 +251,8 @@ type ReadSpec struct {
 	// Topic is set for ScopeStream and ScopeTopic, Key for ScopeStream.
 	Topic, Key []byte
 	From       Point
+	// Needs describes the deleted events that make the read fail.
+	Needs Needs
 	// Backwards reads newest first.
 	Backwards bool
 	// Follow waits for new events at the end. It cannot be combined with Backwards.

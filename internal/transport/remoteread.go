@@ -26,8 +26,8 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 		return nil, err
 	}
 	s, err := t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
-	if q.Commits && errs.CodeOf(err) == errs.Unsupported { // an older version, which does not report commits
-		q.Commits = false
+	if (q.Commits || len(q.NeededTopics) > 0) && errs.CodeOf(err) == errs.Unsupported { // an older version, which lacks both
+		q.Commits, q.NeededTopics, q.UnneededTopics = false, nil, nil
 		s, err = t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
 	}
 	if err != nil {
@@ -44,6 +44,7 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 		Shard: shard, Scope: peerv1.ReadScope(spec.Scope), Topic: spec.Topic, Key: spec.Key, From: spec.From.String(), Backwards: spec.Backwards,
 		Follow: spec.Follow, Limit: spec.Limit, Stale: spec.Stale, TellEnd: spec.ReportEnd, Types: spec.Types, KeyPrefix: spec.KeyPrefix, Tags: spec.Tags,
 		Latest: spec.Latest != nil, Commits: spec.Commits,
+		NeededTopics: spec.Needs.Topics, UnneededTopics: spec.Needs.Except, AcceptedExpiry: spec.Needs.Accepted,
 	}
 	if spec.Where != nil {
 		if text, ok := spec.Where.(fmt.Stringer); ok {
@@ -64,6 +65,7 @@ func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err er
 	spec = event.ReadSpec{
 		Scope: event.Scope(q.GetScope()), Topic: q.GetTopic(), Key: q.GetKey(), Backwards: q.GetBackwards(), Follow: q.GetFollow(), Limit: q.GetLimit(), Stale: q.GetStale(), ReportEnd: q.GetTellEnd(),
 		Types: q.GetTypes(), KeyPrefix: q.GetKeyPrefix(), Tags: q.GetTags(), Commits: q.GetCommits(),
+		Needs: event.Needs{Topics: q.GetNeededTopics(), Except: q.GetUnneededTopics(), Accepted: q.GetAcceptedExpiry()},
 	}
 	if s := q.GetScope(); s < peerv1.ReadScope_READ_SCOPE_STREAM || s > peerv1.ReadScope_READ_SCOPE_ALL {
 		return spec, errs.New(errs.Unsupported, "unsupported read scope %d; upgrade this node", s)

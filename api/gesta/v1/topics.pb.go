@@ -187,7 +187,7 @@ func (x *TopicKeep) GetShards() []*ShardKeep {
 	return nil
 }
 
-// ShardKeep is the retention status of a shard. Retention deletes whole segments from the start of the shard's log.
+// ShardKeep is the retention status of a shard.
 type ShardKeep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The shard number.

@@ -1564,9 +1564,14 @@ type ReadRequest struct {
 	// Apply schema migrations to events before filtering and returning them.
 	Latest bool `protobuf:"varint,16,opt,name=latest,proto3" json:"latest,omitempty"`
 	// Fill in ReadResponse.commits.
-	Commits       bool `protobuf:"varint,17,opt,name=commits,proto3" json:"commits,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Commits bool `protobuf:"varint,17,opt,name=commits,proto3" json:"commits,omitempty"`
+	// For a read of the whole shard, patterns for the topics whose deleted events make the read fail, and exceptions.
+	NeededTopics   []string `protobuf:"bytes,18,rep,name=needed_topics,json=neededTopics,proto3" json:"needed_topics,omitempty"`
+	UnneededTopics []string `protobuf:"bytes,19,rep,name=unneeded_topics,json=unneededTopics,proto3" json:"unneeded_topics,omitempty"`
+	// The number of the newest expiry whose events the read skips without failing.
+	AcceptedExpiry uint64 `protobuf:"varint,20,opt,name=accepted_expiry,json=acceptedExpiry,proto3" json:"accepted_expiry,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ReadRequest) Reset() {
@@ -1716,6 +1721,27 @@ func (x *ReadRequest) GetCommits() bool {
 		return x.Commits
 	}
 	return false
+}
+
+func (x *ReadRequest) GetNeededTopics() []string {
+	if x != nil {
+		return x.NeededTopics
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetUnneededTopics() []string {
+	if x != nil {
+		return x.UnneededTopics
+	}
+	return nil
+}
+
+func (x *ReadRequest) GetAcceptedExpiry() uint64 {
+	if x != nil {
+		return x.AcceptedExpiry
+	}
+	return 0
 }
 
 // ReadResponse is a batch of events.
@@ -2839,7 +2865,7 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\adetails\x18\x03 \x03(\v2#.gesta.peer.v1.Failure.DetailsEntryR\adetails\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb5\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xac\x04\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12.\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x18.gesta.peer.v1.ReadScopeR\x05scope\x12\x14\n" +
@@ -2859,7 +2885,10 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\x05stale\x18\x0e \x01(\bR\x05stale\x12\x19\n" +
 	"\btell_end\x18\x0f \x01(\bR\atellEnd\x12\x16\n" +
 	"\x06latest\x18\x10 \x01(\bR\x06latest\x12\x18\n" +
-	"\acommits\x18\x11 \x01(\bR\acommits\"\xf4\x01\n" +
+	"\acommits\x18\x11 \x01(\bR\acommits\x12#\n" +
+	"\rneeded_topics\x18\x12 \x03(\tR\fneededTopics\x12'\n" +
+	"\x0funneeded_topics\x18\x13 \x03(\tR\x0eunneededTopics\x12'\n" +
+	"\x0faccepted_expiry\x18\x14 \x01(\x04R\x0eacceptedExpiry\"\xf4\x01\n" +
 	"\fReadResponse\x12\x16\n" +
 	"\x06events\x18\x01 \x03(\fR\x06events\x12*\n" +
 	"\x05place\x18\x02 \x01(\v2\x14.gesta.peer.v1.PlaceR\x05place\x12\x12\n" +
