@@ -143,7 +143,7 @@ func (r *reader) Next(ctx context.Context) (event.Batch, error) {
 		}
 		if err != nil {
 			r.failed = r.s.reportCorruption(err)
-			if len(r.batch.Events) > 0 {
+			if r.dropOpenCommit(); len(r.batch.Events) > 0 {
 				return r.finishBatch(), nil
 			}
 			break

@@ -10,6 +10,8 @@ import (
 type openCommit struct {
 	// offset is the offset of that event, or 0 once the reader has seen an event of a later commit.
 	offset uint64
+	// first is the index in the batch of the commit's first event.
+	first int
 	// next locates the record after the last one that was read through the index, and ended is set if that one was
 	// the last of its commit.
 	next  index.Loc
@@ -25,9 +27,19 @@ func (c *openCommit) passRecord(loc index.Loc, kind event.Kind, payload []byte) 
 // addToCommit adds the batch's last event to the open commit, or starts a new commit with it.
 func (r *reader) addToCommit(offset uint64) {
 	if r.commit.offset == 0 {
-		r.batch.Commits = append(r.batch.Commits, offset)
+		r.batch.Commits, r.commit.first = append(r.batch.Commits, offset), len(r.batch.Events)-1
 	}
 	r.commit.offset = offset
+}
+
+// dropOpenCommit removes the batch's last commit if an error may have interrupted it.
+func (r *reader) dropOpenCommit() {
+	if r.commit.offset == 0 {
+		return
+	}
+	last := len(r.batch.Commits) - 1
+	r.next = r.batch.Commits[last]
+	r.batch.Events, r.batch.Commits = r.batch.Events[:r.commit.first], r.batch.Commits[:last]
 }
 
 // skipToRecord closes the open commit unless it includes the record at loc. The index does not store commit boundaries,

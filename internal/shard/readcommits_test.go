@@ -92,3 +92,40 @@ func TestReadReportsCommits(t *testing.T) {
 		r.s.tail.drop(1 << 62)
 	}
 }
+
+// failsAt is a predicate that fails at one offset and accepts all other events.
+type failsAt uint64
+
+func (offset failsAt) Match(_ []byte, v *eventwire.View) (bool, error) {
+	if v.Offset == uint64(offset) {
+		return false, errors.New("too expensive")
+	}
+	return true, nil
+}
+
+// A read that fails inside a commit returns the earlier commits, and no part of that one.
+func TestFailedReadEndsAtCommit(t *testing.T) {
+	r := newRig(t)
+	r.open().mustServe()
+	defer r.close()
+	commitOf := appendRandomCommits(t, r)
+	for offset := uint64(1); offset < 60; offset++ {
+		reader, err := r.s.Read(t.Context(), event.ReadSpec{Scope: event.ScopeAll, Commits: true, Where: failsAt(offset)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		var read uint64
+		for err == nil {
+			var b event.Batch
+			if b, err = reader.Next(t.Context()); err == nil {
+				if read += uint64(len(b.Events)); b.Position.Offset != read {
+					t.Errorf("position %d after %d events", b.Position.Offset, read)
+				}
+			}
+		}
+		reader.Close()
+		if errors.Is(err, io.EOF) || commitOf[read+1] != commitOf[offset] || commitOf[read] == commitOf[offset] {
+			t.Errorf("a failure at offset %d returned %d events and then %v", offset, read, err)
+		}
+	}
+}
