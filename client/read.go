@@ -79,6 +79,9 @@ type ReadOptions struct {
 	// Filters see the migrated events. [Reader.Unmigrated] counts the failed migrations. A server that does not support
 	// it returns CodeUnsupported.
 	Latest bool
+	// CommitEnds sets EndsCommit on the last matching event of each commit. It cannot be combined with Backwards. A
+	// server that does not support it returns CodeUnsupported.
+	CommitEnds bool
 	// OnLive is called by Next when a read with Follow has caught up with the log, before it waits for new events. It
 	// is called again after each reconnect.
 	OnLive func()

@@ -267,7 +267,7 @@ func (r *Reader) awaitTopic(e *Error) error {
 // request returns the encoded ReadRequest for the rest of the read.
 func (r *Reader) request() ([]byte, error) {
 	m := &gestav1.ReadRequest{From: r.from, Backwards: r.opts.Backwards, Follow: r.opts.Follow, Stale: r.opts.Stale, WithStates: r.opts.WithStates, Json: r.opts.JSON,
-		Latest: r.opts.Latest}
+		Latest: r.opts.Latest, CommitEnds: r.opts.CommitEnds}
 	if r.opts.ByTime {
 		m.Order = gestav1.ReadOrder_READ_ORDER_RECORDED
 	}

@@ -150,6 +150,9 @@ func (w *attributes) location(r *eventwire.Recorded) {
 	if r.Begins {
 		w.text(attrBegins, "true")
 	}
+	if r.EndsCommit {
+		w.text(attrCommitEnd, "true")
+	}
 	if r.State != nil {
 		text, err := stateText(r.State)
 		if err != nil {

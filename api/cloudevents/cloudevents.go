@@ -28,6 +28,7 @@
 //	begins, state   gestabegins is true if the stream starts above revision 1; gestastate is the state after the
 //	                event, a JSON object in a string with base64 data; only ParseRecorded reads them, with
 //	                gestarevision
+//	commit end      gestacommitend is true for the last event of a commit, if that is known; parsing ignores it
 //
 // When parsing, any other attribute becomes a metadata entry with a string value. The entry attribute_types lists those
 // that were integers or booleans, so that they are written with the same types again.
@@ -70,12 +71,13 @@ const (
 	attrRecorded      = "gestarecorded"
 	attrBegins        = "gestabegins"
 	attrState         = "gestastate"
+	attrCommitEnd     = "gestacommitend"
 )
 
 var reserved = []string{
 	attrSpecVersion, attrID, attrSource, attrType, attrSubject, attrTime, attrContentType, attrData, attrDataBase64,
 	attrSchemaVersion, attrTags, attrMetadata, attrTopic, attrRevision, attrOffset, attrRecorded,
-	attrBegins, attrState,
+	attrBegins, attrState, attrCommitEnd,
 }
 
 // attribute returns the attribute name for a metadata entry. ok is false if the entry cannot be an attribute.

@@ -87,7 +87,7 @@ func (p *parser) member(name string, value []byte) (err error) {
 		p.data = value
 	case attrDataBase64:
 		p.event.Data, err = parseBase64(value)
-	case attrTopic, attrRevision, attrOffset, attrRecorded, attrBegins, attrState:
+	case attrTopic, attrRevision, attrOffset, attrRecorded, attrBegins, attrState, attrCommitEnd:
 		if p.history { // otherwise ignore them, as they describe another log
 			err = p.historyAttribute(name, value)
 		}

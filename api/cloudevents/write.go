@@ -106,6 +106,9 @@ func appendLocation(dst []byte, r *eventwire.Recorded) ([]byte, error) {
 	if r.Begins {
 		dst = append(appendName(dst, attrBegins), "true"...)
 	}
+	if r.EndsCommit {
+		dst = append(appendName(dst, attrCommitEnd), "true"...)
+	}
 	if r.State != nil {
 		text, err := stateText(r.State)
 		if err != nil {

@@ -68,6 +68,10 @@ func mergeRecorded(b []byte, i int, tag uint64, r *Recorded) (next int) {
 		var v uint64
 		v, next = varint(b, i)
 		r.Begins = v != 0
+	case tagEnds:
+		var v uint64
+		v, next = varint(b, i)
+		r.EndsCommit = v != 0
 	case tagState:
 		from, to := span(b, i)
 		if to < 0 {

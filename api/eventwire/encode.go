@@ -81,6 +81,13 @@ func AppendRecorded(dst, event []byte, offset, revision uint64, topic, key []byt
 // AppendBegins marks an encoded recorded event as the first of its stream.
 func AppendBegins(recorded []byte) []byte { return append(recorded, tagBegins, 1) }
 
+// AppendEndsCommit marks an encoded recorded event as the last of its commit. The mark follows all other fields, and
+// takes EndsCommitSize bytes.
+func AppendEndsCommit(recorded []byte) []byte { return append(recorded, tagEnds, 1) }
+
+// EndsCommitSize is the number of bytes that AppendEndsCommit adds.
+const EndsCommitSize = 2
+
 // AppendState adds the state after the event to an encoded recorded event.
 func AppendState(recorded []byte, s *State) []byte {
 	size := sizeString(s.Type) + sizeString(s.ContentType)

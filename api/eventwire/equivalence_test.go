@@ -113,10 +113,10 @@ func TestRecordedEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
 		offset, revision := rapid.Uint64().Draw(t, "offset"), rapid.Uint64().Draw(t, "revision")
 		topic, key := rapid.String().Draw(t, "topic"), rapid.String().Draw(t, "key")
 		recorded := rapid.Int64().Draw(t, "recorded")
-		begins, state := rapid.Bool().Draw(t, "begins"), anyState(t)
+		begins, ends, state := rapid.Bool().Draw(t, "begins"), rapid.Bool().Draw(t, "ends"), anyState(t)
 		want, err := deterministic.Marshal(&gestav1.RecordedEvent{
 			Event: toProto(&e), Offset: offset, Revision: revision, Topic: topic, Key: key, RecordedUnixNanos: uint64(recorded),
-			Begins: begins, State: stateToProto(state),
+			Begins: begins, State: stateToProto(state), EndsCommit: ends,
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -132,6 +132,9 @@ func TestRecordedEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
 		if state != nil {
 			got = AppendState(got, state)
 		}
+		if ends {
+			got = AppendEndsCommit(got)
+		}
 		if !bytes.Equal(got, want) {
 			t.Fatalf("got %x, want %x", got, want)
 		}
@@ -139,7 +142,7 @@ func TestRecordedEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
 		if err := DecodeRecorded(want, &r); err != nil {
 			t.Fatal(err)
 		}
-		wantRecorded := Recorded{Event: e, Offset: offset, Revision: revision, Topic: topic, Key: key, RecordedTime: time.Unix(0, recorded).UTC(), Begins: begins, State: state}
+		wantRecorded := Recorded{Event: e, Offset: offset, Revision: revision, Topic: topic, Key: key, RecordedTime: time.Unix(0, recorded).UTC(), Begins: begins, EndsCommit: ends, State: state}
 		if d := cmp.Diff(wantRecorded, r, sameButEmpty); d != "" {
 			t.Fatal(d)
 		}
@@ -147,7 +150,7 @@ func TestRecordedEventIsWrittenAsTheGeneratedCodeDoes(t *testing.T) {
 		if err := ViewRecorded(want, &v); err != nil {
 			t.Fatal(err)
 		}
-		wantView := View{Event: event, ID: []byte(e.ID), Type: []byte(e.Type), Topic: []byte(topic), Key: []byte(key), Offset: offset, Revision: revision, Recorded: recorded, Begins: begins}
+		wantView := View{Event: event, ID: []byte(e.ID), Type: []byte(e.Type), Topic: []byte(topic), Key: []byte(key), Offset: offset, Revision: revision, Recorded: recorded, Begins: begins, EndsCommit: ends}
 		if d := cmp.Diff(wantView, v, sameButEmpty); d != "" {
 			t.Fatal(d)
 		}
@@ -214,7 +217,7 @@ func FuzzDecodeRecorded(f *testing.F) {
 		}
 		want := Recorded{
 			Event: toWire(p.GetEvent()), Offset: p.GetOffset(), Revision: p.GetRevision(), Topic: p.GetTopic(), Key: p.GetKey(),
-			RecordedTime: time.Unix(0, int64(p.GetRecordedUnixNanos())).UTC(), Begins: p.GetBegins(),
+			RecordedTime: time.Unix(0, int64(p.GetRecordedUnixNanos())).UTC(), Begins: p.GetBegins(), EndsCommit: p.GetEndsCommit(),
 		}
 		if s := p.GetState(); s != nil {
 			want.State = &State{Type: s.GetType(), Version: s.GetVersion(), ContentType: s.GetContentType(), Data: s.GetData()}
@@ -231,7 +234,7 @@ func FuzzDecodeRecorded(f *testing.F) {
 			t.Fatalf("a view of canonical bytes: %v", viewErr)
 		}
 		if string(v.ID) != r.ID || string(v.Type) != r.Type || string(v.Topic) != r.Topic || string(v.Key) != r.Key ||
-			v.Offset != r.Offset || v.Revision != r.Revision || v.Begins != r.Begins || v.Recorded != r.RecordedTime.UnixNano() {
+			v.Offset != r.Offset || v.Revision != r.Revision || v.Begins != r.Begins || v.EndsCommit != r.EndsCommit || v.Recorded != r.RecordedTime.UnixNano() {
 			t.Fatalf("viewed %+v, decoded %+v", v, r)
 		}
 	})

@@ -54,6 +54,9 @@ type Recorded struct {
 	RecordedTime time.Time
 	// Begins is true if this is the first event of its stream although Revision is above 1.
 	Begins bool
+	// EndsCommit is true if the read returns no further event of this event's commit. It is set only if the read
+	// requested commit ends.
+	EndsCommit bool
 	// State is the snapshot that was stored with the event. It is nil unless the read requested states and there is
 	// one.
 	State *State
@@ -89,6 +92,7 @@ const (
 	tagRecorded = 6<<3 | 1
 	tagBegins   = 7 << 3
 	tagState    = 8<<3 | 2
+	tagEnds     = 9 << 3
 
 	tagStateType        = 1<<3 | 2
 	tagStateVersion     = 2 << 3

@@ -12,6 +12,8 @@ type View struct {
 	Recorded int64
 	// Begins is true if this is the first event of its stream although Revision is above 1.
 	Begins bool
+	// EndsCommit is Recorded.EndsCommit. It is never set in a stored event.
+	EndsCommit bool
 	// JSON optionally converts the event's data to JSON, and returns nil if no conversion applies. An empty, non-nil
 	// result means that the data is too large to convert. ViewRecorded leaves JSON nil.
 	JSON func(*View) []byte
@@ -61,6 +63,10 @@ func viewField(b []byte, i int, tag uint64, v *View) (next int) {
 		var n uint64
 		n, next = varint(b, i)
 		v.Begins = n != 0
+	case tagEnds:
+		var n uint64
+		n, next = varint(b, i)
+		v.EndsCommit = n != 0
 	default:
 		return skip(b, i, tag)
 	}

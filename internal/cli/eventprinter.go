@@ -20,6 +20,7 @@ type eventPrinter struct {
 	topics      bool        // show a topic column
 	spansShards func() bool // reports whether to show a shard column; called before the first row
 	shards      bool
+	commitEnds  bool // show a column that marks the end of each commit
 }
 
 func newEventPrinter(w World, o output, topics bool, spansShards func() bool) *eventPrinter {
@@ -42,7 +43,13 @@ func (p *eventPrinter) write(e *client.Recorded, shard uint32) error {
 	if p.shards {
 		row = append(row, strconv.FormatUint(uint64(shard), 10))
 	}
-	row = append(row, number(e.Offset), number(e.Revision), timeText(e.RecordedTime), e.Type)
+	row = append(row, number(e.Offset), number(e.Revision))
+	if e.EndsCommit {
+		row = append(row, "end")
+	} else if p.commitEnds {
+		row = append(row, "")
+	}
+	row = append(row, timeText(e.RecordedTime), e.Type)
 	if p.topics {
 		row = append(row, e.Topic)
 	}
@@ -54,7 +61,11 @@ func (p *eventPrinter) columns() []column {
 	if p.shards {
 		columns = append(columns, column{title: "shard", right: true})
 	}
-	columns = append(columns, column{title: "offset", right: true}, column{title: "revision", right: true}, column{title: "time"}, column{title: "type", min: 8})
+	columns = append(columns, column{title: "offset", right: true}, column{title: "revision", right: true})
+	if p.commitEnds {
+		columns = append(columns, column{title: "commit"})
+	}
+	columns = append(columns, column{title: "time"}, column{title: "type", min: 8})
 	if p.topics {
 		columns = append(columns, column{title: "topic", min: 8})
 	}

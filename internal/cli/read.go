@@ -17,10 +17,11 @@ type readCmd struct {
 	filterFlags `embed:""`
 	ByTime      bool          `name:"by-time" xor:"order" help:"Merge the partitions of a topic in order of recorded time. Cannot be combined with --follow."`
 	Limit       positiveCount `name:"limit" xor:"amount" placeholder:"N" help:"Maximum number of events to print."`
-	Tail        positiveCount `name:"tail" xor:"amount,start,direction" placeholder:"N" help:"Print the last N events, oldest first."`
-	Backwards   bool          `name:"backwards" xor:"direction,endless" help:"Read in reverse order, newest first."`
+	Tail        positiveCount `name:"tail" xor:"amount,start,direction,commits" placeholder:"N" help:"Print the last N events, oldest first."`
+	Backwards   bool          `name:"backwards" xor:"direction,endless,commits" help:"Read in reverse order, newest first."`
 	Follow      bool          `name:"follow" short:"f" xor:"endless,order" help:"Keep running and print new events as they are recorded."`
 	Stale       bool          `name:"stale" help:"Read from the connected node's own replica without contacting the leader. Works without a leader, but may miss the latest events."`
+	CommitEnds  bool          `name:"commit-ends" xor:"commits" help:"Mark the last matching event of each commit, in the COMMIT column or with the JSON attribute gestacommitend."`
 	Cursor      string        `name:"cursor" xor:"direction" placeholder:"NAME" help:"Resume from this cursor (unless --from is set) and advance it past the printed events. The cursor is created if it does not exist."`
 	Shard       uint32        `name:"shard" placeholder:"N" help:"Read all events in shard N instead of a topic."`
 
@@ -55,6 +56,7 @@ func (c *readCmd) Run(a *app) error {
 	defer server.Close()
 	r := &readRun{app: a, cmd: c, server: server, scope: scope, name: from.String()}
 	r.printer = newEventPrinter(a.World, c.output, c.Shard > 0, r.spansShards)
+	r.printer.commitEnds = c.CommitEnds
 	if c.Cursor != "" {
 		if r.cursor, err = openCursorTracker(a, server, c.Cursor); err != nil {
 			return err
@@ -96,5 +98,6 @@ func (c *readCmd) scope() (target, client.Scope, error) {
 func (c *readCmd) options() client.ReadOptions {
 	return c.applyTo(client.ReadOptions{
 		From: c.From, Backwards: c.Backwards, Follow: c.Follow, Stale: c.Stale, ByTime: c.ByTime, Limit: uint64(c.Limit), JSON: true,
+		CommitEnds: c.CommitEnds,
 	})
 }

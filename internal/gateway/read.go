@@ -25,7 +25,8 @@ type readService struct {
 	language  func() *filter.Language // initialized on first use
 }
 
-// Read starts reading a stream, a topic or, with ScopeAll, the given shard. The caller must close the reader.
+// Read starts reading a stream, a topic or, with ScopeAll, the given shard. If spec requests commits, the last event
+// of each is marked. The caller must close the reader.
 func (s *readService) Read(ctx context.Context, caller Caller, shard uint32, spec event.ReadSpec) (event.Reader, error) {
 	spec.Shard = shard
 	r, err := s.read(ctx, caller, spec)
@@ -45,7 +46,11 @@ func (s *readService) read(ctx context.Context, caller Caller, spec event.ReadSp
 	if err != nil {
 		return nil, err
 	}
-	r, err := s.log.Read(ctx, spec)
+	open := s.log.Read
+	if spec.Commits {
+		open = s.readCommitEnds
+	}
+	r, err := open(ctx, spec)
 	if err != nil {
 		grant.Release()
 		return nil, err

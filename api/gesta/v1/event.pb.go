@@ -158,7 +158,10 @@ type RecordedEvent struct {
 	// True if this is the stream's first event although its revision is greater than 1.
 	Begins bool `protobuf:"varint,7,opt,name=begins,proto3" json:"begins,omitempty"`
 	// The entity state after the event. Set only in reads with with_states; it is not part of the stored event.
-	State         *CarriedState `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
+	State *CarriedState `protobuf:"bytes,8,opt,name=state,proto3" json:"state,omitempty"`
+	// True if the read returns no further event of this event's commit. Set only in reads with commit_ends; it is not
+	// part of the stored event.
+	EndsCommit    bool `protobuf:"varint,9,opt,name=ends_commit,json=endsCommit,proto3" json:"ends_commit,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -247,6 +250,13 @@ func (x *RecordedEvent) GetState() *CarriedState {
 		return x.State
 	}
 	return nil
+}
+
+func (x *RecordedEvent) GetEndsCommit() bool {
+	if x != nil {
+		return x.EndsCommit
+	}
+	return false
 }
 
 // CarriedState is an entity snapshot stored in a commit, encoded as the entity's handler would encode it.
@@ -339,7 +349,7 @@ const file_gesta_v1_event_proto_rawDesc = "" +
 	"\x04tags\x18\t \x03(\tR\x04tags\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x88\x02\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xa9\x02\n" +
 	"\rRecordedEvent\x12%\n" +
 	"\x05event\x18\x01 \x01(\v2\x0f.gesta.v1.EventR\x05event\x12\x16\n" +
 	"\x06offset\x18\x02 \x01(\x04R\x06offset\x12\x1a\n" +
@@ -348,7 +358,9 @@ const file_gesta_v1_event_proto_rawDesc = "" +
 	"\x03key\x18\x05 \x01(\tR\x03key\x12.\n" +
 	"\x13recorded_unix_nanos\x18\x06 \x01(\x06R\x11recordedUnixNanos\x12\x16\n" +
 	"\x06begins\x18\a \x01(\bR\x06begins\x12,\n" +
-	"\x05state\x18\b \x01(\v2\x16.gesta.v1.CarriedStateR\x05state\"s\n" +
+	"\x05state\x18\b \x01(\v2\x16.gesta.v1.CarriedStateR\x05state\x12\x1f\n" +
+	"\vends_commit\x18\t \x01(\bR\n" +
+	"endsCommit\"s\n" +
 	"\fCarriedState\x12\x12\n" +
 	"\x04type\x18\x01 \x01(\tR\x04type\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\rR\aversion\x12!\n" +

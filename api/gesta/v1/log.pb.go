@@ -888,7 +888,10 @@ type ReadRequest struct {
 	// Apply schema migrations (upcasting) before filtering, so that type, data and schema_version are in their latest
 	// form. Other fields and the position are unchanged. An event that cannot be migrated is returned as stored and
 	// counted in ReadResponse.unmigrated.
-	Latest        bool `protobuf:"varint,13,opt,name=latest,proto3" json:"latest,omitempty"`
+	Latest bool `protobuf:"varint,13,opt,name=latest,proto3" json:"latest,omitempty"`
+	// Set RecordedEvent.ends_commit on the last matching event of each commit. If the limit ends the read inside a
+	// commit, the last event is not marked. Cannot be combined with backwards.
+	CommitEnds    bool `protobuf:"varint,14,opt,name=commit_ends,json=commitEnds,proto3" json:"commit_ends,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1023,6 +1026,13 @@ func (x *ReadRequest) GetJson() bool {
 func (x *ReadRequest) GetLatest() bool {
 	if x != nil {
 		return x.Latest
+	}
+	return false
+}
+
+func (x *ReadRequest) GetCommitEnds() bool {
+	if x != nil {
+		return x.CommitEnds
 	}
 	return false
 }
@@ -1467,7 +1477,7 @@ const file_gesta_v1_log_proto_rawDesc = "" +
 	"\adetails\x18\x03 \x03(\v2\x1c.gesta.v1.Error.DetailsEntryR\adetails\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\x8d\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xae\x03\n" +
 	"\vReadRequest\x12-\n" +
 	"\x06stream\x18\x01 \x01(\v2\x13.gesta.v1.StreamRefH\x00R\x06stream\x12\x16\n" +
 	"\x05topic\x18\x02 \x01(\tH\x00R\x05topic\x12\x16\n" +
@@ -1483,7 +1493,9 @@ const file_gesta_v1_log_proto_rawDesc = "" +
 	"\vwith_states\x18\v \x01(\bR\n" +
 	"withStates\x12\x12\n" +
 	"\x04json\x18\f \x01(\bR\x04json\x12\x16\n" +
-	"\x06latest\x18\r \x01(\bR\x06latestB\a\n" +
+	"\x06latest\x18\r \x01(\bR\x06latest\x12\x1f\n" +
+	"\vcommit_ends\x18\x0e \x01(\bR\n" +
+	"commitEndsB\a\n" +
 	"\x05scope\"3\n" +
 	"\tStreamRef\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +

@@ -85,6 +85,9 @@ func recordedAs(v *eventwire.View, e *eventwire.Event) []byte {
 	if v.Begins {
 		out = eventwire.AppendBegins(out)
 	}
+	if v.EndsCommit {
+		out = eventwire.AppendEndsCommit(out)
+	}
 	return out
 }
 

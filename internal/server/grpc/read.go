@@ -100,6 +100,7 @@ func (srv *Server) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err er
 	if spec.Backwards && spec.Follow {
 		return spec, invalid("follow", "follow cannot be combined with a backwards read")
 	}
+	spec.Commits = q.GetCommitEnds()
 	if q.GetLatest() {
 		spec.Latest = srv.gw.Latest()
 	}

@@ -55,6 +55,9 @@ func (enc eventEncoder) native(dst []byte, r *eventwire.Recorded) []byte {
 		dst = strconv.AppendUint(append(dst, `,"schema_version":`...), uint64(r.SchemaVersion), 10)
 	}
 	dst = appendTime(append(dst, `,"recorded_time":`...), r.RecordedTime)
+	if r.EndsCommit {
+		dst = append(dst, `,"ends_commit":true`...)
+	}
 	if !r.Time.IsZero() {
 		dst = appendTime(append(dst, `,"time":`...), r.Time)
 	}

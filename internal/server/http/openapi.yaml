@@ -85,6 +85,7 @@ paths:
         - {$ref: '#/components/parameters/stale'}
         - {$ref: '#/components/parameters/envelope'}
         - {$ref: '#/components/parameters/schema'}
+        - {$ref: '#/components/parameters/commitEnds'}
         - {$ref: '#/components/parameters/lastEventID'}
       responses:
         '200': {$ref: '#/components/responses/Events'}
@@ -157,6 +158,7 @@ paths:
         - {$ref: '#/components/parameters/stale'}
         - {$ref: '#/components/parameters/envelope'}
         - {$ref: '#/components/parameters/schema'}
+        - {$ref: '#/components/parameters/commitEnds'}
         - {$ref: '#/components/parameters/order'}
         - {$ref: '#/components/parameters/lastEventID'}
       responses: &read
@@ -946,6 +948,8 @@ components:
       {name: follow, in: query, schema: {type: boolean}, description: 'Keep the response open and wait for new events, or for the topic to be created. The default is true only for server-sent events. Not supported for pages.'}
     stale:
       {name: stale, in: query, schema: {type: boolean, default: false}, description: 'Read from the local replica without confirming with the leader. A stale read is faster and works without a leader, but may miss recent events. It still returns only committed events.'}
+    commitEnds:
+      {name: commit_ends, in: query, schema: {type: boolean, default: false}, description: 'Mark the last matching event of each commit with `ends_commit`, or with `gestacommitend` in a CloudEvent. Not supported for backwards reads.'}
     envelope:
       {name: envelope, in: query, schema: {enum: [gesta, cloudevents]}, description: 'The JSON format of each event.'}
     schema:
@@ -1126,6 +1130,7 @@ components:
         type: {type: string}
         schema_version: {type: integer, minimum: 1}
         recorded_time: {type: string, format: date-time, description: 'The time at which the server stored the event.'}
+        ends_commit: {type: boolean, description: 'With commit_ends, true for the last matching event of a commit.'}
         time: {type: string, format: date-time}
         source: {type: string}
         metadata: {type: object, additionalProperties: {type: string}}

@@ -34,7 +34,7 @@ func (srv *Server) readStream(w http.ResponseWriter, c *call) error {
 		return err
 	}
 	spec := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(c.path[0]), Key: []byte(c.path[1])}
-	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "where", "limit", "follow", "stale", "envelope", "schema")
+	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "where", "limit", "follow", "stale", "envelope", "schema", "commit_ends")
 }
 
 // readTopic serves a read of all streams in a topic.
@@ -44,7 +44,7 @@ func (srv *Server) readTopic(w http.ResponseWriter, c *call) error {
 	}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(c.path[0])}
 	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
-		"order")
+		"order", "commit_ends")
 }
 
 // readShard serves a read of all topics in a shard.
@@ -54,7 +54,7 @@ func (srv *Server) readShard(w http.ResponseWriter, c *call) error {
 		return invalidField("shard", "invalid shard number %.80q", c.path[0])
 	}
 	return srv.read(w, c, readParams{spec: event.ReadSpec{Scope: event.ScopeAll}, shard: uint32(n)}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
-		"order")
+		"order", "commit_ends")
 }
 
 // checkStream validates the topic and key in the path.
@@ -100,6 +100,9 @@ func (r *readParams) parse(c *call, q query) (err error) {
 		return err
 	}
 	if err := r.parseFrom(c, q); err != nil {
+		return err
+	}
+	if r.spec.Commits, err = q.boolean("commit_ends", false); err != nil {
 		return err
 	}
 	if r.format == formatPage || r.format == formatBatch {
