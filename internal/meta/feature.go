@@ -46,6 +46,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureMirrors, "using Kafka with a schema registry, structured CloudEvents, SASL extensions or MSK IAM"
 	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, extendsStatements):
 		return FeatureMirrors, "a catch-all statement or a rebuild of custom statements"
+	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, postsCommits):
+		return FeatureMirrors, "a webhook with per_commit"
 	case c.Declare != nil && c.Declare.Removes():
 		return FeatureRemovals, "a retention policy"
 	case c.DropTopic != nil, c.CloseTopic != nil:
@@ -125,4 +127,15 @@ func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
 // Raise raises the cluster's feature level.
 func (m *Meta) Raise(ctx context.Context, level uint32) error {
 	return m.propose(ctx, command{Raise: &level})
+}
+
+// postsCommits reports whether an item is a webhook that receives whole commits. An older member would send single
+// events.
+func postsCommits(item resource.Item) bool {
+	if item.Kind != resource.KindSubscription {
+		return false
+	}
+	body, _ := resource.Parse(item.Kind, item.Spec)
+	s, is := body.(*resource.Subscription)
+	return is && s.To != nil && s.To.HTTP != nil && s.To.HTTP.PerCommit
 }

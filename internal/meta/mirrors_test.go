@@ -18,6 +18,7 @@ func TestMirrorsAndPatternsNeedFeatureLevel(t *testing.T) {
 		{resource.KindSubscription, `{"topic":"a*","to":{"sqlite":{"table":"a"}}}`, FeatureResources},
 		{resource.KindSubscription, `{"topic":"a","to":{"sqlite":{"mirror":true}}}`, FeatureMirrors},
 		{resource.KindSubscription, `{"topic":"a"}`, FeatureResources},
+		{resource.KindSubscription, `{"topic":"a","to":{"http":{"url":"http://a","per_commit":true}}}`, FeatureMirrors},
 		{resource.KindSubscription, `{"topic":"a","to":{"kafka":{"cloudevents":"binary"}}}`, FeatureResources},
 		{resource.KindSubscription, `{"topic":"a","to":{"kafka":{"cloudevents":"structured"}}}`, FeatureMirrors},
 		{resource.KindSubscription, `{"topic":"a","to":{"kafka":{"sasl":{"extensions":{"a":"b"}}}}}`, FeatureMirrors},

@@ -174,6 +174,9 @@ type HTTP struct {
 	URL Text `json:"url"`
 	// Batch is the maximum number of events per request. Default: one CloudEvent per request.
 	Batch int `json:"batch,omitempty" min:"1" max:"4096"`
+	// PerCommit sends the events of each commit in one request, as an array. A commit is retried and skipped as a whole.
+	// It requires `order: strict`, and cannot be combined with `batch`.
+	PerCommit bool `json:"per_commit,omitempty"`
 	// Timeout is the maximum time to wait for a response.
 	Timeout Duration `json:"timeout,omitempty" default:"30s"`
 	// Headers maps the names of headers to send with every request to their values.

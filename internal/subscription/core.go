@@ -38,8 +38,10 @@ type Settings struct {
 	// Refusals records gesta.refused events as parked events instead of passing them to the sink. It requires Exact.
 	Refusals bool
 	// Strict delivers one batch at a time, in log order. With Exact, a batch is one unit.
-	Strict  bool
-	OnError Policy
+	Strict bool
+	// PerCommit makes each commit one batch, which is retried and skipped as a whole. It requires Strict.
+	PerCommit bool
+	OnError   Policy
 	// Shared is set for a consumer group. Consumers work at their own pace, so one failure does not slow the others.
 	Shared bool
 	// Concurrency limits the deliveries in flight. Batch and BatchBytes limit the size of each.
@@ -317,7 +319,7 @@ func (c *Core) nextDelivery() *Delivery {
 	}
 	// A mirror stores a command's effect on its own, because its next batch may fail indefinitely.
 	if d.items == nil && !(c.set.Mirror && c.writes.must) {
-		d.items = c.window.pick(&c.set, &c.health, mayRetry)
+		d.items, d.whole = c.window.pick(&c.set, &c.health, mayRetry), c.set.PerCommit
 	}
 	if d.items == nil && !c.turn {
 		d.items, d.replay = c.retries.pickReplay(c.health.batchSize, c.set.Strict, mayRetry)
@@ -413,7 +415,7 @@ func (c *Core) settle(d *Delivery, err error) {
 	}
 	if d.skipped {
 		if c.endSkipped(d); err != nil {
-			c.skipItem(d.items[0])
+			c.skipFirst(d.items[0])
 			return
 		}
 	}

@@ -116,7 +116,7 @@ func (c *Core) skipWaiting(p HoldKey, revision uint64) bool {
 			continue
 		}
 		if it.state != inFlight {
-			c.skipItem(it)
+			c.skipFirst(it)
 			return true
 		}
 		c.deliveries.skipInFlight(it)

@@ -151,7 +151,7 @@ func settingsOf(s *resource.Subscription) Settings {
 		set.AtLeast = 0
 	}
 	if h := s.To.HTTP; h != nil {
-		set.Batch = max(h.Batch, 1)
+		set.Batch, set.PerCommit = max(h.Batch, 1), h.PerCommit
 	} else if set.Strict { // only a webhook receives the events of a batch in order
 		set.Batch = 1
 	}
@@ -182,7 +182,7 @@ func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err e
 		src.reached = src.totals.reachedBy(lane, s.spec.To.SQLite)
 	}
 	spec := event.ReadSpec{Scope: event.ScopeAll, Types: toBytes(s.spec.Types), Tags: toBytes(s.spec.Tags), KeyPrefix: []byte(s.spec.KeyPrefix)}
-	spec.Commits, src.reads = s.spec.To.Rows() != nil, s.topics(lane)
+	spec.Commits, src.reads = s.spec.To.Rows() != nil || s.spec.To.HTTP != nil, s.topics(lane)
 	src.topics = func() topicShards {
 		all, _ := m.topics()
 		return all

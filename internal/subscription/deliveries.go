@@ -15,9 +15,13 @@ type Delivery struct {
 	failures int // the lane's failure count when the delivery was sent
 	at       time.Time
 	retry    bool   // the delivery includes a failing stream
+	whole    bool   // the items are a commit that must not be split
 	skipped  bool   // an operator has skipped the delivery
 	cancel   func() // cancels the call to the sink
 }
+
+// indivisible reports whether the delivery has events and cannot be split, so that it fails as its first event.
+func (d *Delivery) indivisible() bool { return len(d.items) == 1 || d.whole && len(d.items) > 0 }
 
 // deliveries tracks the calls to the sink that have not returned. It belongs to a Core, for one epoch.
 type deliveries struct {
@@ -38,7 +42,7 @@ func (s *deliveries) oldestInFlight() (at time.Time) {
 // inFlightFor returns how long an event has been in flight on its own, and whether it is.
 func (s *deliveries) inFlightFor(now time.Time, it *item) (time.Duration, bool) {
 	for _, d := range s.inFlight {
-		if len(d.items) == 1 && d.items[0] == it {
+		if d.indivisible() && d.items[0] == it {
 			return now.Sub(d.at), true
 		}
 	}
@@ -48,7 +52,7 @@ func (s *deliveries) inFlightFor(now time.Time, it *item) (time.Duration, bool) 
 // skipInFlight cancels an event's delivery. The event then counts as complete regardless of the result.
 func (s *deliveries) skipInFlight(it *item) {
 	for _, d := range s.inFlight {
-		if len(d.items) == 1 && d.items[0] == it && !d.skipped {
+		if d.indivisible() && d.items[0] == it && !d.skipped {
 			d.skipped = true
 			s.skipping = append(s.skipping, d)
 		}

@@ -123,12 +123,12 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	case f.Fault == FaultSink || len(d.items) == 0:
 		c.health.sinkFailed(c.now, f, c.cursor.Holds)
 		c.retries.postponeReplay(c.now, d, c.health.until)
-	case f.Fault == FaultPark && len(d.items) == 1:
+	case f.Fault == FaultPark && d.indivisible():
 		c.parkAt(d, f)
-	case f.Fault == FaultSize && len(d.items) > 1:
+	case f.Fault == FaultSize && !d.indivisible():
 		h.batchSize = min(len(d.items)/2, c.window.narrow(d))
 		h.growAt = c.now.Add(sizeBackoffFactor * c.now.Sub(d.at))
-	case len(d.items) > 1 || !alone && !d.retry && f.Fault == FaultUnclear:
+	case !d.indivisible() || !alone && !d.retry && f.Fault == FaultUnclear:
 		c.window.narrow(d)
 		h.batchSize, h.concurrency, h.widenAt = 1, 1, c.now.Add(widenAfter)
 	default:

@@ -148,9 +148,9 @@ func (f *logReader) forwardBatch(ctx, epoch context.Context, b *event.Batch, liv
 }
 
 // forward passes on the first n of a batch's remaining events, for which size bytes have been reserved, and returns the
-// others. For a SQL sink, it exceeds the reservation to complete the last commit.
+// others. If the read reports commits, it exceeds the reservation to complete the last commit.
 func (f *logReader) forward(ctx context.Context, b *event.Batch, left [][]byte, n, size int, live bool) (_ [][]byte, err error) {
-	if f.units != nil {
+	if f.w.src.Spec.Commits {
 		more, bytes, err := restOfCommit(b, left, n)
 		if err != nil {
 			f.w.account.add(-size)
@@ -166,6 +166,8 @@ func (f *logReader) forward(ctx context.Context, b *event.Batch, left [][]byte, 
 	}
 	if err == nil && f.units != nil {
 		events, err = f.units.assemble(ctx, b, events, f.at, upTo, live && len(left) == 0)
+	} else if f.w.src.Spec.Commits {
+		markCommits(b, events, &f.w.core.set)
 	}
 	if err != nil {
 		f.w.account.add(-size)

@@ -76,6 +76,8 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead, units *unitRead
 		})
 		if err == nil && units != nil {
 			err = units.describe(ctx, &b, some)
+		} else if err == nil && spec.Commits {
+			err = markReplayed(&b, some, &w.core.set)
 		}
 		if err != nil {
 			return nil, false, err

@@ -37,7 +37,7 @@ func (c *Core) failedStrict(d *Delivery, f *Failure) {
 func (c *Core) giveUpStrict(it *item, f *Failure) bool {
 	switch c.set.OnError {
 	case SkipEvent:
-		c.skipItem(it)
+		c.skipFirst(it)
 		return true
 	case ParkEvent:
 		return c.parkSingle(it, f)
@@ -101,6 +101,17 @@ func (c *Core) parkStrict(d *Delivery, f *Failure) {
 	}
 }
 
+// skipFirst skips the first event of a failed delivery. With Settings.PerCommit, it also skips the rest of its commit.
+func (c *Core) skipFirst(it *item) {
+	skipped := []*item{it}
+	if i := slices.Index(c.window.items, it); c.set.PerCommit && i >= 0 {
+		skipped = c.window.pickUnit(i)
+	}
+	for _, it := range skipped {
+		c.skipItem(it)
+	}
+}
+
 // skipItem completes a buffered event without delivering it, and counts it as skipped.
 func (c *Core) skipItem(it *item) {
 	c.counts.Skipped++
@@ -129,7 +140,7 @@ func (c *Core) SkipFailing(now time.Time) error {
 	case it != nil && it.state == inFlight:
 		c.deliveries.skipInFlight(it)
 	case it != nil:
-		c.skipItem(it)
+		c.skipFirst(it)
 	case failing == 1 && !c.set.Strict:
 		for p, h := range c.cursor.Holds {
 			if !h.deferred() {

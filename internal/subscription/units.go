@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// The window numbers its items by unit (see assembler), and a batch consists of whole units. In a lane that does not
-// write to a SQL sink, every event is a unit of its own.
+// The window numbers its items by unit (see assembler), and a batch consists of whole units. With Settings.PerCommit,
+// a unit is a commit. In any other lane that does not write to a SQL sink, every event is a unit of its own.
 
 // leadingUnit returns the items at the start of a non-empty list that belong to the same unit.
 func leadingUnit(items []*item) []*item {

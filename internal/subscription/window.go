@@ -161,14 +161,14 @@ func (it *item) due() bool {
 }
 
 // pickFirst selects the unit of the first incomplete event of a stream without a hold, for strict order. A sink that is
-// not transactional receives a batch of the first such events.
+// not transactional receives a batch of the first such events, unless it requires whole commits.
 func (w *window) pickFirst(set *Settings, batchSize int) (picked []*item) {
 	bytes := 0
 	for i, it := range w.items {
 		if it.state == done || it.stream.held {
 			continue
 		}
-		if set.Exact {
+		if set.Exact || set.PerCommit {
 			return w.pickUnit(i)
 		}
 		if bytes += len(it.event.Recorded); len(picked) > 0 && (len(picked) >= batchSize || bytes > set.BatchBytes) {

@@ -20,7 +20,7 @@ import (
 type Source struct {
 	Lane Lane
 	// Spec selects events by scope, topic and filters. Keep, if not nil, filters them further. Spec.Commits is set for
-	// a SQL sink, which receives whole units and table definitions.
+	// a webhook, and for a SQL sink, which receives whole units and table definitions.
 	Spec event.ReadSpec
 	Keep func(*eventwire.View) bool
 	// Start is the position of a lane that has no checkpoint. Offset 0 means before the first retained event.
@@ -112,7 +112,7 @@ const (
 
 // newWorker returns a worker that has not been started.
 func newWorker(src Source, set Settings, log Log, throttle Throttle, logger *slog.Logger) *worker {
-	set.Exact, set.Units, set.Lane = src.TxSink != nil, src.Spec.Commits, src.Lane.Number
+	set.Exact, set.Units, set.Lane = src.TxSink != nil, src.TxSink != nil && src.Spec.Commits, src.Lane.Number
 	set.Origin.Cluster = src.Cluster
 	if src.memory == nil {
 		src.memory = newMemory(0)
@@ -332,7 +332,7 @@ func (w *worker) read(ctx context.Context) {
 		ctx, cancel := context.WithCancel(ctx)
 		f := &logReader{w: w, epoch: epoch, at: at, room: make(chan struct{}, 1)}
 		w.epoch, w.stopReading, w.reader = epoch, cancel, f
-		if w.src.Spec.Commits {
+		if w.core.set.Units {
 			f.units = newUnitReader(w)
 		}
 		w.spawn(func() { f.run(ctx) })

@@ -5,8 +5,8 @@
 //
 //   - Only a 2xx response is a success. Redirects are not followed, because a client would repeat the POST without
 //     its body.
-//   - A single event has the same Idempotency-Key on every attempt, and a new one after the subscription is restarted.
-//     The key derives from the event's identity rather than its offset, so it is stable if the log is moved.
+//   - A single event or a whole commit has the same Idempotency-Key on every attempt, and a new one after the
+//     subscription is restarted. The key derives from event identities, not offsets, so it is stable if the log is moved.
 //   - Each attempt is signed with its own timestamp.
 //   - The status code classifies a failure. If it is ambiguous, the worker compares with another stream's event.
 //   - Unresponsive connections are closed, and all connections have a limited lifetime, so DNS changes take effect.
@@ -14,12 +14,12 @@
 // # Request bodies
 //
 //	one event     application/cloudevents+json
-//	batch         application/cloudevents-batch+json: an array
+//	batch, commit application/cloudevents-batch+json: an array
 //	with state    application/json: {"event": …, "state": …} or an array of these; state is null after a deletion
 //	custom body   application/json: the result of the expression, or an array of results
 //
 // A CloudEvent has the attributes gestarestart and gestarevision. A receiver that tracks the highest pair can discard
 // late and duplicate events. gestarepeated is true for an event that was delivered before a rewind, and gestalate for
-// one that was parked individually. A single event with a custom body carries these values in the headers
-// Gesta-Restart, Gesta-Revision, Gesta-Repeated and Gesta-Late.
+// one that was parked individually. gestacommitend marks the end of a commit. A single event with a custom body carries
+// these values in the headers Gesta-Restart, Gesta-Revision, Gesta-Repeated, Gesta-Late and Gesta-Commit-End.
 package http

@@ -36,6 +36,7 @@ func (o *Sink) message(events []subscription.Event) (*message, error) {
 			return nil, eventFailure(err)
 		}
 		convertToJSON(&rec, &events[i].View)
+		rec.EndsCommit = events[i].EndsCommit
 		if i > 0 {
 			m.body = append(m.body, ',')
 		}
@@ -52,11 +53,11 @@ func (o *Sink) message(events []subscription.Event) (*message, error) {
 	// net/http retries a POST on a connection that the server has closed only if this header is present. An empty
 	// header is not sent.
 	m.header["Idempotency-Key"] = nil
-	if !o.batch {
+	if !o.batch || o.perCommit { // any other batch can be divided differently when it is retried
 		m.header.Set("Idempotency-Key", m.id)
-		if o.body != nil {
-			setDeliveryHeaders(m.header, &events[0])
-		}
+	}
+	if !o.batch && o.body != nil {
+		setDeliveryHeaders(m.header, &events[0])
 	}
 	return m, nil
 }
@@ -150,6 +151,9 @@ func setDeliveryHeaders(h http.Header, e *subscription.Event) {
 	}
 	if e.Late {
 		h.Set("Gesta-Late", "true")
+	}
+	if e.EndsCommit {
+		h.Set("Gesta-Commit-End", "true")
 	}
 }
 

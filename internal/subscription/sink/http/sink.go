@@ -24,7 +24,8 @@ type Sink struct {
 	host      string
 	header    http.Header
 	timeout   time.Duration
-	batch     bool
+	batch     bool // a request has an array of events
+	perCommit bool // that array is a commit
 	withState bool
 	body      *filter.Value
 	signers   []signer
@@ -49,7 +50,8 @@ const (
 // first use. An error means that the definition is invalid.
 func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (*Sink, error) {
 	to := s.To.HTTP
-	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), batch: to.Batch > 0, withState: s.WithState}
+	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), withState: s.WithState}
+	o.batch, o.perCommit = to.Batch > 0 || to.PerCommit, to.PerCommit
 	if o.timeout <= 0 {
 		o.timeout = defaultTimeout
 	}
