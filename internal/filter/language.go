@@ -75,7 +75,6 @@ func languageOf(all []variable, member, example string) *Language {
 	options := []cel.EnvOption{
 		cel.ParserExpressionSizeLimit(MaxBytes), cel.ParserRecursionLimit(maxNesting), cel.ParserErrorRecoveryLimit(4),
 		cel.ExpressionNodeLimit(maxNodes), cel.CrossTypeNumericComparisons(true), cel.DefaultUTCTimeZone(true),
-		cel.EnableMacroCallTracking(), // so that a loop inside a list or an object can be compiled on its own
 		cel.ASTValidators(cel.ValidateTimestampLiterals(), cel.ValidateDurationLiterals(), literalRegex{}),
 	}
 	options = slices.Concat(options, mixedArithmetic(), declareFunctions())

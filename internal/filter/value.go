@@ -50,7 +50,7 @@ func (l *Language) Value(text, field string) (_ *Value, err error) {
 	if err != nil {
 		return nil, err
 	}
-	root, err := l.node(checked, checked.NativeRep().Expr(), true)
+	root, err := l.node(checked, checked.NativeRep().Expr())
 	if err != nil {
 		return nil, inField(err, field)
 	}
@@ -196,7 +196,7 @@ func (x *Value) Holds(s *Scope) (bool, error) {
 }
 
 // node compiles a subexpression, using CEL only for the parts that need computation.
-func (l *Language) node(whole *cel.Ast, e ast.Expr, top bool) (node, error) {
+func (l *Language) node(whole *cel.Ast, e ast.Expr) (node, error) {
 	if p, ok := pathOf(e); ok {
 		return p, nil
 	}
@@ -219,14 +219,14 @@ func (l *Language) node(whole *cel.Ast, e ast.Expr, top bool) (node, error) {
 			return same, nil
 		}
 	}
-	return l.computed(whole, e, top)
+	return l.computed(whole.NativeRep(), e)
 }
 
 func (l *Language) nodes(whole *cel.Ast, all []ast.Expr) ([]node, error) {
 	parts := make([]node, len(all))
 	for i, e := range all {
 		var err error
-		if parts[i], err = l.node(whole, e, false); err != nil {
+		if parts[i], err = l.node(whole, e); err != nil {
 			return nil, err
 		}
 	}
@@ -249,19 +249,10 @@ func members(m ast.MapExpr) (names []string, values []ast.Expr, ok bool) {
 	return names, values, true
 }
 
-// computed compiles a subexpression into a CEL program. Unless it is the whole expression, it is first printed and
-// type-checked on its own.
-func (l *Language) computed(whole *cel.Ast, e ast.Expr, top bool) (node, error) {
-	if !top {
-		text, err := cel.ExprToString(e, whole.NativeRep().SourceInfo())
-		if err != nil {
-			return nil, invalid(err.Error())
-		}
-		if whole, err = l.check(text); err != nil {
-			return nil, err
-		}
-	}
-	program, err := l.env.Program(whole, programOptions()...)
+// computed compiles a subexpression into a CEL program, using the types that were inferred for the whole expression.
+func (l *Language) computed(whole *ast.AST, e ast.Expr) (node, error) {
+	part := ast.NewCheckedAST(ast.NewAST(e, whole.SourceInfo()), whole.TypeMap(), whole.ReferenceMap())
+	program, err := l.env.PlanProgram(part, programOptions()...)
 	if err != nil {
 		return nil, invalid(err.Error())
 	}
