@@ -97,7 +97,10 @@ func (d longDouble) ConvertToType(to ref.Type) ref.Val {
 		}
 	case types.IntType, types.UintType:
 		r, _ := toRat(d)
-		return types.String(new(big.Int).Quo(r.Num(), r.Denom()).String()).ConvertToType(to)
+		if v := types.String(new(big.Int).Quo(r.Num(), r.Denom()).String()).ConvertToType(to); !types.IsError(v) {
+			return v
+		}
+		return types.NewErr("integer overflow")
 	}
 	return d.Double.ConvertToType(to)
 }
@@ -125,6 +128,23 @@ func toDouble(args ...ref.Val) ref.Val {
 		return converted
 	}
 	return fromRat(r)
+}
+
+// toInteger returns the implementation of int() or uint(). Unlike the library's functions, it converts a large double to
+// the decimal number that it stands for, not to its binary value.
+func toInteger(to *types.Type) func(args ...ref.Val) ref.Val {
+	return func(args ...ref.Val) ref.Val {
+		switch v := args[0].(type) {
+		case types.Double:
+			if size := math.Abs(float64(v)); size >= exactBelow && size < 1<<64 {
+				return longDouble{v, shortest(float64(v))}.ConvertToType(to)
+			}
+		case types.Int, types.Uint, longDouble, types.String, types.Timestamp, types.Duration:
+		default:
+			return types.NoSuchOverloadErr()
+		}
+		return args[0].ConvertToType(to)
+	}
 }
 
 func isNumber(v ref.Val) bool {

@@ -73,6 +73,8 @@ func TestNumbersAndFunctions(t *testing.T) {
 		`data.items.map(i, i.n * i.price)`: `[59.7,0.1]`, `{"total": data.items.map(i, i.n * i.price).sum()}`: `{"total":59.8}`, `sum(data.none)`: `0`,
 		`round(1.005, 2)`: `1.01`, `round(-2.5)`: `-3`, `round(1250, -2)`: `1300`, `ceil(1.001, 2)`: `1.01`, `ceil(-1.5)`: `-1`, `abs(-data.price)`: `19.9`,
 		`round(sum([1, 1, 2]) / size(data.items + [1]), 20)`: `1.33333333333333333333`, `round(data.nothing, 2)`: `null`,
+		`int(517716942824607.0 * 1000)`: `517716942824607000`, `uint(9.9999999999999e18)`: `9999999999999900000`, `int(data.price * -1e16 - 100)`: `-199000000000000100`,
+		`int("12") + int(2u) + int(-1.9) + int(timestamp("1970-01-01T00:01:00Z"))`: `73`,
 		// Comparisons use the nearest double.
 		`data.n * data.price == 59.7`: `true`, `0.1 == data.long && data.long == 0.1 && 0.1 >= data.long && 0 < data.long`: `true`,
 		`data.long in [0.1] && 0.1 in data.longs && [0.1] == data.longs && {"a": 0.1} == {"a": data.long}`: `true`,
@@ -95,7 +97,7 @@ func TestFunctionsRejectBadArguments(t *testing.T) {
 	for _, text := range []string{
 		`round(data.name)`, `round(1.0 / 0.0)`, `round(1.5, 1000000000)`, `round(1.5, data.name)`, `abs(null)`, `sum(data.items)`, `sum(data.n.map(x, 1e300))`, `sum([1, null])`,
 		`data.n.trim()`, `key.substring(-1)`, `key.substring(2, 1)`, `key.replace("-", data.n)`, `["a", 1].join()`, `data.name.join()`,
-		`data.price / 0`, `1e308 * 10`, `data.id * data.id`, `int(data.wei * 1e30)`, `double(data.none)`, `double(data.name)`, `data.none * 2`, `data.none < 2`,
+		`data.price / 0`, `1e308 * 10`, `data.id * data.id`, `int(data.wei * 1e30)`, `int(data.price * 5e17)`, `uint(-data.price)`, `int(data.none)`, `double(data.none)`, `double(data.name)`, `data.none * 2`, `data.none < 2`,
 	} {
 		if got, err := compiled(t, text).Eval(s); errs.CodeOf(err) != errs.Invalid {
 			t.Errorf("%s: got %v, %v", text, got, err)

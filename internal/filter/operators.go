@@ -20,6 +20,12 @@ var arithmetics = map[string]arithmetic{
 	operators.Divide:   {nil, quotient, method(traits.Divider.Divide)},
 }
 
+var conversions = map[string]func(args ...ref.Val) ref.Val{
+	overloads.TypeConvertDouble: toDouble,
+	overloads.TypeConvertInt:    toInteger(types.IntType),
+	overloads.TypeConvertUint:   toInteger(types.UintType),
+}
+
 var comparisons = map[string]func(a, b ref.Val) ref.Val{
 	operators.Equals:        func(a, b ref.Val) ref.Val { return types.Bool(equal(a, b)) },
 	operators.NotEquals:     func(a, b ref.Val) ref.Val { return types.Bool(!equal(a, b)) },
@@ -42,15 +48,15 @@ func mixedArithmetic() (options []cel.EnvOption) {
 	return options
 }
 
-// replaceOperator substitutes this package's arithmetic and comparisons for those of the library.
+// replaceOperator substitutes this package's arithmetic, conversions and comparisons for those of the library.
 func replaceOperator(i interpreter.InterpretableV2) (interpreter.InterpretableV2, error) {
 	call, ok := i.(interpreter.InterpretableCall)
 	if !ok {
 		return i, nil
 	}
 	function, args := call.Function(), slices.Clone(call.Args())
-	if function == overloads.TypeConvertDouble {
-		return interpreter.NewCall(call.ID(), function, call.OverloadID(), args, toDouble), nil
+	if convert, ok := conversions[function]; ok {
+		return interpreter.NewCall(call.ID(), function, call.OverloadID(), args, convert), nil
 	}
 	if op, ok := arithmetics[function]; ok {
 		return &binaryCall{call, args, op.apply}, nil
