@@ -36,7 +36,8 @@
 //
 // An event matches if the expression is true. If evaluation fails, for example on a missing field or a comparison of a
 // string with a number, the event does not match. As usual in CEL, || and && ignore a failure of one operand if the
-// other determines the result. Use has(data.field) to test whether a field exists.
+// other determines the result. Use has(data.field) to test whether a field exists. Reading a payload that View.JSON
+// fails to convert is an error, not a mismatch.
 //
 // # Values
 //

@@ -27,7 +27,8 @@ type Expression struct {
 func (x *Expression) String() string { return x.text }
 
 // Match reports whether the expression is true for an event. It does not retain its arguments. The error is too_large
-// if the evaluation exceeded a limit, and corrupt if the event cannot be decoded.
+// if the evaluation exceeded a limit, invalid if it read a payload that cannot be converted to JSON, and corrupt if the
+// event cannot be decoded.
 func (x *Expression) Match(_ []byte, v *eventwire.View) (bool, error) {
 	ok, err := x.eval(v, x.loops)
 	if failed(err) {
@@ -52,8 +53,8 @@ func (x *Expression) eval(v *eventwire.View, timed bool) (bool, error) {
 			return false, errNoBool
 		}
 		return result == types.True, nil
-	case exceededLimit(err) && x.vars.oversized:
-		return false, errOversized(v)
+	case exceededLimit(err) && x.vars.unconvertible != nil:
+		return false, x.vars.unconvertible
 	case exceededLimit(err):
 		return false, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it, or filter by type, tag or key prefix", maxSteps, v.Offset).
 			With("field", "where").With("limit", "where_steps")
@@ -103,8 +104,8 @@ type vars struct {
 	parsed   bool
 	override []byte // JSON that replaces the event's payload, if not nil
 	err      error
-	// oversized is set once the payload has turned out to be too large to convert to JSON.
-	oversized bool
+	// unconvertible is set once the conversion of the payload to JSON has failed.
+	unconvertible error
 }
 
 // forget drops all references to the event, whose memory belongs to the reader.
@@ -170,8 +171,8 @@ func (a *vars) decode() *eventwire.Event {
 
 func (a *vars) payload(e *eventwire.Event) any {
 	if !a.parsed {
-		if doc := a.translated(e); a.oversized {
-			abort("the payload is too large to convert")
+		if doc := a.translated(e); a.unconvertible != nil {
+			abort("the payload cannot be converted")
 		} else if doc != nil {
 			a.data = parse(&eventwire.Event{Data: doc})
 		} else {
@@ -188,18 +189,13 @@ func (a *vars) translated(e *eventwire.Event) []byte {
 	if a.override != nil {
 		return a.override
 	}
-	if a.oversized || a.view.JSON == nil || jsondata.IsType(e.ContentType) {
+	if a.unconvertible != nil || a.view.JSON == nil || jsondata.IsType(e.ContentType) {
 		return nil
 	}
 	doc := a.view.JSON(a.view)
-	if a.oversized = doc != nil && len(doc) == 0; a.oversized {
+	if doc != nil && len(doc) == 0 {
+		a.unconvertible = conversionError(a.view, doc)
 		return nil
 	}
 	return doc
-}
-
-// errOversized returns the error of an expression that reads a payload which is too large to convert to JSON.
-func errOversized(v *eventwire.View) error {
-	return errs.New(errs.TooLarge, "the Protobuf payload of the event at offset %d exceeds the fixed limit on what expressions can "+
-		"decode; exclude the event by its type or key", v.Offset).With("limit", "decoded_bytes")
 }

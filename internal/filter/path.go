@@ -66,8 +66,8 @@ func (p path) eval(s *Scope) (Result, error) {
 	switch p.variable {
 	case "data":
 		doc := s.payload()
-		if s.oversized {
-			return Result{}, errOversized(s.view)
+		if s.unconvertible != nil {
+			return Result{}, s.unconvertible
 		}
 		return walk(doc, p.steps), nil
 	case "state":

@@ -200,8 +200,8 @@ func (c *computed) eval(s *Scope) (Result, error) {
 		return Result{}, exhausted
 	case err == nil:
 		return resultOf(v, (maxScopeBytes-s.produced)/2)
-	case exceededLimit(err) && s.oversized:
-		return Result{}, errOversized(s.view)
+	case exceededLimit(err) && s.unconvertible != nil:
+		return Result{}, s.unconvertible
 	case exceededLimit(err):
 		return Result{}, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it", maxSteps, s.view.Offset).
 			With("limit", "where_steps")

@@ -76,7 +76,7 @@ func (s *Scope) SetItem(doc []byte) { s.item, s.items = tree{doc: doc}, s.items+
 // SetData replaces the event's payload with a JSON document, which must not be modified until the next call to Set,
 // SetData or Forget.
 func (s *Scope) SetData(doc []byte) {
-	s.rawRead, s.parsed, s.oversized, s.data, s.override = false, false, false, nil, doc
+	s.rawRead, s.parsed, s.unconvertible, s.data, s.override = false, false, nil, nil, doc
 	s.Usage = Usage{}
 }
 
