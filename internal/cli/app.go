@@ -98,6 +98,7 @@ type app struct {
 	ctx             context.Context
 	parser          *kong.Kong
 	timeoutGiven    bool                   // --timeout was given explicitly
+	addrGiven       bool                   // --addr was given on the command line
 	onUnreachable   func(why string)       // called after each failed attempt to reach a server; may be nil
 	unreadableToken atomic.Pointer[string] // path of an admin token file that the user cannot read, if one was found
 }
@@ -174,11 +175,12 @@ func (a *app) run(args []string) error {
 
 // checkFlagValues rejects flags with an empty value, which usually comes from an unset shell variable. For example, an
 // append with --id "" would be written again on every retry. Server settings may be empty. It also records whether
-// --timeout was given.
+// --timeout and --addr were given.
 func (a *app) checkFlagValues(parsed *kong.Context) error {
 	serve := runsServer(parsed.Selected())
 	for _, p := range parsed.Path {
 		a.timeoutGiven = a.timeoutGiven || p.Flag != nil && p.Flag.Name == "timeout"
+		a.addrGiven = a.addrGiven || p.Flag != nil && p.Flag.Name == "addr" && !p.Resolved
 		if p.Flag == nil || serve && isSetting(p.Flag) || !isEmpty(p.Flag.Target) {
 			continue
 		}

@@ -3,7 +3,6 @@ package cli
 import (
 	"bytes"
 	"encoding/json"
-	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -83,11 +82,6 @@ func (deleteCmd) Help() string {
 - subscription: stops delivery. Data that was already delivered remains in the sink.
 
 - schema: stops validating events against it. Fails if its migrations, aliases or Protobuf messages convert stored events on read, unless you pass --force.`
-}
-
-type schemaCmd struct {
-	remote `embed:""`
-	Kind   string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it for a schema that covers all kinds."`
 }
 
 func applyOptions(dry, force bool, expect *uint64) (opts []client.ApplyOption) {
@@ -358,18 +352,4 @@ func (c *deleteCmd) Run(a *app) error {
 		a.note("the source's events are kept; the objects it created upstream were dropped")
 	}
 	return nil
-}
-
-func (c *schemaCmd) Run(a *app) error {
-	server, err := a.connect(c.remote)
-	if err != nil {
-		return err
-	}
-	defer server.Close()
-	schema, err := server.ResourceSchema(a.ctx, c.Kind)
-	if err != nil {
-		return err
-	}
-	_, err = fmt.Fprintf(a.Out, "%s\n", schema)
-	return err
 }
