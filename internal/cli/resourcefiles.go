@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"os"
 	"path"
 	"path/filepath"
 	"slices"
@@ -17,12 +16,14 @@ import (
 type attachments struct {
 	files []client.Declarations
 	known map[string]bool
+	// aliases maps the names under which older servers look for imports to the files that may be meant.
+	aliases map[string][]string
 }
 
 // collectAttachments reads the files that the given resource files reference. It skips resource files that cannot be
 // parsed, because the server reports those errors.
 func collectAttachments(texts []client.Declarations) (attachments, error) {
-	a := attachments{known: map[string]bool{}}
+	a := attachments{known: map[string]bool{}, aliases: map[string][]string{}}
 	for _, t := range texts {
 		all, err := resource.Read(resource.File{Name: t.Name, Text: t.Text})
 		if err != nil {
@@ -34,6 +35,7 @@ func collectAttachments(texts []client.Declarations) (attachments, error) {
 			}
 		}
 	}
+	a.addAliases()
 	return a, nil
 }
 
@@ -46,7 +48,7 @@ func (a *attachments) addReferences(d *resource.Declaration, dir string) error {
 		}
 	}
 	for _, name := range protos {
-		if err := a.addProto(d, dir, name, filepath.Join(dir, name)); err != nil {
+		if err := a.addProto(d, dir, name); err != nil {
 			return err
 		}
 	}
@@ -82,25 +84,6 @@ func (a *attachments) addJSONSchema(d *resource.Declaration, file string) error 
 	}
 	for _, to := range schema.References(text) {
 		if err := a.addJSONSchema(d, filepath.Join(filepath.Dir(file), to)); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// addProto attaches a .proto file and, recursively, its imports. Imports are resolved first against the resource file's
-// directory, and then against the directory of the importing file.
-func (a *attachments) addProto(d *resource.Declaration, dir, name, file string) error {
-	text, err := a.add(d, file, filepath.Join(dir, name))
-	if err != nil {
-		return err
-	}
-	for _, to := range schema.Imports(text) {
-		at := filepath.Join(dir, to)
-		if _, err := os.Stat(at); err != nil {
-			at = filepath.Join(filepath.Dir(file), to)
-		}
-		if err := a.addProto(d, dir, to, at); err != nil {
 			return err
 		}
 	}

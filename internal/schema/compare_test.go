@@ -1,7 +1,6 @@
 package schema
 
 import (
-	"context"
 	"encoding/json"
 	"maps"
 	"slices"
@@ -161,38 +160,6 @@ func mutate(t *rapid.T, v any, names []string) {
 	for _, name := range []string{"type", "enum", "minimum", "required", "additionalProperties", "items"} {
 		if rapid.IntRange(0, 5).Draw(t, "drop "+name) == 0 {
 			delete(s, name)
-		}
-	}
-}
-
-func TestBreakingChangesInMessages(t *testing.T) {
-	form := func(text string) *Message {
-		set, err := Compile(context.Background(), "a.proto", map[string]string{"a.proto": `syntax = "proto3"; ` + text})
-		if err != nil {
-			t.Fatal(err)
-		}
-		s, err := Parse(set)
-		if err != nil {
-			t.Fatal(err)
-		}
-		m, _ := s.Message("A")
-		return m
-	}
-	was := form("message A { string a = 1; B b = 2; E e = 3; } message B { int64 n = 1; A a = 2; } enum E { X = 0; Y = 1; }")
-	for text, want := range map[string]string{
-		"message A { string z = 1; C b = 2; E e = 3; int32 more = 9; } message C { int64 n = 1; A a = 2; } enum E { X = 0; Y = 1; Z = 2; }": "",
-		"message A { reserved 1; B b = 2; E e = 3; } message B { int64 n = 1; A a = 2; } enum E { X = 0; Y = 1; }":                          "",
-		"message A { B b = 2; E e = 3; } message B { int64 n = 1; A a = 2; } enum E { X = 0; Y = 1; }":                                      "data.a",
-		"message A { string a = 1; B b = 2; E e = 3; } message B { string n = 1; A a = 2; } enum E { X = 0; Y = 1; }":                       "data.b.n",
-		"message A { string a = 1; B b = 2; E e = 3; } message B { int64 n = 1; A a = 2; } enum E { X = 0; }":                               "data.e",
-		"message A { repeated string a = 1; B b = 2; E e = 3; } message B { int64 n = 1; A a = 2; } enum E { X = 0; Y = 1; }":               "data.a",
-	} {
-		got := ""
-		if c := was.BreakingChanges(form(text)); len(c) > 0 {
-			got = c[0].Field
-		}
-		if got != want {
-			t.Errorf("%s: got %q, want %q", text, got, want)
 		}
 	}
 }

@@ -1,175 +1,274 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
-	"iter"
+	"slices"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+	"google.golang.org/protobuf/types/descriptorpb"
 )
 
-// BreakingChanges lists the differences that make next decode existing data differently. Fields and messages may be
-// renamed, because names are not encoded.
-func (m *Message) BreakingChanges(next *Message) []Change {
-	return compareMessages(m.descriptor, next.descriptor, false)
-}
+// BreakingChanges lists the differences that make next decode existing data differently, or change its JSON form. It
+// applies the WIRE_JSON rules of buf breaking to the types that the message can contain, with two exceptions:
+//
+//   - An integer cannot change between signed and unsigned, because stored values would change.
+//   - The name of a removed field or enum value need not be reserved, because stored data contains only its number.
+func (m *Message) BreakingChanges(next *Message) []Change { return compareMessages(m, next, false) }
 
 // ForwardBreakingChanges lists the values that next allows and that a reader who knows only m does not expect.
 func (m *Message) ForwardBreakingChanges(next *Message) []Change {
-	return compareMessages(next.descriptor, m.descriptor, true)
+	return compareMessages(next, m, true)
 }
 
 // compareMessages lists the incompatible differences between two versions of a message. If enumsOnly is set, it reports
 // only the enum values of was that now lacks.
-func compareMessages(was, now protoreflect.MessageDescriptor, enumsOnly bool) []Change {
-	c := messageComparison{seen: map[messagePair]bool{}, enumsOnly: enumsOnly, meter: meter{maxCompareSteps}}
-	if c.messages(root, was, now); c.exhausted() {
+func compareMessages(was, now *Message, enumsOnly bool) []Change {
+	c := messageComparison{
+		was: was.set.declarations(), now: now.set, seen: map[messagePair]bool{}, enumsOnly: enumsOnly, meter: meter{maxCompareSteps},
+	}
+	c.compare(root, "the package ", was.descriptor.ParentFile().Package(), now.descriptor.ParentFile().Package())
+	if c.messages(root, was.descriptor, now.descriptor); c.exhausted() {
 		return []Change{tooComplexToCompare}
 	}
 	return c.changes
 }
 
-// messagePair holds the names of the old and the new version of a message.
-type messagePair = [2]protoreflect.FullName
-
-// Fields returns the JSON names of the message's fields.
-func (m *Message) Fields() (names []string) {
-	for i := range m.descriptor.Fields().Len() {
-		names = append(names, m.descriptor.Fields().Get(i).JSONName())
-	}
-	return names
-}
-
-// Renamed returns the old paths of the fields that have a different JSON name in next, except for fields inside lists.
-// If there are too many paths to list, it returns the root, which stands for all fields.
-func (m *Message) Renamed(next *Message) []string {
-	r := renames{meter: meter{maxCompareSteps}, above: map[protoreflect.FullName]bool{}}
-	if r.collect(root, m.descriptor, next.descriptor); r.exhausted() {
-		return []string{root}
-	}
-	return r.paths
-}
-
-// renames collects the paths of renamed fields. The number of paths can be exponential in the number of messages.
-type renames struct {
-	meter
-	above map[protoreflect.FullName]bool // the messages on the current path
-	paths []string
-}
-
-// collect adds the renamed fields of the message at path, and of the messages nested in it.
-func (r *renames) collect(path string, was, now protoreflect.MessageDescriptor) {
-	if r.above[was.FullName()] || !r.reachable(was, now, map[messagePair]bool{}) {
-		return
-	}
-	r.above[was.FullName()] = true
-	defer delete(r.above, was.FullName())
-	for f, next := range commonFields(was, now) {
-		switch at := memberPath(path, f.JSONName()); {
-		case !r.spend(pairSteps(at)):
-			return
-		case next.JSONName() != f.JSONName():
-			r.paths = append(r.paths, at)
-		case singularMessages(f, next):
-			r.collect(at, f.Message(), next.Message())
-		}
-	}
-}
-
-// reachable reports whether a message, or one nested in it, has a renamed field.
-func (r *renames) reachable(was, now protoreflect.MessageDescriptor, seen map[messagePair]bool) bool {
-	pair := messagePair{was.FullName(), now.FullName()}
-	if seen[pair] || !r.spend(pairSteps("")+was.Fields().Len()) {
-		return false
-	}
-	seen[pair] = true
-	for f, next := range commonFields(was, now) {
-		if next.JSONName() != f.JSONName() || singularMessages(f, next) && r.reachable(f.Message(), next.Message(), seen) {
-			return true
-		}
-	}
-	return false
-}
-
-// commonFields yields the fields that have the same number in both messages.
-func commonFields(was, now protoreflect.MessageDescriptor) iter.Seq2[protoreflect.FieldDescriptor, protoreflect.FieldDescriptor] {
-	return func(yield func(f, next protoreflect.FieldDescriptor) bool) {
-		for i := range was.Fields().Len() {
-			f := was.Fields().Get(i)
-			if next := now.Fields().ByNumber(f.Number()); next != nil && !yield(f, next) {
-				return
-			}
-		}
-	}
-}
-
-// singularMessages reports whether both versions of a field hold a single message, as opposed to a list or map.
-func singularMessages(f, next protoreflect.FieldDescriptor) bool {
-	return f.Message() != nil && next.Message() != nil && f.Cardinality() != protoreflect.Repeated
-}
-
 // messageComparison compares a Protobuf message with its replacement.
 type messageComparison struct {
+	was     declarations
+	now     *Set
 	changes []Change
 	meter
-	seen      map[messagePair]bool
-	enumsOnly bool // report only enum values that one side lacks
+	seen      map[messagePair]bool // the messages and enums already compared
+	enumsOnly bool                 // report only enum values that one side lacks
 }
 
-// add records a breaking change, with descriptions of the old and the new definition.
-func (c *messageComparison) add(path, was, now string) {
-	if c.spend(pairSteps(path)) {
+// record records a breaking change, with descriptions of the old and the new definition.
+func (c *messageComparison) record(path, was, now string) {
+	if c.spend(pairSteps(path) + len(was) + len(now)) {
 		c.changes = append(c.changes, Change{Field: path, Was: was, Now: now})
 	}
 }
 
-// messages compares two versions of the message at path, matching their fields by number.
-func (c *messageComparison) messages(path string, was, now protoreflect.MessageDescriptor) {
+// add records a change that breaks backward compatibility.
+func (c *messageComparison) add(path, was, now string) {
+	if !c.enumsOnly {
+		c.record(path, was, now)
+	}
+}
+
+// compare records a change if a property has different values, and reports whether they are equal.
+func (c *messageComparison) compare(path, property string, was, now any) bool {
+	if was != now {
+		c.add(path, property+fmt.Sprint(was), property+fmt.Sprint(now))
+	}
+	return was == now
+}
+
+// visit reports whether two types with the given total number of members still have to be compared.
+func (c *messageComparison) visit(path string, was, now protoreflect.Descriptor, members int) bool {
 	pair := messagePair{was.FullName(), now.FullName()}
-	if c.seen[pair] || !c.spend(pairSteps(path)*(1+was.Fields().Len()+now.Fields().Len())) {
-		return
+	if c.seen[pair] || !c.spend(pairSteps(path)*(1+members)) {
+		return false
 	}
 	c.seen[pair] = true
+	return true
+}
+
+// messages compares two versions of the message at path, matching their fields by number.
+func (c *messageComparison) messages(path string, was, now protoreflect.MessageDescriptor) {
+	if !c.visit(path, was, now, was.Fields().Len()+now.Fields().Len()) {
+		return
+	}
 	for i := range was.Fields().Len() {
 		f := was.Fields().Get(i)
-		next := now.Fields().ByNumber(f.Number())
 		at := memberPath(path, string(f.Name()))
-		switch {
+		switch next, named := now.Fields().ByNumber(f.Number()), now.Fields().ByName(f.Name()); {
+		case named != nil && named != next:
+			c.compare(at, "field number ", f.Number(), named.Number())
 		case next != nil:
 			c.fields(at, f, next)
-		case !c.enumsOnly && !now.ReservedRanges().Has(f.Number()):
-			c.add(at, kindOf(f), fmt.Sprintf("removed; add `reserved %d;` so that its number is not reused",
-				f.Number()))
+		case f.Cardinality() == protoreflect.Required:
+			c.add(at, kindOf(f), "removed, but older consumers require it")
+		case !now.ReservedRanges().Has(f.Number()):
+			c.add(at, kindOf(f), removedUnreserved(int64(f.Number())))
 		}
 	}
 	for i := range now.Fields().Len() {
-		f := now.Fields().Get(i)
-		at := memberPath(path, string(f.Name()))
-		switch {
-		case c.enumsOnly || was.Fields().ByNumber(f.Number()) != nil:
-		case was.ReservedRanges().Has(f.Number()):
-			c.add(at, fmt.Sprintf("the number %d was reserved", f.Number()), kindOf(f))
-		case f.Cardinality() == protoreflect.Required:
-			c.add(at, "none", kindOf(f))
+		if f := now.Fields().Get(i); f.Cardinality() == protoreflect.Required && was.Fields().ByNumber(f.Number()) == nil {
+			c.add(memberPath(path, string(f.Name())), "none", kindOf(f))
+		}
+	}
+	for _, x := range c.was.extensions[was.FullName()] {
+		if next, err := c.now.types.FindExtensionByNumber(now.FullName(), x.Number()); err == nil {
+			c.fields(memberPath(path, x.JSONName()), x, next.TypeDescriptor())
+		}
+	}
+	c.reservedNumbers(path, fieldRanges(was), fieldRanges(now))
+	c.reservedNames(path, was.ReservedNames(), now.ReservedNames())
+	c.jsonSupport(path, was, now)
+	if was.FullName() == anyMessage {
+		c.contentsOfAny(path)
+	}
+}
+
+func removedUnreserved(number int64) string {
+	return fmt.Sprintf("removed; add `reserved %d;` so that its number is not reused", number)
+}
+
+// contentsOfAny compares all messages that both versions define, because an Any can contain each of them.
+func (c *messageComparison) contentsOfAny(path string) {
+	for _, was := range c.was.messages {
+		if now, ok := c.now.message(string(was.FullName())); ok {
+			c.messages(fmt.Sprintf("%s(%s)", path, was.FullName()), was, now.Descriptor())
 		}
 	}
 }
 
 // fields compares two versions of a field that have the same number.
 func (c *messageComparison) fields(path string, was, now protoreflect.FieldDescriptor) {
-	if kindOf(was) != kindOf(now) && !c.enumsOnly {
-		c.add(path, kindOf(was), kindOf(now))
+	if !c.compare(path, "", kindOf(was), kindOf(now)) {
 		return
 	}
+	if c.compare(path, "named ", was.Name(), now.Name()) {
+		c.compare(path, "the JSON name ", was.JSONName(), now.JSONName())
+	}
+	c.compare(path, "", oneofOf(was), oneofOf(now))
+	c.compare(path, "the default ", defaultOf(was), defaultOf(now))
+	if !was.IsMap() {
+		c.types(path, was, now)
+		return
+	}
+	c.compare(path, "keys of type ", was.MapKey().Kind(), now.MapKey().Kind())
+	if c.compare(path, "values of type ", was.MapValue().Kind(), now.MapValue().Kind()) {
+		c.types(path, was.MapValue(), now.MapValue())
+	}
+}
+
+// types compares the message or enum types of two fields of the same kind. An enum may move to another scope.
+func (c *messageComparison) types(path string, was, now protoreflect.FieldDescriptor) {
 	switch {
-	case was.Message() != nil && now.Message() != nil:
+	case was.Message() != nil && c.compare(path, "message ", was.Message().FullName(), now.Message().FullName()):
 		c.messages(path, was.Message(), now.Message())
-	case was.Enum() != nil && now.Enum() != nil:
-		for i := range was.Enum().Values().Len() {
-			v := was.Enum().Values().Get(i)
-			if now.Enum().Values().ByNumber(v.Number()) == nil && !now.Enum().ReservedRanges().Has(v.Number()) {
-				c.add(path, "has "+string(v.Name()), "has no value with number "+fmt.Sprint(v.Number()))
+	case was.Enum() != nil && c.compare(path, "enum ", was.Enum().Name(), now.Enum().Name()):
+		c.enums(path, was.Enum(), now.Enum())
+	}
+}
+
+// enums compares two versions of the enum at path.
+func (c *messageComparison) enums(path string, was, now protoreflect.EnumDescriptor) {
+	if !c.visit(path, was, now, was.Values().Len()) {
+		return
+	}
+	for i := range was.Values().Len() {
+		v := was.Values().Get(i)
+		switch next, named := now.Values().ByNumber(v.Number()), now.Values().ByName(v.Name()); {
+		case named != nil:
+			c.compare(path, "", valueOf(v), valueOf(named))
+		case next != nil:
+			c.add(path, valueOf(v), valueOf(next))
+		case now.ReservedRanges().Has(v.Number()):
+		case c.enumsOnly:
+			c.record(path, "has "+string(v.Name()), fmt.Sprint("has no value with number ", v.Number()))
+		default:
+			c.add(path, valueOf(v), removedUnreserved(int64(v.Number())))
+		}
+	}
+	c.reservedNumbers(path, enumRanges(was), enumRanges(now))
+	c.reservedNames(path, was.ReservedNames(), now.ReservedNames())
+	c.jsonSupport(path, was, now)
+}
+
+func valueOf(v protoreflect.EnumValueDescriptor) string {
+	return fmt.Sprintf("%s = %d", v.Name(), v.Number())
+}
+
+// numberRange is an inclusive range of field or enum numbers.
+type numberRange struct{ first, last int64 }
+
+func fieldRanges(d protoreflect.MessageDescriptor) (all []numberRange) {
+	for i := range d.ReservedRanges().Len() {
+		r := d.ReservedRanges().Get(i)
+		all = append(all, numberRange{int64(r[0]), int64(r[1]) - 1})
+	}
+	return all
+}
+
+func enumRanges(d protoreflect.EnumDescriptor) (all []numberRange) {
+	for i := range d.ReservedRanges().Len() {
+		r := d.ReservedRanges().Get(i)
+		all = append(all, numberRange{int64(r[0]), int64(r[1])})
+	}
+	return all
+}
+
+// reservedNumbers reports the first number of each old range that is no longer reserved. Ranges may be split or merged.
+func (c *messageComparison) reservedNumbers(path string, was, now []numberRange) {
+	if !c.spend(len(was) * len(now)) {
+		return
+	}
+	slices.SortFunc(now, func(a, b numberRange) int { return cmp.Compare(a.first, b.first) })
+	for _, old := range was {
+		free := old.first
+		for _, r := range now {
+			if r.first <= free && free <= r.last {
+				free = r.last + 1
 			}
 		}
+		if free <= old.last {
+			c.add(path, fmt.Sprintf("the number %d is reserved", free), "not reserved, but stored events may contain it")
+		}
+	}
+}
+
+// reservedNames reports the names that are no longer reserved.
+func (c *messageComparison) reservedNames(path string, was, now protoreflect.Names) {
+	for i := range was.Len() {
+		if name := was.Get(i); !now.Has(name) {
+			c.add(path, fmt.Sprintf("the name %q is reserved", name), "not reserved")
+		}
+	}
+}
+
+// jsonSupport reports a type whose JSON form is no longer guaranteed, as after a change from proto3 to proto2.
+func (c *messageComparison) jsonSupport(path string, was, now protoreflect.Descriptor) {
+	if supportsJSON(was) && !supportsJSON(now) {
+		c.add(path, "full JSON support", "best-effort JSON support (proto2, or json_format = LEGACY_BEST_EFFORT)")
+	}
+}
+
+// supportsJSON reports whether the json_format feature of a message or an enum is ALLOW.
+func supportsJSON(d protoreflect.Descriptor) bool {
+	if d.Syntax() != protoreflect.Editions {
+		return d.Syntax() == protoreflect.Proto3
+	}
+	for ; d != nil; d = d.Parent() {
+		options, ok := d.Options().(interface {
+			GetFeatures() *descriptorpb.FeatureSet
+		})
+		if ok && options.GetFeatures().GetJsonFormat() != descriptorpb.FeatureSet_JSON_FORMAT_UNKNOWN {
+			return options.GetFeatures().GetJsonFormat() == descriptorpb.FeatureSet_ALLOW
+		}
+	}
+	return true
+}
+
+// oneofOf describes the oneof that contains a field, ignoring the one that proto3 creates for an optional field.
+func oneofOf(f protoreflect.FieldDescriptor) string {
+	if o := f.ContainingOneof(); o != nil && !o.IsSynthetic() {
+		return "in oneof " + string(o.Name())
+	}
+	return "not in a oneof"
+}
+
+// defaultOf returns the default value of a field as text. For an enum, it returns the number.
+func defaultOf(f protoreflect.FieldDescriptor) string {
+	switch v := f.Default().Interface().(type) {
+	case string, []byte:
+		return fmt.Sprintf("%q", v)
+	default:
+		return fmt.Sprint(v)
 	}
 }
 

@@ -122,9 +122,9 @@ func TestComparisonsAreBounded(t *testing.T) {
 	if got := ring(300).BreakingChanges(ring(300)); got != nil {
 		t.Errorf("equal JSON rings: %v", got)
 	}
-	messages := func(n int) *Message { return mustCompile(t, each(n, "message M{i} { M{next} next = 1; }")) }
-	if got := messages(300).BreakingChanges(messages(301)); !slices.Equal(got, []Change{tooComplexToCompare}) {
-		t.Errorf("Protobuf rings of different lengths: %d changes", len(got))
+	chain := mustCompile(t, each(2000, "message M{i} { M{next} the_next_message_in_a_very_long_chain = 1; }"))
+	if got := chain.BreakingChanges(chain); !slices.Equal(got, []Change{tooComplexToCompare}) {
+		t.Errorf("a long Protobuf chain: %d changes", len(got))
 	}
 	diamonds := func(last string) *Message {
 		return mustCompile(t, each(60, "message M{i} { M{n} a = 1; M{n} b = 2; }")+"message M60 { int32 "+last+" = 1; }")

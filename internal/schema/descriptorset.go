@@ -180,7 +180,7 @@ func (s *Set) Encode(name string, text []byte) (data []byte, ok bool, err error)
 		return nil, true, errs.As(err).With("field", "data")
 	}
 	if len(bytes.TrimSpace(text)) > 0 {
-		options := protojson.UnmarshalOptions{Resolver: s.types, RecursionLimit: cost.MaxProtoDepth}
+		options := protojson.UnmarshalOptions{Resolver: anyTypes{s.types}, RecursionLimit: cost.MaxProtoDepth}
 		if err := options.Unmarshal(text, m); err != nil {
 			return nil, true, parseError(name, err)
 		}
@@ -201,11 +201,22 @@ func (s *Set) Decode(name string, data []byte) (text []byte, ok bool) {
 
 // decode is like Decode, but does not recover from a panic.
 func (s *Set) decode(name string, data []byte) (text []byte, ok bool) {
-	m, ok := s.message(name)
-	if !ok || s.checkSize(data, m.Descriptor()) != nil || proto.Unmarshal(data, m) != nil {
+	m, ok := s.unmarshal(name, data)
+	if !ok {
 		return nil, false
 	}
-	text, err := protojson.MarshalOptions{Resolver: s.types, EmitDefaultValues: true}.Marshal(m)
+	return marshalJSON(m, anyTypes{s.types})
+}
+
+// unmarshal decodes a message. ok is false if the set does not contain the type, or the data is invalid or too large.
+func (s *Set) unmarshal(name string, data []byte) (m *dynamicpb.Message, ok bool) {
+	m, ok = s.message(name)
+	return m, ok && s.checkSize(data, m.Descriptor()) == nil && proto.Unmarshal(data, m) == nil
+}
+
+// marshalJSON converts a message to compact JSON, including fields with default values.
+func marshalJSON(m proto.Message, types typeResolver) (text []byte, ok bool) {
+	text, err := protojson.MarshalOptions{Resolver: types, EmitDefaultValues: true}.Marshal(m)
 	if err != nil {
 		return nil, false
 	}
@@ -221,7 +232,7 @@ const maxDecodedMessage = cost.MaxPayload / 2
 
 // checkSize returns a too_large error if decoding data as message d would exceed the limits.
 func (s *Set) checkSize(data []byte, d protoreflect.MessageDescriptor) error {
-	return cost.CheckProto(data, d, maxDecodedMessage, s.types)
+	return cost.CheckProto(data, d, maxDecodedMessage, anyTypes{s.types})
 }
 
 // fieldInError extracts the field name from a protojson error.

@@ -225,13 +225,22 @@ func (s *slot) checkPacked(b []byte) *Violation {
 	return nil
 }
 
-// Only returns a canonical descriptor set that contains only the file of the named message and its imports.
+// maxUnprunedBytes is the size up to which Only keeps whole files. Small schemas thus have the same descriptors in all
+// releases, and applying them again after an upgrade changes nothing.
+const maxUnprunedBytes = 8 << 10
+
+// Only returns a canonical descriptor set that contains only the file of the named message and its imports. If those
+// are large, it contains only the definitions that the message needs.
 func (s *Set) Only(name string) ([]byte, error) {
 	m, ok := s.message(name)
 	if !ok {
 		return nil, fmt.Errorf("has no message %.80q; available messages: %s", name, strings.Join(s.messages(), ", "))
 	}
-	return describe(m.Descriptor().ParentFile())
+	whole, err := describe(m.Descriptor().ParentFile())
+	if err != nil || len(whole) <= maxUnprunedBytes {
+		return whole, err
+	}
+	return prune(whole, m.Descriptor().FullName())
 }
 
 // maxListed limits the number of messages listed in an error.

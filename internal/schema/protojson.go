@@ -11,9 +11,18 @@ import (
 )
 
 // JSON converts an encoded message to compact JSON, including fields with default values. ok is false if data is not a
-// valid message. ProtoJSON encodes 64-bit integers as strings; if numbers is true, they are written as numbers instead.
+// valid message or has no JSON form. ProtoJSON encodes 64-bit integers as strings; if numbers is true, they are written
+// as numbers instead. An Any of an unknown type is written as {"@type": URL, "value": BASE64}. Unlike Set.Decode, JSON
+// does not recover from a panic, which must reach the expression that reads the data.
 func (m *Message) JSON(data []byte, numbers bool) (text []byte, ok bool) {
-	text, ok = m.set.decode(m.name, data) // a panic must reach the expression that reads the data
+	decoded, ok := m.set.unmarshal(m.name, data)
+	if !ok {
+		return nil, false
+	}
+	types := anyTypes{m.set.types}
+	if text, ok = marshalJSON(decoded, types); !ok && types.wrapUnknown(decoded) {
+		text, ok = marshalJSON(decoded, opaqueTypes{types})
+	}
 	if !ok || !numbers {
 		return text, ok
 	}
@@ -26,17 +35,19 @@ func (m *Message) JSON(data []byte, numbers bool) (text []byte, ok bool) {
 	var out bytes.Buffer
 	e := json.NewEncoder(&out)
 	e.SetEscapeHTML(false)
-	if e.Encode(withNumbers(m.descriptor, v)) != nil {
+	if e.Encode(types.withNumbers(m.descriptor, v)) != nil {
 		return nil, false
 	}
 	return bytes.TrimSpace(out.Bytes()), true
 }
 
 // withNumbers replaces ProtoJSON's string encoding of 64-bit integers with numbers.
-func withNumbers(d protoreflect.MessageDescriptor, v any) any {
+func (t anyTypes) withNumbers(d protoreflect.MessageDescriptor, v any) any {
 	switch name := d.FullName(); {
 	case name == "google.protobuf.Int64Value", name == "google.protobuf.UInt64Value":
 		return asNumber(v)
+	case name == anyMessage:
+		return t.anyWithNumbers(v)
 	case strings.HasPrefix(string(name), "google.protobuf."):
 		return v // well-known types have their own JSON form
 	}
@@ -44,41 +55,59 @@ func withNumbers(d protoreflect.MessageDescriptor, v any) any {
 	for i := range d.Fields().Len() {
 		f := d.Fields().Get(i)
 		if value, present := members[f.JSONName()]; present {
-			members[f.JSONName()] = fieldWithNumbers(f, value)
+			members[f.JSONName()] = t.fieldWithNumbers(f, value)
 		}
 	}
 	return v
 }
 
+// anyWithNumbers applies withNumbers to the contents of an Any, if their type is known.
+func (t anyTypes) anyWithNumbers(v any) any {
+	members, _ := v.(map[string]any)
+	url, _ := members["@type"].(string)
+	contents, err := t.FindMessageByURL(url)
+	if err != nil {
+		return v
+	}
+	d := contents.Descriptor()
+	if d.ParentFile().Package() != "google.protobuf" {
+		return t.withNumbers(d, v)
+	}
+	if value, present := members["value"]; present {
+		members["value"] = t.withNumbers(d, value)
+	}
+	return v
+}
+
 // fieldWithNumbers applies oneWithNumbers to a field's value, or to each element if the field is a list or map.
-func fieldWithNumbers(f protoreflect.FieldDescriptor, v any) any {
+func (t anyTypes) fieldWithNumbers(f protoreflect.FieldDescriptor, v any) any {
 	switch v := v.(type) {
 	case []any:
 		if f.IsList() {
 			for i := range v {
-				v[i] = oneWithNumbers(f, v[i])
+				v[i] = t.oneWithNumbers(f, v[i])
 			}
 		}
 		return v
 	case map[string]any:
 		if f.IsMap() {
 			for name := range v {
-				v[name] = oneWithNumbers(f.MapValue(), v[name])
+				v[name] = t.oneWithNumbers(f.MapValue(), v[name])
 			}
 			return v
 		}
 	}
-	return oneWithNumbers(f, v)
+	return t.oneWithNumbers(f, v)
 }
 
 // oneWithNumbers converts a single value of field f to a number if it is a 64-bit integer, and descends into a message.
-func oneWithNumbers(f protoreflect.FieldDescriptor, v any) any {
+func (t anyTypes) oneWithNumbers(f protoreflect.FieldDescriptor, v any) any {
 	switch f.Kind() {
 	case protoreflect.Int64Kind, protoreflect.Sint64Kind, protoreflect.Sfixed64Kind, protoreflect.Uint64Kind,
 		protoreflect.Fixed64Kind:
 		return asNumber(v)
 	case protoreflect.MessageKind, protoreflect.GroupKind:
-		return withNumbers(f.Message(), v)
+		return t.withNumbers(f.Message(), v)
 	}
 	return v
 }
@@ -114,3 +143,12 @@ func (m *Message) FromJSON(text []byte) (data []byte, problem *Violation) {
 
 // TooLarge reports whether data exceeds the limits on a decoded message, in which case JSON does not convert it.
 func (m *Message) TooLarge(data []byte) bool { return m.set.checkSize(data, m.descriptor) != nil }
+
+// WhyNoJSON returns the reason why JSON does not convert data. The reason contains no values from the data.
+func (m *Message) WhyNoJSON(data []byte) string {
+	if problem := m.Check(data); problem != nil {
+		return problem.Error()
+	}
+	return "it contains a value that ProtoJSON cannot represent, such as a timestamp or duration that is out of range, " +
+		"a string that is not valid UTF-8, or a malformed Any"
+}

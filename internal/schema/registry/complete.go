@@ -178,17 +178,22 @@ func canonical(text []byte) (resource.Document, error) {
 const inline = "declaration.proto"
 
 func (c *completion) proto(field string, v *resource.SchemaVersion) {
-	files := map[string]string{}
-	for name, text := range c.sent {
-		if below, is := strings.CutPrefix(name, c.dir+"/"); is || c.dir == "." {
-			files[strings.TrimPrefix(below, "./")] = string(text)
-		}
-	}
 	name, inFile := strings.CutPrefix(v.Proto, "@")
 	if !inFile {
-		name, files[inline] = inline, v.Proto
+		name = inline
 	} else if _, ok := c.file(field, name); !ok {
 		return
+	}
+	read := func(file string) ([]byte, bool) {
+		if !inFile && file == path.Join(c.dir, inline) {
+			return []byte(v.Proto), true
+		}
+		text, ok := c.sent[file]
+		return text, ok
+	}
+	files := map[string]string{}
+	for name, source := range schema.ProtoSources(c.dir, path.Clean(name), read) {
+		files[name] = source.Text
 	}
 	set, err := schema.Compile(c.ctx, path.Clean(name), files)
 	if err != nil {
