@@ -104,6 +104,8 @@ func (s *Scope) ResolveName(name string) (any, bool) {
 	switch {
 	case name == "item", name == "claims":
 		return s.item.value(), true
+	case name == "index":
+		return types.Int(s.items - 1), true
 	case name != "state":
 		return s.vars.ResolveName(name)
 	case s.opaque:

@@ -42,6 +42,16 @@ func NewValues(withState bool) *Language {
 // plus item.
 func NewItemValues() *Language { return newLanguage(`item.price`, variable{"item", cel.DynType}) }
 
+// NewRowValues returns the language for expressions over one row of a split event. It has the variables of NewValues,
+// plus item and index, which is the item's position in the list and starts at 0.
+func NewRowValues(withState bool) *Language {
+	more := []variable{{"item", cel.DynType}, {"index", cel.IntType}}
+	if withState {
+		more = append(more, variable{"state", cel.DynType})
+	}
+	return newLanguage(`item.price`, more...)
+}
+
 // Value compiles a value expression. The error has the code invalid, or too_large if a limit is exceeded. Both its
 // message and its "field" detail name the field.
 func (l *Language) Value(text, field string) (_ *Value, err error) {

@@ -46,6 +46,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureMirrors, "using Kafka with a schema registry, structured CloudEvents, SASL extensions or MSK IAM"
 	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, extendsStatements):
 		return FeatureMirrors, "a catch-all statement or a rebuild of custom statements"
+	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, splitsRows):
+		return FeatureMirrors, "a SQL sink with split"
 	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, postsCommits):
 		return FeatureMirrors, "a webhook with per_commit"
 	case c.Declare != nil && c.Declare.Removes():
@@ -78,16 +80,25 @@ func (c *command) requiredLevel() (level uint32, what string) {
 // extendsStatements reports whether an item is a subscription with a catch-all statement, or the rebuild of one with
 // custom statements. An older member would skip the events of the former, and run the latter against the live tables.
 func extendsStatements(item resource.Item) bool {
+	statements := tableOf(item).Statements
+	return len(statements["*"]) > 0 || len(statements) > 0 && strings.HasSuffix(item.Name, "@rebuild")
+}
+
+// splitsRows reports whether an item is a subscription that writes one row per list item. An older member would ignore
+// the field split, and fail to compile the expressions that depend on it.
+func splitsRows(item resource.Item) bool { return tableOf(item).Split != "" }
+
+// tableOf returns the table mapping of an item. It is empty unless the item is a subscription with a SQL sink.
+func tableOf(item resource.Item) resource.Table {
 	if item.Kind != resource.KindSubscription {
-		return false
+		return resource.Table{}
 	}
 	body, _ := resource.Parse(item.Kind, item.Spec)
 	s, is := body.(*resource.Subscription)
 	if !is || s.To == nil || s.To.Rows() == nil {
-		return false
+		return resource.Table{}
 	}
-	statements := s.To.Rows().Statements
-	return len(statements["*"]) > 0 || len(statements) > 0 && strings.HasSuffix(item.Name, "@rebuild")
+	return *s.To.Rows()
 }
 
 // awaitLevel waits until the cluster has the feature level that a command requires. If a member does not support it, it

@@ -6,7 +6,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-func TestNewUsesOfStatementsNeedFeatureLevel(t *testing.T) {
+func TestNewSQLMappingsNeedFeatureLevel(t *testing.T) {
 	for _, c := range []struct {
 		name, to string
 		want     uint32
@@ -15,6 +15,7 @@ func TestNewUsesOfStatementsNeedFeatureLevel(t *testing.T) {
 		{"a", `{"mysql":{"statements":{"*":{"sql":"select 1"}}}}`, FeatureMirrors},
 		{"a@rebuild", `{"sqlite":{"statements":{"Paid":{"sql":"select 1"}}}}`, FeatureMirrors},
 		{"a@rebuild", `{"sqlite":{"table":"a"}}`, FeatureResources},
+		{"a", `{"sqlite":{"table":"a","split":"data"}}`, FeatureMirrors},
 		{"a", `null`, FeatureResources},
 	} {
 		item := resource.Item{Kind: resource.KindSubscription, Name: c.name, Spec: []byte(`{"topic":"a","to":` + c.to + `}`)}

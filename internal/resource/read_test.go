@@ -166,6 +166,8 @@ func TestReadRefuses(t *testing.T) {
 		{begin + "to: {postgres: {url: {secret: A_B}, table: t}}", "secret names may contain only a-z, 0-9 and dashes"},
 		{begin + "to: {postgres: {url: {secret: a}}}", "to.postgres.table is missing"},
 		{begin + "to: {postgres: {url: {secret: a}, table: t, columns: {a: key}}}", "to.postgres.upsert is missing"},
+		{begin + "to: {sqlite: {file: a, table: t, split: data}}", "to.sqlite.upsert is missing"},
+		{begin + "to: {sqlite: {file: a, table: t, split: data, upsert: {a: key}, version: time}}", "cannot be combined with split"},
 		{begin + "to: {postgres: {url: {secret: a}, table: t, upsert: {a: key}, columns: {a: key}}}", "is already listed in upsert"},
 		{begin + "to: {postgres: {url: {secret: a}, table: t, statements: {A: {sql: a}}}}", "cannot be combined with table"},
 		{begin + "to: {postgres: {url: {secret: a}, table: t, on_loss: refill}}", "on_loss can be refill only with upsert"},

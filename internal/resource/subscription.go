@@ -122,6 +122,10 @@ type Table struct {
 	// NoCreate prevents Gesta from creating the table. If the table does not exist, the subscription waits until you
 	// create it.
 	NoCreate bool `json:"no_create,omitempty"`
+	// Split is an expression that returns a list. Each element becomes a row. It is available to upsert, columns and
+	// delete as item, and its position as index. A list replaces the rows that have the same values in the upsert
+	// columns that use neither. It requires upsert, and cannot be combined with version.
+	Split Expression `json:"split,omitempty"`
 	// Upsert maps each key column of the table to an expression. For example, {id: key} fills the column id with the
 	// event's stream key. Each event inserts or updates the row that these columns identify.
 	Upsert map[string]Column `json:"upsert,omitempty"`

@@ -229,10 +229,11 @@ func checkURL(report reportFunc, field string, t Text, schemes ...string) {
 }
 
 func (t *Table) check(at string, report reportFunc) {
-	mapped := t.Upsert != nil || t.Columns.Members != "" || t.Columns.Each != nil || t.Delete != "" || t.Version != ""
+	mapped := t.Upsert != nil || t.Columns.Members != "" || t.Columns.Each != nil || t.Delete != "" || t.Version != "" ||
+		t.Split != ""
 	switch {
 	case t.Mirror && (t.Table != "" || len(t.Statements) > 0 || mapped):
-		report(at+"mirror", "cannot be combined with table, upsert, columns, delete, version or statements; a mirror takes them from the source")
+		report(at+"mirror", "cannot be combined with table, split, upsert, columns, delete, version or statements; a mirror takes them from the source")
 	case t.Mirror:
 	case t.AllowDrop:
 		report(at+"allow_drop", "requires mirror: true")
@@ -242,6 +243,8 @@ func (t *Table) check(at string, report reportFunc) {
 		report(at+"table", "is missing; specify a table or statements, or set mirror: true")
 	case mapped && len(t.Upsert) == 0:
 		report(at+"upsert", "is missing; specify the key columns, for example {id: key}")
+	case t.Split != "" && t.Version != "":
+		report(at+"version", "cannot be combined with split; a list replaces its rows regardless of their versions")
 	case t.OnLoss == "refill" && len(t.Upsert) == 0:
 		report(at+"on_loss", "can be refill only with upsert, because refilling could otherwise write duplicate rows; set upsert, or remove on_loss")
 	}

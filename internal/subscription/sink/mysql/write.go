@@ -50,6 +50,28 @@ func (w *writer) DeleteMatching(_ context.Context, columns []string, keys [][]st
 	return nil
 }
 
+// DeleteSiblings queues one statement per parent that deletes its other rows.
+func (w *writer) DeleteSiblings(_ context.Context, parents []sqlsink.Parent) error {
+	if !w.table.exists {
+		return nil
+	}
+	n := len(parents[0].Key)
+	byParent, byItem := *w, *w
+	byParent.keys, byItem.keys = w.keys[:n], w.keys[n:]
+	for _, p := range parents {
+		keep := make([][]string, len(p.Keep))
+		for i, key := range p.Keep {
+			keep[i] = key[n:]
+		}
+		statement := "delete from " + w.target() + " where " + byParent.exactly(p.Key) + " and not (" + byItem.in(keep) + ")"
+		if err := w.fits(len(statement)); err != nil {
+			return err
+		}
+		w.session.script.add(statement)
+	}
+	return nil
+}
+
 // Apply queues the statements for the changes: first the deletes, then the writes.
 func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
 	deleted, shapes := sqlsink.Shapes(changes, w.omits)
@@ -175,6 +197,9 @@ func (w *writer) write(ctx context.Context, s *shape) error {
 	if !single && !w.table.otherUnique {
 		return w.upsert(s)
 	}
+	if err := w.session.sendQueued(ctx); err != nil { // the lookup must not find rows that the batch deletes
+		return err
+	}
 	there, err := w.lock(ctx, s.changes)
 	if err != nil {
 		return err
@@ -284,17 +309,22 @@ func (w *writer) delete(keys [][]string) {
 			w.session.script.add("delete from " + w.target() + " where " + w.in(part))
 			continue
 		}
-		for _, key := range part { // keep rows whose keys match only under the collation
-			condition := w.in([][]string{key})
-			for i, c := range w.keys {
-				if c.folds {
-					const same = " and cast(convert(%s using utf8mb4) as binary) = cast(%s as binary)"
-					condition += fmt.Sprintf(same, quote(c.name), text(key[i]))
-				}
-			}
-			w.session.script.add("delete from " + w.target() + " where " + condition)
+		for _, key := range part {
+			w.session.script.add("delete from " + w.target() + " where " + w.exactly(key))
 		}
 	}
+}
+
+// exactly returns a condition that matches a key, but not the keys that equal it only under the collation.
+func (w *writer) exactly(key []string) string {
+	condition := w.in([][]string{key})
+	for i, c := range w.keys {
+		if c.folds {
+			const same = " and cast(convert(%s using utf8mb4) as binary) = cast(%s as binary)"
+			condition += fmt.Sprintf(same, quote(c.name), text(key[i]))
+		}
+	}
+	return condition
 }
 
 func (w *writer) folds() bool {

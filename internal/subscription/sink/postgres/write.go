@@ -38,6 +38,28 @@ func (w *writer) DeleteMatching(_ context.Context, columns []string, keys [][]st
 	return nil
 }
 
+// DeleteSiblings queues a statement that deletes the parents' other rows. Unlike NOT EXISTS and NOT IN, EXCEPT is never
+// planned as a nested loop, which would take quadratic time for a long list.
+func (w *writer) DeleteSiblings(_ context.Context, parents []sqlsink.Parent) error {
+	if w.table.oid == "" {
+		return nil
+	}
+	keep := newRows(w.keys)
+	for _, p := range parents {
+		for _, key := range p.Keep {
+			keep.addKey(key)
+		}
+	}
+	from, params := keep.fromClause()
+	parent := w.keys[:len(parents[0].Key)]
+	unlisted := fmt.Sprintf("select %s from %s as t where (%s) in (select %s from %s) except select %s from %[5]s",
+		joinColumns(w.keys, "t.?", ", "), w.target(), joinColumns(parent, "t.?", ", "), joinColumns(parent, "n.?", ", "),
+		from, joinColumns(w.keys, "n.?", ", "))
+	w.session.queue(query{params: params, sql: fmt.Sprintf("delete from %s as t using (%s) as n where %s",
+		w.target(), unlisted, joinColumns(w.keys, "t.? = n.?", " and "))})
+	return nil
+}
+
 // Apply queues the statements for the changes: first the deletes, then the writes.
 func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
 	if len(changes) > 1 && slices.ContainsFunc(w.keys, func(c *column) bool { return c.folds }) {

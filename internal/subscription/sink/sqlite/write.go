@@ -1,6 +1,7 @@
 package sqlite
 
 import (
+	"cmp"
 	"context"
 	"database/sql"
 	"fmt"
@@ -67,6 +68,57 @@ func (w *writer) DeleteMatching(ctx context.Context, names []string, keys [][]st
 		}
 	}
 	return nil
+}
+
+// DeleteSiblings looks up the rows of each parent, and deletes those that it does not keep. A statement could not list
+// the others, because the number of parameters is limited.
+func (w *writer) DeleteSiblings(ctx context.Context, parents []sqlsink.Parent) error {
+	if !w.table.exists {
+		return nil
+	}
+	n := len(parents[0].Key)
+	lookup, err := w.session.tx.PrepareContext(ctx, fmt.Sprintf("select %s from %s where %s",
+		joinColumns(w.keys[n:], "coalesce(cast(? as text), '')", ", "), quote(w.plan.Table), joinColumns(w.keys[:n], "? = %", " and ")))
+	if err != nil {
+		return w.Failure(err)
+	}
+	defer lookup.Close()
+	uncanceled := context.WithoutCancel(ctx) // the driver starts a goroutine for each cancelable statement
+	for _, p := range parents {
+		unlisted, err := w.unlisted(uncanceled, lookup, p)
+		if err = cmp.Or(err, ctx.Err()); err != nil {
+			return err
+		}
+		for _, key := range unlisted {
+			if _, err := w.run(uncanceled, w.session, w.remove, anyOf(key)...); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// unlisted returns the keys of the rows that a parent has and does not keep. lookup selects their other key columns.
+func (w *writer) unlisted(ctx context.Context, lookup *sql.Stmt, p sqlsink.Parent) (keys [][]string, _ error) {
+	found, err := lookup.QueryContext(ctx, anyOf(p.Key)...)
+	if err != nil {
+		return nil, err
+	}
+	defer found.Close()
+	for found.Next() {
+		key := make([]string, len(w.keys))
+		var into []any
+		for i := copy(key, p.Key); i < len(key); i++ {
+			into = append(into, &key[i])
+		}
+		if err := found.Scan(into...); err != nil {
+			return nil, err
+		}
+		if _, kept := slices.BinarySearchFunc(p.Keep, key, slices.Compare); !kept {
+			keys = append(keys, key)
+		}
+	}
+	return keys, found.Err()
 }
 
 // Apply writes the changes in order.

@@ -98,6 +98,8 @@ type Writer interface {
 	Versions(ctx context.Context, keys [][]string) (map[string]*Version, error)
 	// DeleteMatching deletes all rows whose values in the given columns equal one of the keys.
 	DeleteMatching(ctx context.Context, columns []string, keys [][]string) error
+	// DeleteSiblings deletes the rows of each parent, except those that it keeps. Each keeps at least one.
+	DeleteSiblings(ctx context.Context, parents []Parent) error
 	// Apply writes the changes. With a version column, it also maintains gesta_deleted.
 	Apply(ctx context.Context, changes []*Change) error
 }

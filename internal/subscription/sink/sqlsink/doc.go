@@ -24,6 +24,7 @@
 //     the JSON value null if a JSON column does not accept NULL.
 //   - A created column that copies a captured column has that column's type, and follows its changes; see copy.go.
 //   - With a version column, an event with a lower version than the row has no effect. In a tie, the later event wins.
+//   - With split, a list replaces the rows of its parent; see split.go.
 //   - Deleting a stream deletes its rows, provided that each row has columns that identify the stream.
 //   - A value that its column would change is rejected; see numbers.go and times.go. Times are converted to UTC and
 //     truncated to the column's precision.

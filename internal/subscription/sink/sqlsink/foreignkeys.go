@@ -103,7 +103,7 @@ func (s *Sink[C]) retryOnCycle(ctx context.Context, c C, b *Batch, failed error,
 
 // deletes reports whether the batch can delete a row.
 func (b *Batch) deletes() bool {
-	return len(b.Gone) > 0 || slices.ContainsFunc(b.Touches, func(t Touch) bool { return t.Delete })
+	return len(b.Gone)+len(b.lists) > 0 || slices.ContainsFunc(b.Touches, func(t Touch) bool { return t.Delete })
 }
 
 // checkCycles returns an error if a copy can never receive its first row: it is empty, is on a cycle of required foreign

@@ -31,6 +31,7 @@ type Plan struct {
 	stream     []int
 	copiesRow  bool // members is data.after
 	members    *filter.Value
+	split      *split
 	delete     *filter.Value
 	unchanged  *filter.Value
 	statements map[string][]*Statement
@@ -48,8 +49,9 @@ type Column struct {
 	// Document is set if the value is the event's entire payload.
 	Document bool
 
-	value  source
-	copies string // the captured column that value returns unchanged, or ""
+	value   source
+	perItem bool   // value depends on the item of a split event
+	copies  string // the captured column that value returns unchanged, or ""
 }
 
 // Compile compiles a table mapping. at is the path of its field, such as to.postgres, and errors start with the path of
@@ -66,12 +68,17 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 		p.Keys, p.Columns = c.eventTableColumns()
 		p.stream = streamColumns(slices.Concat(p.Keys, p.Columns))
 	default:
+		c.beginSplit(p, t.Split, withState)
 		p.Keys = c.columns("upsert", t.Upsert)
+		c.orderSplitKeys(p)
 		p.stream = streamColumns(p.Keys)
 		p.Columns = c.columns("columns", t.Columns.Each)
 		p.members = c.value("columns", t.Columns.Members)
 		p.copiesRow = strings.TrimSpace(string(t.Columns.Members)) == "data.after"
 		p.delete = c.condition("delete", t.Delete)
+		if p.split != nil {
+			p.split.deletesItems = c.usesItem(t.Delete)
+		}
 		p.unchanged = c.value("columns", "data.unchanged")
 		c.version(p)
 	}
@@ -118,7 +125,7 @@ func SplitName(configured string) (schema, name string) {
 func streamColumns(columns []Column) (places []int) {
 	known := false
 	for i, c := range columns {
-		if e, is := c.value.(expression); is && e.Value != nil {
+		if e, is := c.value.(expression); is && e.Value != nil && !c.perItem {
 			if same, named := e.OfStream(); same {
 				places, known = append(places, i), known || named
 			}
@@ -133,8 +140,10 @@ func streamColumns(columns []Column) (places []int) {
 // compiler compiles expressions and records the first error.
 type compiler struct {
 	language *filter.Language
-	at       string
-	err      error
+	// withoutItem is the language of the event as a whole. It is nil unless the event is split.
+	withoutItem *filter.Language
+	at          string
+	err         error
 }
 
 func (c *compiler) value(field string, text resource.Expression) *filter.Value {
@@ -163,7 +172,7 @@ func (c *compiler) columns(field string, from map[string]resource.Column) []Colu
 }
 
 func (c *compiler) column(field, name string, from resource.Column) Column {
-	column := Column{Name: name, Type: from.Type, copies: copiedColumn(from.Value)}
+	column := Column{Name: name, Type: from.Type, perItem: c.usesItem(from.Value), copies: copiedColumn(from.Value)}
 	if from.Type != "" && !typeName.MatchString(from.Type) {
 		c.refuse(field+"."+name+".type", "is %.60q, which is not a valid SQL type such as numeric(12,2)", from.Type)
 	}

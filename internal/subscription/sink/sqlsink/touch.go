@@ -21,6 +21,8 @@ type Batch struct {
 	Gone     [][]filter.Result
 	OfStream []string
 
+	// lists holds the lists of a plan with split, in event order.
+	lists []itemList
 	// origins lists the captured columns that a column copies, one for each table definition in events.
 	origins map[string][]Origin
 	events  []subscription.Event
@@ -70,11 +72,26 @@ var errNoVersion = errors.New("the row version must be a number or a time")
 
 // Touches maps events to their effects on rows. An error is a *subscription.Failure.
 func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Batch, error) {
-	b := &Batch{Touches: make([]Touch, len(events))}
+	b := &Batch{}
 	for _, c := range p.Columns {
 		b.Columns = append(b.Columns, c.Name)
 	}
 	b.findOrigins(p, events)
+	fill := p.touchEach
+	if p.split != nil {
+		fill = p.splitAll
+	}
+	err := fill(lane, b, events)
+	if err == nil {
+		err = p.clear(b, events)
+	}
+	b.Touches = slices.DeleteFunc(b.Touches, func(t Touch) bool { return t.Key == nil })
+	return b, err
+}
+
+// touchEach gives the batch one touch per event. That of an event without a row has no key.
+func (p *Plan) touchEach(lane subscription.Lane, b *Batch, events []subscription.Event) error {
+	b.Touches = make([]Touch, len(events))
 	half := 0
 	if !p.Open && len(events) >= parallelThreshold {
 		half = len(events) / 2
@@ -82,11 +99,7 @@ func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Ba
 	first := make(chan error, 1)
 	go func() { first <- errs.Guard(func() error { return p.touchAll(lane, b, events, 0, half) }) }()
 	err := p.touchAll(lane, b, events, half, len(events))
-	if err = cmp.Or(<-first, err); err == nil {
-		err = p.clear(b, events)
-	}
-	b.Touches = slices.DeleteFunc(b.Touches, func(t Touch) bool { return t.Key == nil })
-	return b, err
+	return cmp.Or(<-first, err)
 }
 
 // parallelThreshold is the batch size from which two goroutines map the events, since the database is idle meanwhile.
@@ -158,9 +171,9 @@ func (p *Plan) clear(b *Batch, events []subscription.Event) (err error) {
 				return Refuse(columns[at].Name, err)
 			}
 		}
-		for t := range b.Touches[:i] {
-			if p.has(&b.Touches[t], gone) {
-				b.Touches[t] = Touch{Event: t, Key: b.Touches[t].Key, Delete: true, Forget: true}
+		for n := 0; n < len(b.Touches) && b.Touches[n].Event < i; n++ {
+			if t := &b.Touches[n]; p.has(t, gone) {
+				*t = Touch{Event: t.Event, Key: t.Key, Delete: true, Forget: true}
 			}
 		}
 		b.Gone = append(b.Gone, gone)
@@ -189,33 +202,51 @@ func (p *Plan) has(t *Touch, stream []filter.Result) bool {
 
 // GoneKeys encodes Gone for the columns in OfStream. It omits values that a column cannot represent, because no such
 // rows exist.
-func (b *Batch) GoneKeys(write func(column int, value filter.Result) (string, error)) (keys [][]string) {
-next:
+func (b *Batch) GoneKeys(encode keyEncoder) (keys [][]string) {
 	for _, gone := range b.Gone {
-		key := make([]string, len(gone))
-		for i, value := range gone {
-			var err error
-			if key[i], err = write(i, value); err != nil || value.Kind <= filter.Null {
-				continue next
-			}
+		if key, ok := encodeKey(gone, encode); ok {
+			keys = append(keys, key)
 		}
-		keys = append(keys, key)
 	}
 	return keys
 }
 
+// keyEncoder is the result of Writer.KeyEncoder.
+type keyEncoder = func(column int, value filter.Result) (string, error)
+
+// encodeKey returns the canonical text of key values. ok is false if one is missing, or if its column cannot represent
+// it.
+func encodeKey(values []filter.Result, encode keyEncoder) (key []string, ok bool) {
+	key = make([]string, len(values))
+	for i, value := range values {
+		var err error
+		if key[i], err = encode(i, value); err != nil || value.Kind <= filter.Null {
+			return nil, false
+		}
+	}
+	return key, true
+}
+
 // Empty reports whether the batch changes no row.
-func (b *Batch) Empty() bool { return len(b.Touches)+len(b.Gone) == 0 }
+func (b *Batch) Empty() bool { return len(b.Touches)+len(b.Gone)+len(b.lists) == 0 }
+
+// key returns the values of key columns.
+func (m *mapping) key(columns []Column) (key []filter.Result, err error) {
+	key = make([]filter.Result, len(columns))
+	for i, c := range columns {
+		if key[i], err = c.value.of(m); err != nil {
+			return nil, Refuse(c.Name, err)
+		}
+		if key[i].Kind <= filter.Null {
+			return nil, Refuse(c.Name, errors.New("the event has no value for this key column"))
+		}
+	}
+	return key, nil
+}
 
 func (m *mapping) touch() (t Touch, err error) {
-	t.Key = make([]filter.Result, len(m.Keys))
-	for i, c := range m.Keys {
-		if t.Key[i], err = c.value.of(m); err != nil {
-			return t, Refuse(c.Name, err)
-		}
-		if t.Key[i].Kind <= filter.Null {
-			return t, Refuse(c.Name, errors.New("the event has no value for this key column"))
-		}
+	if t.Key, err = m.key(m.Keys); err != nil {
+		return t, err
 	}
 	if m.delete != nil {
 		if t.Delete, err = m.delete.Holds(&m.scope); err != nil {

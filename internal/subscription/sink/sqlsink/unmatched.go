@@ -61,26 +61,43 @@ func (s *Sink[C]) UnmatchedRows(ctx context.Context, events iter.Seq2[[]subscrip
 	return len(unmatched), err
 }
 
-// keysOf returns the canonical row keys of the events that have a valid one.
-func (p *Plan) keysOf(events []subscription.Event, encode func(int, filter.Result) (string, error)) (keys [][]string, _ error) {
+// keysOf returns the canonical keys of the events' rows, as far as they are valid.
+func (p *Plan) keysOf(events []subscription.Event, encode keyEncoder) (keys [][]string, _ error) {
 	m := mapping{Plan: p}
-next:
 	for i := range events {
 		m.setEvent(&events[i])
-		key := make([]string, len(p.Keys))
-		for k, c := range p.Keys {
-			value, err := c.value.of(&m)
+		for err := range m.rows() {
+			var values []filter.Result
+			if err == nil {
+				values, err = m.key(p.Keys)
+			}
 			if errs.AsPanic(err) != nil {
 				return nil, err
 			}
-			if err != nil || value.Kind <= filter.Null {
-				continue next
-			}
-			if key[k], err = encode(k, value); err != nil {
-				continue next
+			if key, ok := encodeKey(values, encode); err == nil && ok {
+				keys = append(keys, key)
 			}
 		}
-		keys = append(keys, key)
 	}
 	return keys, nil
+}
+
+// rows sets the scope to each row of the current event in turn. It yields an error if the event's list is invalid.
+func (m *mapping) rows() iter.Seq[error] {
+	return func(yield func(error) bool) {
+		if m.split == nil {
+			yield(nil)
+			return
+		}
+		list, err := m.items()
+		if err != nil {
+			yield(err)
+			return
+		}
+		for _, item := range list.Members() {
+			if m.scope.SetItem(item.AppendJSON(nil)); !yield(nil) {
+				return
+			}
+		}
+	}
 }

@@ -49,9 +49,19 @@ func prepare[C Conn](ctx context.Context, c C, t Target[C], p *Plan, w *Work) (w
 
 // write merges the batch into one change per row and applies the result.
 func (b *Batch) write(ctx context.Context, p *Plan, to Writer) error {
-	keys, err := b.Key(to.KeyEncoder(p.KeyNames()))
+	encode := to.KeyEncoder(p.KeyNames())
+	keys, err := b.Key(encode)
 	if err != nil {
 		return err
+	}
+	if p.split != nil {
+		var parents []Parent
+		if keys, parents, err = b.mergeLists(p, keys, encode); err != nil {
+			return err
+		}
+		if err := p.deleteUnlisted(ctx, to, parents); err != nil {
+			return err
+		}
 	}
 	var known map[string]*Version
 	if p.Version != "" {

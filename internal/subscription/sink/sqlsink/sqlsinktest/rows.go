@@ -60,6 +60,16 @@ func testRemovedStreams(_ *testing.T, db *Database) {
 	db.Expect("select revision, type from log order by 1", "4 | A; 6 | gesta.deleted; 7 | A; 8 | A; 9 | gesta.deleted")
 }
 
+// testRecreatedStream checks that a row is written again after its stream's deletion in the same batch, even if a
+// constraint makes the sink look up which rows exist.
+func testRecreatedStream(_ *testing.T, db *Database) {
+	db.Exec("create table items (id varchar(9), line int, n int check (n > 0), primary key (id, line))")
+	w := db.Worker(`{"table": "items", "upsert": {"id": "key", "line": "int(data.line)"}, "columns": {"n": "data.n"}}`, "o")
+	w.Write(Event{"", "a", `{"line": 1, "n": 1}`})
+	w.Write(Event{"gesta.deleted", "a", ""}, Event{"", "a", `{"line": 1, "n": 2}`})
+	db.Expect("select id, line, n from items", "a | 1 | 2")
+}
+
 // testCapturedRows checks that a value that a change lists as unchanged is preserved, even in a NOT NULL column.
 func testCapturedRows(_ *testing.T, db *Database) {
 	db.Exec("create table existing (id int primary key, notes text not null, total int not null)")
