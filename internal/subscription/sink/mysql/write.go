@@ -155,10 +155,13 @@ func (w *writer) upsert(s *shape) error {
 // different key. A unique index may have been added since the catalog was read, and the server would otherwise update
 // the wrong row.
 func (w *writer) sameRow() string {
-	same := joinColumns(w.keys, w.target()+".? = values(?)", " and ")
+	same := make([]string, len(w.keys))
+	for i, c := range w.keys { // not joinColumns, whose format must not contain the table's name
+		same[i] = fmt.Sprintf("%s.%s = values(%[2]s)", w.target(), quote(c.name))
+	}
 	name := quote(w.keys[0].name)
 	was := w.target() + "." + name
-	return fmt.Sprintf("%[1]s = if(%[2]s or 9223372036854775807 + length(values(%[1]s)) + 1 > 0, %[3]s, %[3]s)", name, same, was)
+	return fmt.Sprintf("%[1]s = if(%[2]s or 9223372036854775807 + length(values(%[1]s)) + 1 > 0, %[3]s, %[3]s)", name, strings.Join(same, " and "), was)
 }
 
 func (w *writer) insert(s *shape, tail string) error {

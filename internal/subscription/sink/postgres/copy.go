@@ -2,7 +2,6 @@ package postgres
 
 import (
 	"fmt"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -41,8 +40,7 @@ func (d *dialect) retype(t *table, b *sqlsink.Batch) (all []query) {
 	for _, c := range t.columns {
 		if origin, changed := b.Retyped(c.name, c.comment, copyType); changed {
 			body := fmt.Sprintf(retypeColumn, d.target(), quote(c.name), copyType(origin))
-			literal := "E'" + strings.NewReplacer(`\`, `\\`, `'`, `''`).Replace(body) + "'"
-			all = append(all, query{sql: "do " + literal}, d.markCopy(c.name, origin))
+			all = append(all, query{sql: "do " + literal(body)}, d.markCopy(c.name, origin))
 		}
 	}
 	return all

@@ -5,7 +5,6 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -22,13 +21,12 @@ func (d *dialect) Shadow(name string) {
 // copyTable returns the statements that create the shadow table. It gains new columns in the same way as the live
 // table.
 func (d *dialect) copyTable() []query {
-	text := func(s string) string { return "'" + strings.ReplaceAll(s, "'", "''") + "'" }
-	mark := fmt.Sprintf("comment on table %s is %s", d.target(), text(managedComment))
+	mark := fmt.Sprintf("comment on table %s is %s", d.target(), literal(managedComment))
 	markIfOurs := fmt.Sprintf("begin if obj_description(%s::regclass, 'pg_class') like 'Made by Gesta%%' then execute %s; end if; end",
-		text(d.live), text(mark))
+		literal(d.live), literal(mark))
 	return []query{
 		{sql: fmt.Sprintf("create table %s (like %s including all)", d.target(), d.live)},
-		{sql: "do " + text(markIfOurs)},
+		{sql: "do " + literal(markIfOurs)},
 	}
 }
 

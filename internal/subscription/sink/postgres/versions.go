@@ -46,10 +46,11 @@ func (w *writer) versionQueries(keys [][]string) []query {
 	if c := w.table.find(w.plan.Version); c != nil && (c.class == instant || c.class == zonedInstant) {
 		version = "(extract(epoch from t." + quote(w.plan.Version) + ") * 1000000)::text"
 	}
-	from, params := keyRows(w.keys, keys).fromClause()
+	sent := keyRows(w.keys, keys)
+	from, params := sent.fromClause()
 	var key []string
 	for i := range w.keys {
-		key = append(key, "n."+rawColumn(i))
+		key = append(key, "n."+sent.rawColumn(i))
 	}
 	existing := fmt.Sprintf("select %s, %s from %s as t join %s on %s",
 		strings.Join(key, ", "), version, w.target(), from, joinColumns(w.keys, "t.? = n.?", " and "))

@@ -141,14 +141,22 @@ func (w *writer) encode(shape *sqlsink.Shape) (*rows, error) {
 func (s *rows) fromClause() (from string, params []param) {
 	var cast, names, unnest []string
 	for i, c := range s.columns {
-		names, unnest = append(names, rawColumn(i)), append(unnest, fmt.Sprint("$", i+1))
-		cast = append(cast, fmt.Sprintf("%s::%s as %s", rawColumn(i), c.cast, quote(c.name)))
+		raw := s.rawColumn(i)
+		names, unnest = append(names, raw), append(unnest, fmt.Sprint("$", i+1))
+		cast = append(cast, fmt.Sprintf("%s::%s as %s", raw, c.cast, quote(c.name)))
 		params = append(params, s.values[i].param())
 	}
 	return fmt.Sprintf("(select u.*, %s from unnest(%s) as u(%s)) as n", strings.Join(cast, ", "), strings.Join(unnest, ", "), strings.Join(names, ", ")), params
 }
 
-func rawColumn(i int) string { return quote(fmt.Sprint("sent ", i)) }
+// rawColumn returns a name for the i-th column's uncast strings that no column has.
+func (s *rows) rawColumn(i int) string {
+	name := fmt.Sprint("sent ", i)
+	for slices.ContainsFunc(s.columns, func(c *column) bool { return c.name == name }) {
+		name += "_"
+	}
+	return quote(name)
+}
 
 // joinColumns substitutes each quoted column name for ? in format and joins the results.
 func joinColumns(columns []*column, format, between string) string {

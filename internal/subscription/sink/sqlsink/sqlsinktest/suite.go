@@ -42,6 +42,7 @@ func Run(t *testing.T, fresh func(*testing.T) *Database) {
 		{"SplitRejectsLists", testSplitRejectsLists},
 		{"SplitVariants", testSplitVariants},
 		{"LongestList", testLongestList},
+		{"UnusualNames", testUnusualNames},
 		{"CapturedRows", testCapturedRows},
 		{"UnmatchedRows", testUnmatchedRows},
 		{"UnmatchedRowsWithTypedKeys", testUnmatchedRowsWithTypedKeys},
