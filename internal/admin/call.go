@@ -1,6 +1,7 @@
 package admin
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -27,6 +28,7 @@ type Call struct {
 	File                    bool // the body is raw text, passed to SetFile
 
 	topic  protoreflect.FieldDescriptor // request field that names the topic; nil if there is none
+	prefix string                       // prepended to the topic
 	fixed  proto.Message                // request with the fields that the route implies
 	body   *shape
 	answer *shape
@@ -58,7 +60,7 @@ func (r callSpec) call() *Call {
 		panic(fmt.Sprintf("admin: %s: %v", r.rpc, err))
 	}
 	m := d.(protoreflect.MethodDescriptor)
-	c := &Call{RPC: r.rpc, Needs: r.needs, Method: m, Created: r.created, File: r.file, fixed: newMessage(m.Input())}
+	c := &Call{RPC: r.rpc, Needs: r.needs, Method: m, Created: r.created, File: r.file, prefix: r.prefix, fixed: newMessage(m.Input())}
 	c.topic = m.Input().Fields().ByName(protoreflect.Name(r.topic))
 	words := strings.Fields(r.http)
 	if len(words) == 0 {
@@ -156,12 +158,16 @@ func (c *Call) SetFile(request proto.Message, text []byte) {
 	file.Set(file.Descriptor().Fields().ByName("text"), protoreflect.ValueOfBytes(text))
 }
 
-// Topic returns the topic that a request refers to, or nil if there is none.
+// Topic returns the target of the permission that a request needs, such as a topic, or nil if there is none.
 func (c *Call) Topic(request proto.Message) []byte {
 	if c.topic == nil {
 		return nil
 	}
-	return []byte(request.ProtoReflect().Get(c.topic).String())
+	name := request.ProtoReflect().Get(c.topic).String()
+	if c.prefix != "" {
+		name = c.prefix + cmp.Or(name, "*") // an empty name selects all
+	}
+	return []byte(name)
 }
 
 // fieldsOf returns the fields of a message in declaration order.

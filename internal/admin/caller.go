@@ -2,7 +2,6 @@ package admin
 
 import (
 	"context"
-	"strings"
 
 	"github.com/gesta-db/gesta/internal/authz"
 )
@@ -29,12 +28,12 @@ type Caller struct {
 // Token is a secret that is redacted when printed.
 type Token = authz.Token
 
-// ReadHeaders sets Token and Forwarded from the request headers. The get function returns the first value of a header.
-func (c *Caller) ReadHeaders(get func(name string) string) {
-	if kind, token, _ := strings.Cut(get("Authorization"), " "); strings.EqualFold(kind, "Bearer") {
-		c.Token = Token(strings.TrimSpace(token))
+// ReadHeaders sets Token and Forwarded from the request headers. The header function returns all values of a header.
+func (c *Caller) ReadHeaders(header func(name string) []string) {
+	if credential := authz.NewCredential(header, nil, ""); !credential.Repeated {
+		c.Token = credential.Bearer
 	}
-	c.Forwarded = get("Forwarded") != "" || get("X-Forwarded-For") != "" || get("Via") != ""
+	c.Forwarded = len(header("Forwarded"))+len(header("X-Forwarded-For"))+len(header("Via")) > 0
 }
 
 type callerKey struct{}

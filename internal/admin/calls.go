@@ -8,10 +8,12 @@ import (
 // callSpec declares one call of the admin API.
 type callSpec struct {
 	rpc string
-	// needs is the required permission. It applies to the topic or subscription in the request field that topic names,
-	// or to the cluster if topic is empty.
+	// needs is the required permission. It applies to the topic, subscription or source in the request field that topic
+	// names, or to the cluster if topic is empty.
 	needs authz.Action
 	topic string
+	// prefix is the kind of object that topic names, such as authz.SourceTarget. Only authz.Operate needs it.
+	prefix string
 	// http is the route, in the form "METHOD /path?query&fields name=value". The path parameters map to the request's
 	// first fields, in order. For GET and DELETE, the other fields come from the query. For other methods they come
 	// from the body, except for those listed after the question mark. Any name=value pairs are field values that the
@@ -63,12 +65,12 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Resources_RollbackResource_FullMethodName, needs: authz.Admin, http: "POST /v1/resources/{kind}/{name}/rollback"},
 
 	{rpc: gestav1.Subscriptions_ListSubscriptions_FullMethodName, needs: authz.Observe, http: "GET /v1/subscriptions"},
-	{rpc: gestav1.Subscriptions_PauseSubscription_FullMethodName, needs: authz.Operate, http: "POST /v1/subscriptions/{name}/pause paused=true"},
-	{rpc: gestav1.Subscriptions_PauseSubscription_FullMethodName, needs: authz.Operate, http: "POST /v1/subscriptions/{name}/resume paused=false"},
-	{rpc: gestav1.Subscriptions_RestartSubscription_FullMethodName, needs: authz.Operate, http: "POST /v1/subscriptions/{name}/restart"},
-	{rpc: gestav1.Subscriptions_RebuildSubscription_FullMethodName, needs: authz.Operate, http: "POST /v1/subscriptions/{name}/rebuild"},
-	{rpc: gestav1.Subscriptions_ReplaySubscription_FullMethodName, needs: authz.Operate, http: "POST /v1/subscriptions/{name}/replay"},
-	{rpc: gestav1.Subscriptions_SkipEvent_FullMethodName, needs: authz.Operate, http: "POST /v1/subscriptions/{name}/skip"},
+	{rpc: gestav1.Subscriptions_PauseSubscription_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SubscriptionTarget, http: "POST /v1/subscriptions/{name}/pause paused=true"},
+	{rpc: gestav1.Subscriptions_PauseSubscription_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SubscriptionTarget, http: "POST /v1/subscriptions/{name}/resume paused=false"},
+	{rpc: gestav1.Subscriptions_RestartSubscription_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SubscriptionTarget, http: "POST /v1/subscriptions/{name}/restart"},
+	{rpc: gestav1.Subscriptions_RebuildSubscription_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SubscriptionTarget, http: "POST /v1/subscriptions/{name}/rebuild"},
+	{rpc: gestav1.Subscriptions_ReplaySubscription_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SubscriptionTarget, http: "POST /v1/subscriptions/{name}/replay"},
+	{rpc: gestav1.Subscriptions_SkipEvent_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SubscriptionTarget, http: "POST /v1/subscriptions/{name}/skip"},
 	{rpc: gestav1.Subscriptions_WaitForSubscription_FullMethodName, needs: authz.Observe, http: "POST /v1/subscriptions/{name}/wait"},
 	// A verification reads the databases with the cluster's credentials, and returns the keys of their rows.
 	{rpc: gestav1.Subscriptions_VerifySubscription_FullMethodName, needs: authz.Admin, http: "POST /v1/subscriptions/{name}/verify"},
@@ -77,9 +79,9 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Subscriptions_Extend_FullMethodName, needs: authz.Consume, topic: "name", http: "POST /v1/subscriptions/{name}/extend"},
 
 	{rpc: gestav1.Sources_ListSources_FullMethodName, needs: authz.Observe, http: "GET /v1/sources"},
-	{rpc: gestav1.Sources_PauseSource_FullMethodName, needs: authz.Operate, http: "POST /v1/sources/{name}/pause"},
-	{rpc: gestav1.Sources_ResumeSource_FullMethodName, needs: authz.Operate, http: "POST /v1/sources/{name}/resume"},
-	{rpc: gestav1.Sources_ResyncSource_FullMethodName, needs: authz.Operate, http: "POST /v1/sources/{name}/resync"},
+	{rpc: gestav1.Sources_PauseSource_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SourceTarget, http: "POST /v1/sources/{name}/pause"},
+	{rpc: gestav1.Sources_ResumeSource_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SourceTarget, http: "POST /v1/sources/{name}/resume"},
+	{rpc: gestav1.Sources_ResyncSource_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SourceTarget, http: "POST /v1/sources/{name}/resync"},
 
 	{rpc: gestav1.Schemas_ListSchemas_FullMethodName, needs: authz.Observe, http: "GET /v1/schemas"},
 	{rpc: gestav1.Schemas_CheckSchema_FullMethodName, needs: authz.Observe, http: "GET /v1/schemas/{name}/check"},

@@ -5,8 +5,8 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// noteEmptyScopes warns about access rules that combine a cluster-wide action with an empty list of topics or
-// subscriptions, which reads as "none". It needs the declarations, because a stored rule omits empty lists.
+// noteEmptyScopes warns about access rules that combine a cluster-wide action with an empty list of topics,
+// subscriptions or sources, which reads as "none". It needs the declarations, because a stored rule omits empty lists.
 func noteEmptyScopes(all []*resource.Declaration, answer []*gestav1.ResourceEffect) {
 	for i, d := range all {
 		access, ok := d.Body.(*resource.Access)
@@ -14,7 +14,8 @@ func noteEmptyScopes(all []*resource.Declaration, answer []*gestav1.ResourceEffe
 			continue
 		}
 		rule := access.Rule(d.Name)
-		empty := d.Sets("topics") && len(rule.Topics) == 0 || d.Sets("subscriptions") && len(rule.Subscriptions) == 0
+		empty := d.Sets("topics") && len(rule.Topics) == 0 || d.Sets("subscriptions") && len(rule.Subscriptions) == 0 ||
+			d.Sets("sources") && len(rule.Sources) == 0
 		if o := rule.ClusterWide(false); empty && o != nil && rule.Overgrant() == nil {
 			answer[i].Notes = append(answer[i].Notes, "warning: "+o.Message+"; "+o.Remedy)
 		}

@@ -15,6 +15,9 @@ import (
 // CheckAccess reports whether a subject would be allowed an action in enforced mode.
 func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest) (*gestav1.CheckAccessResponse, error) {
 	for _, one := range append([]string{q.GetSubject()}, q.GetGroups()...) {
+		if err := s.checkNotSecret("subject", one); err != nil {
+			return nil, err
+		}
 		if problem := resource.CheckSubject(one); problem != "" {
 			return nil, errs.New(errs.Invalid, "subject is %.80q, %s", one, problem).With("field", "subject")
 		}
@@ -33,9 +36,26 @@ func (s *Server) CheckAccess(ctx context.Context, q *gestav1.CheckAccessRequest)
 		r.By = "the token does not exist or has expired"
 		return r, nil
 	}
-	d := p.Decide(authz.Named(q.GetSubject(), q.GetGroups()...), action, []byte(q.GetTopic()))
+	target := q.GetTopic()
+	if action == authz.Operate {
+		target = operateTarget(p, target)
+	}
+	d := p.Decide(authz.Named(q.GetSubject(), q.GetGroups()...), action, []byte(target))
 	r.Allowed, r.By = d.Allowed, d.By
 	return r, nil
+}
+
+// operateTarget resolves a name without a prefix to the subscription, source or topic that it most likely refers to.
+func operateTarget(p *authz.Policy, name string) string {
+	if name == "" || strings.Contains(name, "/") {
+		return name
+	}
+	for _, target := range []string{authz.SubscriptionTarget + name, authz.SourceTarget + name} {
+		if _, exists := p.Workers[target]; exists {
+			return target
+		}
+	}
+	return authz.TopicTarget + name
 }
 
 // WhoAmI returns the caller's identity and permissions.

@@ -20,6 +20,14 @@ func (s *Server) Declare(caller admin.Caller, rules, declared []authz.Rule, forc
 		return nil, err
 	}
 	for i := range declared {
+		if err := s.checkNotSecret("name", declared[i].Name); err != nil {
+			return nil, err
+		}
+		for _, subject := range declared[i].Subjects {
+			if err := s.checkNotSecret("subjects", subject); err != nil {
+				return nil, err
+			}
+		}
 		if o := declared[i].Overgrant(); o != nil && o.Rejected {
 			return nil, errs.New(errs.Invalid, "%s; %s", o.Message, o.Remedy).With("field", "actions").With("rule", o.Rule)
 		}

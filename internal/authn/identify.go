@@ -18,8 +18,9 @@ const Prefix = authz.TokenPrefix
 
 // Identify authenticates a caller. A token takes precedence over a client certificate.
 func (s *Server) Identify(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
-	if c.Bearer == "" && c.Scheme == "" {
-		return s.identities.getOrCreate(identityKey{name: c.Certificate, addr: c.Addr, program: c.Program}, func() *authz.Identity { return identityWithoutToken(c) }), nil
+	if !c.HasAuthorization() {
+		key := identityKey{name: c.Certificate, addr: c.Addr, program: c.Program, expires: c.CertificateExpires.Unix()}
+		return s.identities.getOrCreate(key, func() *authz.Identity { return identityWithoutToken(c) }), nil
 	}
 	identity, err := s.identifyBearer(ctx, c)
 	if err == nil {
@@ -37,12 +38,16 @@ func (s *Server) Identify(ctx context.Context, c authz.Credential) (*authz.Ident
 func identityWithoutToken(c authz.Credential) *authz.Identity {
 	identity := &authz.Identity{Addr: c.Addr, Program: c.Program}
 	if c.Certificate != "" {
-		identity.Subject, identity.By = "cert:"+c.Certificate, "a client certificate"
+		identity.Subject, identity.By, identity.Until = "cert:"+c.Certificate, "a client certificate", c.CertificateExpires
 	}
 	return identity
 }
 
 func (s *Server) identifyBearer(ctx context.Context, c authz.Credential) (*authz.Identity, error) {
+	if c.Repeated {
+		return nil, errs.New(errs.Unauthenticated, "the request has more than one Authorization header; send only one (a proxy may have added its own)").
+			With("reason", "scheme")
+	}
 	if c.Bearer == "" && c.Scheme == "Bearer" {
 		return nil, errs.New(errs.Unauthenticated, "the Authorization header has an empty Bearer token; check that the token variable or file is not empty").
 			With("reason", "scheme")
@@ -107,7 +112,10 @@ type identityCache struct {
 	all map[identityKey]*authz.Identity
 }
 
-type identityKey struct{ name, id, addr, program string }
+type identityKey struct {
+	name, id, addr, program string
+	expires                 int64 // distinguishes a renewed certificate from its predecessor
+}
 
 // maxIdentities limits the cache. When it is full, it is cleared.
 const maxIdentities = 4096

@@ -48,8 +48,15 @@ func checkRule(t *testing.T, a resource.Access) {
 	exceeds := isAdmin && (a.Topics != nil || a.Subscriptions != nil)
 	for _, name := range authz.Actions() {
 		action := authz.ParseAction(name)
-		stated := slices.Contains(a.Actions, name) || isAdmin
+		stated, target := slices.Contains(a.Actions, name) || isAdmin, "other"
 		switch {
+		case action == authz.Operate:
+			target = authz.SubscriptionTarget + target
+			if rule := a.Rule(""); !rule.LimitsOperate() {
+				stated = stated && !limited
+			} else {
+				stated = slices.Contains(a.Topics, "*") || slices.Contains(a.Subscriptions, "*")
+			}
 		case action.TopicScoped():
 			stated = stated && !narrow(a.Topics)
 		case action == authz.Consume:
@@ -57,7 +64,7 @@ func checkRule(t *testing.T, a resource.Access) {
 		default:
 			stated = stated && !limited
 		}
-		granted := s.Enforcer.Admits(authz.Named("cert:a"), action, []byte("other"))
+		granted := s.Enforcer.Admits(authz.Named("cert:a"), action, []byte(target))
 		if exceeds = exceeds || granted && !stated; stated && !granted {
 			t.Errorf("%s does not grant %s", spec, name)
 		}

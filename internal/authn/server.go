@@ -3,6 +3,7 @@ package authn
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -126,6 +127,11 @@ func (s *Server) Update() (changed <-chan struct{}) {
 	previous := s.Enforcer.Policy()
 	facts := s.Store.Access().PolicySpec(resource.Rules(rules))
 	facts.Issuers = resource.IssuerIDs(issuers)
+	if slices.ContainsFunc(facts.Rules, func(r authz.Rule) bool { return r.LimitsOperate() }) {
+		subscriptions, _, _ := s.Store.Declared(resource.KindSubscription)
+		sources, _, _ := s.Store.Declared(resource.KindSource)
+		facts.Workers = resource.WorkerTopics(slices.Concat(subscriptions, sources))
+	}
 	p := authz.NewPolicy(facts)
 	if p.Unknown = !s.Known(); p.Same(previous) {
 		return changed

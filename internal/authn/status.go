@@ -127,7 +127,7 @@ func (s *Server) GetAccess(ctx context.Context, q *gestav1.GetAccessRequest) (*g
 	state := s.Store.Access()
 	all, unreachable := s.clusterReport(ctx, q.GetSince().AsDuration())
 	r := &gestav1.GetAccessResponse{Closed: state.Closed, Changed: timestampOrNil(state.Changed), MoreRefusals: all.Others, SilentNodes: unreachable}
-	r.Warnings = overgrants(s.Enforcer.Policy().Rules)
+	r.Warnings = append(overgrants(s.Enforcer.Policy().Rules), storedSecrets(s.Enforcer.Policy())...)
 	for _, one := range all.Refusals {
 		r.Refusals = append(r.Refusals, &gestav1.AccessRefusal{
 			Subject: one.Subject, Address: one.Addr, Program: one.Program, Action: one.Action, Topic: one.Topic, Reason: one.Reason,
@@ -227,6 +227,9 @@ func (s *Server) BlockSubject(ctx context.Context, q *gestav1.BlockSubjectReques
 		return nil, err
 	}
 	subject := q.GetSubject()
+	if err := s.checkNotSecret("subject", subject); err != nil {
+		return nil, err
+	}
 	if problem := resource.CheckSubject(subject); problem != "" || subject == authz.Anyone {
 		return nil, errs.New(errs.Invalid, "subject is %.80q, %s", subject, cmp.Or(problem, "which would block all callers; specify a single subject")).With("field", "subject")
 	}
@@ -243,6 +246,9 @@ func (s *Server) UnblockSubject(ctx context.Context, q *gestav1.UnblockSubjectRe
 		return nil, err
 	}
 	subject := q.GetSubject()
+	if err := s.checkNotSecret("subject", subject); err != nil && !slices.Contains(s.Enforcer.Policy().Blocked, subject) {
+		return nil, err
+	}
 	_, err := s.change(ctx, authz.Change{Unblock: &subject})
 	return &gestav1.UnblockSubjectResponse{}, err
 }

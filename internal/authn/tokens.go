@@ -22,6 +22,9 @@ func (s *Server) CreateToken(ctx context.Context, q *gestav1.CreateTokenRequest)
 	if err := s.MayChange(caller); err != nil {
 		return nil, err
 	}
+	if err := s.checkNotSecret("name", q.GetName()); err != nil {
+		return nil, err
+	}
 	if err := event.CheckTopic(q.GetName()); err != nil {
 		return nil, errs.New(errs.Invalid, "invalid token name (the rules for topic names apply): %w", err).With("field", "name")
 	}
@@ -60,6 +63,10 @@ func (s *Server) RevokeToken(ctx context.Context, q *gestav1.RevokeTokenRequest)
 		return nil, err
 	}
 	name := q.GetName()
+	_, exists := s.Store.Access().Tokens[name] // earlier releases accepted any name
+	if err := s.checkNotSecret("name", name); err != nil && !exists {
+		return nil, err
+	}
 	if err := s.checkNotLastAdmin(admin.CallerOf(ctx), "token:"+name); err != nil {
 		return nil, err
 	}

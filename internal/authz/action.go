@@ -28,6 +28,8 @@ const (
 	Describe
 	// Bookmark is using named cursors. It requires Read on at least one topic.
 	Bookmark
+	// ShareCursor is using a cursor that another subject owns. It requires a rule that lists the cursor.
+	ShareCursor
 	// Enter is the action recorded when invalid credentials are denied, regardless of the request.
 	Enter
 )
@@ -50,6 +52,8 @@ func (a Action) String() string {
 		return "describe"
 	case a == Bookmark:
 		return "use cursors"
+	case a == ShareCursor:
+		return "use another subject's cursor"
 	case a == Enter:
 		return "log in"
 	}

@@ -6,29 +6,42 @@ import (
 	"net"
 	"slices"
 	"strings"
+	"time"
 )
 
 // NewCredential extracts a caller's credentials from a request's headers, its TLS state (nil for plaintext) and its
-// remote address. The header function returns the first value of a header, or "" if it is absent.
-func NewCredential(header func(name string) string, tlsState *tls.ConnectionState, addr string) Credential {
-	c := Credential{Certificate: certificateName(tlsState), Addr: addr, Program: sanitizeProgram(header("User-Agent"))}
+// remote address. The header function returns all values of a header.
+func NewCredential(header func(name string) []string, tlsState *tls.ConnectionState, addr string) Credential {
+	c := Credential{Certificate: certificateName(tlsState), CertificateExpires: CertificateExpiry(tlsState), Addr: addr}
+	if programs := header("User-Agent"); len(programs) > 0 {
+		c.Program = sanitizeProgram(programs[0])
+	}
 	if host, _, err := net.SplitHostPort(addr); err == nil {
 		c.Addr = host
 	}
-	c.Bearer, c.Scheme = parseAuthorization(header("Authorization"))
+	values := header("Authorization")
+	c.Repeated = len(values) > 1
+	for _, value := range values {
+		if c.Bearer, c.Scheme = parseAuthorization(value); strings.HasPrefix(string(c.Bearer), TokenPrefix) {
+			break
+		}
+	}
 	return c
 }
 
 // TokenPrefix starts every token that the cluster issues, so that people and secret scanners can recognize them.
 const TokenPrefix = "gesta_"
 
-// WithoutForeign returns c without its Authorization header, unless that holds a token issued by the cluster.
+// WithoutForeign returns c without its Authorization headers, unless one holds a token issued by the cluster.
 func (c Credential) WithoutForeign() Credential {
 	if !strings.HasPrefix(string(c.Bearer), TokenPrefix) {
-		c.Bearer, c.Scheme = "", ""
+		c.Bearer, c.Scheme, c.Repeated = "", "", false
 	}
 	return c
 }
+
+// HasAuthorization reports whether the request has an Authorization header.
+func (c Credential) HasAuthorization() bool { return c.Bearer != "" || c.Scheme != "" || c.Repeated }
 
 // knownSchemes lists the authentication schemes that errors may name. Any other first word of the header could be a
 // secret.
@@ -59,6 +72,21 @@ func certificateName(s *tls.ConnectionState) string {
 		return ""
 	}
 	return nameIn(s.PeerCertificates[0])
+}
+
+// CertificateExpiry returns the time after which none of the verified chains of the client's certificate is valid. It
+// returns zero if there is no verified certificate.
+func CertificateExpiry(s *tls.ConnectionState) (latest time.Time) {
+	if s == nil {
+		return latest
+	}
+	for _, chain := range s.VerifiedChains {
+		first := slices.MinFunc(chain, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) })
+		if first.NotAfter.After(latest) {
+			latest = first.NotAfter
+		}
+	}
+	return latest
 }
 
 func nameIn(c *x509.Certificate) string {

@@ -6,10 +6,12 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"fmt"
+	"net/http"
 	"net/url"
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
 )
@@ -25,14 +27,12 @@ func TestCredentialFromHeaders(t *testing.T) {
 		"gesta_x":                  {Scheme: unknownScheme}, // the scheme is missing, so the first word is the secret
 		"Token gesta_x":            {Scheme: unknownScheme},
 	} {
-		get := func(name string) string { return map[string]string{"Authorization": header}[name] }
+		get := http.Header{"Authorization": {header}}.Values
 		if got := NewCredential(get, nil, ""); got != want {
 			t.Errorf("%q: %q %q", header, string(got.Bearer), got.Scheme)
 		}
 	}
-	get := func(name string) string {
-		return map[string]string{"User-Agent": "a\nb" + strings.Repeat("c", 1000)}[name]
-	}
+	get := http.Header{"User-Agent": {"a\nb" + strings.Repeat("c", 1000)}}.Values
 	if got := NewCredential(get, nil, "[::1]:7070"); got.Addr != "::1" || len(got.Program) > maxProgramLen || !strings.HasPrefix(got.Program, "abc") {
 		t.Errorf("%+v", got)
 	}
@@ -50,7 +50,7 @@ func TestCredentialFromCertificate(t *testing.T) {
 		"common":                {Subject: named},
 	} {
 		state := &tls.ConnectionState{PeerCertificates: []*x509.Certificate{c}}
-		none := func(string) string { return "" }
+		none := http.Header{}.Values
 		if got := NewCredential(none, state, ""); got.Certificate != "" {
 			t.Error("an unverified certificate yields the name", got.Certificate)
 		}
@@ -114,5 +114,35 @@ func TestGrantContextUsesNoGoroutine(t *testing.T) {
 		if ctx.Err() == nil || errs.CodeOf(context.Cause(ctx)) != errs.Unauthenticated {
 			t.Fatal("the context was not canceled", context.Cause(ctx))
 		}
+	}
+}
+
+// On a compatibility listener, headers meant for the application are ignored unless one holds a cluster token.
+func TestRepeatedAuthorization(t *testing.T) {
+	values := []string{"Bearer gesta_a", "Bearer other", "Basic YTpi", ""}
+	for i, first := range values {
+		for j, second := range values {
+			c := NewCredential(http.Header{"Authorization": {first, second}}.Values, nil, "")
+			own := i == 0 || j == 0
+			if f := c.WithoutForeign(); !c.Repeated || !c.HasAuthorization() || f.Repeated != own || f.HasAuthorization() != own {
+				t.Errorf("%q, %q: %+v", first, second, c)
+			}
+		}
+	}
+}
+
+func TestCertificateExpiresWithItsLastValidChain(t *testing.T) {
+	until := func(seconds int64) *x509.Certificate { return &x509.Certificate{NotAfter: time.Unix(seconds, 0)} }
+	state := &tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{until(9), until(3)}, {until(9), until(5), until(7)}}}
+	if got := CertificateExpiry(state).Unix(); got != 5 {
+		t.Errorf("got %d, want 5", got)
+	}
+}
+
+func TestCursorsAreUnavailableBeforeThePolicyIsLoaded(t *testing.T) {
+	var j Enforcer
+	j.Set(&Policy{Unknown: true})
+	if err := j.Allow(nil, Bookmark, nil); errs.CodeOf(err) != errs.Unavailable {
+		t.Error(err)
 	}
 }

@@ -82,10 +82,10 @@ func (j *Enforcer) Allow(identity *Identity, a Action, target []byte) error {
 	return d.Err(identity, a, target)
 }
 
-// checkBeforePolicy decides a request before this node has loaded the policy. It allows only actions that reveal no
-// events, so that operators can see what the node is waiting for.
+// checkBeforePolicy decides a request before this node has loaded the policy. It allows only actions that change
+// nothing and reveal no events, so that operators can see what the node is waiting for.
 func checkBeforePolicy(identity *Identity, a Action) error {
-	if identity.Server || identity.Admin || a == Observe || a > Admin {
+	if identity.Server || identity.Admin || a == Observe || a > Admin && a != Bookmark && a != ShareCursor {
 		return nil
 	}
 	return errs.New(errs.Unavailable, "this node has not loaded the access rules yet; nothing was written; retry, or use another node").With("reason", "access")
@@ -106,7 +106,7 @@ func (j *Enforcer) Admits(identity *Identity, a Action, target []byte) bool {
 
 // expired reports whether an identity's credentials have expired.
 func (j *Enforcer) expired(identity *Identity) bool {
-	return !identity.Until.IsZero() && identity.Until.UnixNano() <= j.now.Load()
+	return !identity.Until.IsZero() && !identity.Until.After(time.Unix(0, j.now.Load()))
 }
 
 // reasonExpired is the denial reason for a caller whose credentials have expired.

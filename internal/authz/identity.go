@@ -96,9 +96,14 @@ type Credential struct {
 	Bearer Token
 	// Scheme is the scheme of an Authorization header that has no bearer token, for example Basic.
 	Scheme string
+	// Repeated is set if the request has several Authorization headers, which makes the credential invalid. Bearer then
+	// holds a token that the cluster may have issued, if there is one.
+	Repeated bool
 	// Certificate is the name in the client's verified certificate: its first URI or DNS name, else its common name. It
 	// is empty if there is no certificate.
 	Certificate string
+	// CertificateExpires is when the certificate or its chain expires.
+	CertificateExpires time.Time
 	// Addr and Program are the client's host and User-Agent.
 	Addr, Program string
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Overgrant describes a rule that grants more than its scope suggests. Topics limit only read, append, execute and
-// serve, and subscriptions limit only consume. Operate, observe and admin always apply to the whole cluster.
+// Overgrant describes a rule that grants more than its scope suggests. Observe and admin always apply to the whole
+// cluster, and so does operate unless the rule limits it; see Rule.LimitsOperate.
 type Overgrant struct {
 	Rule     string
 	Subjects []string
@@ -22,8 +22,8 @@ type Overgrant struct {
 // Overgrant returns how the rule exceeds its scope, or nil if it does not.
 func (r *Rule) Overgrant() *Overgrant {
 	admin := slices.Contains(r.Actions, Admin)
-	restricted := restricts(r.Topics) || restricts(r.Subscriptions)
-	if !restricted && (!admin || len(r.Topics)+len(r.Subscriptions) == 0) {
+	restricted := restricts(r.Topics) || restricts(r.Subscriptions) || restricts(r.Sources)
+	if !restricted && (!admin || len(r.Topics)+len(r.Subscriptions)+len(r.Sources) == 0) {
 		return nil
 	}
 	return r.ClusterWide(admin && restricted)
@@ -33,7 +33,7 @@ func (r *Rule) Overgrant() *Overgrant {
 func (r *Rule) ClusterWide(rejected bool) *Overgrant {
 	o := &Overgrant{Rule: r.Name, Subjects: r.Subjects, Rejected: rejected}
 	for _, a := range []Action{Operate, Observe, Admin} {
-		if slices.Contains(r.Actions, a) {
+		if slices.Contains(r.Actions, a) && (a != Operate || !r.LimitsOperate()) {
 			o.Actions = append(o.Actions, a.String())
 		}
 	}
@@ -41,13 +41,16 @@ func (r *Rule) ClusterWide(rejected bool) *Overgrant {
 		return nil
 	}
 	actions := strings.Join(o.Actions, " and ")
-	o.Message = fmt.Sprintf("access rule %s grants %s on the whole cluster to %s: topics and subscriptions do not limit %[2]s",
+	o.Message = fmt.Sprintf("access rule %s grants %s on the whole cluster to %s: topics and subscriptions do not limit %[2]s here",
 		r.Name, actions, strings.Join(r.Subjects, ", "))
 	if slices.Contains(r.Actions, Admin) {
 		o.Message += ", and admin includes every action on every topic"
 	}
 	o.Remedy = fmt.Sprintf("remove %s from the rule; if cluster-wide access is intended, "+
 		"grant it in a separate rule without topics or subscriptions", actions)
+	if slices.Contains(o.Actions, Operate.String()) {
+		o.Remedy += "; to limit operate, grant it in a separate rule with topics, subscriptions or sources"
+	}
 	return o
 }
 

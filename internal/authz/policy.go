@@ -22,6 +22,9 @@ type PolicySpec struct {
 	// Issuers lists the IDs of the current OIDC issuer resources. An identity from an OIDC token has one as its
 	// TokenID.
 	Issuers []string
+	// Workers maps each subscription and source, as a target of Operate, to the patterns of the topics that it reads or
+	// writes. It is needed only if a rule limits Operate.
+	Workers map[string][]string
 }
 
 // Policy is an immutable snapshot of the access control configuration.
@@ -71,7 +74,7 @@ type Decision struct {
 }
 
 // Decide checks whether an identity may perform an action on a topic, entity kind or subscription. An empty name means
-// all of them, or the cluster.
+// all of them, or the cluster. For Operate, the name has a prefix such as SubscriptionTarget.
 func (p *Policy) Decide(identity *Identity, a Action, target []byte) *Decision {
 	r := p.permissionsOf(identity)
 	if known := r.decisions.Load(); known != nil {
@@ -134,7 +137,7 @@ func (r *permissions) decide(identity *Identity, a Action, target []byte) *Decis
 		return &Decision{Allowed: true, By: "allowed for all callers"}
 	}
 	for _, rule := range r.rules {
-		if rule.allows(a, target) {
+		if rule.allows(a, target, r.policy.Workers) {
 			return &Decision{Allowed: true, By: "rule " + rule.Name}
 		}
 	}
@@ -186,8 +189,12 @@ func errRevoked(identity *Identity) error {
 }
 
 func errExpired(identity *Identity, now time.Time) error {
-	return errs.New(errs.Unauthenticated, "credentials for %s expired at %s (now %s); get a new token and resume",
-		identity.Subject, identity.Until.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339)).With("reason", "expired")
+	remedy := "get a new token and resume"
+	if strings.HasPrefix(identity.Subject, "cert:") {
+		remedy = "renew the client certificate and reconnect"
+	}
+	return errs.New(errs.Unauthenticated, "credentials for %s expired at %s (now %s); %s",
+		identity.Subject, identity.Until.UTC().Format(time.RFC3339), now.UTC().Format(time.RFC3339), remedy).With("reason", "expired")
 }
 
 // errDenied returns an error that names the caller, action and topic. An anonymous caller is asked to authenticate.
@@ -205,7 +212,11 @@ func errDenied(identity *Identity, a Action, target string) error {
 		return errs.New(errs.Unauthenticated, "authentication is required to %s: provide a token (--token-file or GESTA_TOKEN) or a client certificate", operation).
 			With("reason", "no_credentials")
 	}
-	return errs.New(errs.Forbidden, "%s is not permitted to %s: no access rule allows it; an admin can add one, or inspect the rules with `gesta access check`", identity.Subject, operation).
+	remedy := "an admin can add one, or inspect the rules with `gesta access check`"
+	if a == ShareCursor {
+		remedy = "choose another name, or ask an admin to list the cursor in the `cursors` field of your rule"
+	}
+	return errs.New(errs.Forbidden, "%s is not permitted to %s: no access rule allows it; %s", identity.Subject, operation, remedy).
 		With("subject", identity.Subject).With("action", a.String()).With("topic", target)
 }
 

@@ -14,13 +14,17 @@ type Rule struct {
 	// Topics holds names and patterns of topics and entity kinds, where * matches any string. An empty list matches
 	// none.
 	Topics []string
-	// Subscriptions holds the names and patterns of subscriptions, for Consume.
+	// Subscriptions holds the names and patterns of subscriptions, for Consume and Operate.
 	Subscriptions []string
+	// Sources holds the names and patterns of sources, for Operate.
+	Sources []string
+	// Cursors holds the names and patterns of cursors that the subjects may use although others own them.
+	Cursors []string
 }
 
 // allows reports whether the rule grants an action on the named topic or subscription, or on all of them if the name is
-// empty.
-func (r *Rule) allows(a Action, target []byte) bool {
+// empty. See Policy.Decide for the targets of Operate, and PolicySpec.Workers for workers.
+func (r *Rule) allows(a Action, target []byte, workers map[string][]string) bool {
 	switch {
 	case slices.Contains(r.Actions, Admin):
 		return true
@@ -28,14 +32,19 @@ func (r *Rule) allows(a Action, target []byte) bool {
 		return true
 	case a == Bookmark:
 		return slices.Contains(r.Actions, Read) && len(r.Topics) > 0
+	case a == ShareCursor:
+		return slices.Contains(r.Actions, Read) && covers(r.Cursors, target)
 	case a == Describe:
-		return slices.Contains(r.Actions, Observe) || slices.ContainsFunc(r.Actions, Action.TopicScoped) && covers(r.Topics, target)
+		return slices.Contains(r.Actions, Observe) || covers(r.Topics, target) &&
+			(slices.ContainsFunc(r.Actions, Action.TopicScoped) || r.LimitsOperate())
 	case !slices.Contains(r.Actions, a):
 		return false
 	case a == Consume:
 		return covers(r.Subscriptions, target)
 	case a.TopicScoped():
 		return covers(r.Topics, target)
+	case a == Operate && r.LimitsOperate():
+		return r.operates(string(target), workers)
 	}
 	return true
 }
@@ -44,7 +53,7 @@ func (r *Rule) allows(a Action, target []byte) bool {
 func ReadersOf(rules []Rule, topic string, from []string) (all []string) {
 	reads := func(subject, target string) bool {
 		return slices.ContainsFunc(rules, func(r Rule) bool {
-			return slices.Contains(r.Subjects, subject) && r.allows(Read, []byte(target))
+			return slices.Contains(r.Subjects, subject) && r.allows(Read, []byte(target), nil)
 		})
 	}
 	for _, r := range rules {

@@ -22,7 +22,7 @@ func (g *Gateway) registerAdminServers(o *Options) {
 		topics: &g.topicManager, log: o.Log, auth: o.Authorizer, limits: o.Limits, clock: o.Clock, retention: o.Keep,
 	})
 	gestav1.RegisterCursorsServer(&g.admin, cursorsServer{
-		cursors: o.Cursors, catalog: o.Topics, log: o.Log, admission: &g.admission,
+		cursors: o.Cursors, catalog: o.Topics, log: o.Log, admission: &g.admission, auth: o.Authorizer,
 	})
 	gestav1.RegisterNodeServer(&g.admin, nodeServer{gateway: g, catalog: o.Topics, log: o.Log, clock: o.Clock})
 }

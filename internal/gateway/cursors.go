@@ -2,6 +2,7 @@ package gateway
 
 import (
 	"context"
+	"math"
 	"time"
 
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -21,8 +22,9 @@ type Cursors interface {
 	// Cursors returns, in name order, the cursors whose names have the prefix and sort after the given name.
 	Cursors(prefix, after string, limit int) (cursors []Cursor, more bool)
 	// SetCursor durably creates or moves a cursor. If expect is not nil, it is the position that the cursor must have,
-	// or empty if the cursor must not exist. A mismatch is a Conflict error.
-	SetCursor(ctx context.Context, name, position string, expect *string) (Cursor, error)
+	// or empty if the cursor must not exist. A mismatch is a Conflict error. The owner is recorded only for a new
+	// cursor.
+	SetCursor(ctx context.Context, name, position, owner string, expect *string) (Cursor, error)
 	// DeleteCursor durably deletes a cursor. It returns a NotFound error if the cursor does not exist.
 	DeleteCursor(ctx context.Context, name string) error
 }
@@ -32,6 +34,7 @@ type Cursor struct {
 	Name     string
 	Position string
 	Updated  time.Time
+	Owner    string // see cursorOwner; empty if every reader may use the cursor
 }
 
 // cursorRefreshTimeout limits how long a cursor lookup waits for changes made on other nodes.
@@ -44,6 +47,7 @@ type cursorsServer struct {
 	catalog   Topics
 	log       *router.Router
 	admission *admission
+	auth      Authorizer
 }
 
 // GetCursor returns the named cursor. The result reflects every acknowledged change, because a stale position would
@@ -52,23 +56,39 @@ func (c cursorsServer) GetCursor(ctx context.Context, q *gestav1.GetCursorReques
 	if err := checkCursor(q.GetName()); err != nil {
 		return nil, err
 	}
-	ctx, cancel := context.WithTimeout(ctx, cursorRefreshTimeout)
-	defer cancel()
-	if err := c.catalog.Refresh(ctx); err != nil { // cursors are stored with topics
+	if err := c.refresh(ctx); err != nil {
 		return nil, err
 	}
 	found, ok := c.cursors.Cursor(q.GetName())
 	if !ok {
 		return nil, errs.New(errs.NotFound, "cursor %s not found; setting a cursor creates it", q.GetName()).With("cursor", q.GetName())
 	}
+	if caller := admin.CallerOf(ctx); !c.mayView(caller, found) {
+		if err := c.authorize(caller, found); err != nil {
+			return nil, err
+		}
+	}
 	return &gestav1.GetCursorResponse{Cursor: cursorMessage(found)}, nil
 }
 
-// ListCursors lists cursors in name order.
-func (c cursorsServer) ListCursors(_ context.Context, q *gestav1.ListCursorsRequest) (*gestav1.ListCursorsResponse, error) {
-	found, more := c.cursors.Cursors(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))
-	list := &gestav1.ListCursorsResponse{More: more}
+// refresh waits for the changes that were acknowledged on other nodes.
+func (c cursorsServer) refresh(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, cursorRefreshTimeout)
+	defer cancel()
+	return c.catalog.Refresh(ctx) // cursors are stored with topics
+}
+
+// ListCursors lists the cursors that the caller may view, in name order.
+func (c cursorsServer) ListCursors(ctx context.Context, q *gestav1.ListCursorsRequest) (*gestav1.ListCursorsResponse, error) {
+	found, _ := c.cursors.Cursors(q.GetPrefix(), q.GetAfter(), math.MaxInt32) // the store limits the number of cursors
+	list, caller := &gestav1.ListCursorsResponse{}, admin.CallerOf(ctx)
 	for _, f := range found {
+		if !c.mayView(caller, f) {
+			continue
+		}
+		if list.More = len(list.Cursors) == int(q.GetLimit()); list.More {
+			break
+		}
 		list.Cursors = append(list.Cursors, cursorMessage(f))
 	}
 	return list, nil
@@ -82,15 +102,34 @@ func (c cursorsServer) SetCursor(ctx context.Context, q *gestav1.SetCursorReques
 	if err := c.checkPosition(ctx, q.GetPosition()); err != nil {
 		return nil, err
 	}
-	_, existed := c.cursors.Cursor(q.GetName())
-	set, err := c.cursors.SetCursor(ctx, q.GetName(), q.GetPosition(), q.ExpectedPosition)
-	return &gestav1.SetCursorResponse{Cursor: cursorMessage(set), Created: !existed}, err
+	caller := admin.CallerOf(ctx)
+	for {
+		existed, err := c.authorizeChange(ctx, q.GetName())
+		if err != nil {
+			return nil, err
+		}
+		expect := q.ExpectedPosition
+		if expect == nil && !existed {
+			expect = new(string) // another subject may create the cursor first
+		}
+		set, err := c.cursors.SetCursor(ctx, q.GetName(), q.GetPosition(), cursorOwner(caller), expect)
+		if errs.CodeOf(err) != errs.Conflict || q.ExpectedPosition != nil || existed {
+			return &gestav1.SetCursorResponse{Cursor: cursorMessage(set), Created: !existed}, err
+		}
+	}
 }
 
 // DeleteCursor deletes a cursor.
 func (c cursorsServer) DeleteCursor(ctx context.Context, q *gestav1.DeleteCursorRequest) (*gestav1.DeleteCursorResponse, error) {
 	if err := c.checkChange(ctx, q.GetName()); err != nil {
 		return nil, err
+	}
+	existed, err := c.authorizeChange(ctx, q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	if !existed {
+		return nil, errs.New(errs.NotFound, "cursor %s not found", q.GetName()).With("cursor", q.GetName())
 	}
 	return &gestav1.DeleteCursorResponse{}, c.cursors.DeleteCursor(ctx, q.GetName())
 }

@@ -178,7 +178,7 @@ func TestCursorsAreAuthorized(t *testing.T) {
 	} {
 		for i, call := range calls {
 			f := withCursors(t, gateway.Options{Authorizer: denier{action: action}}, 1)
-			if _, err := f.cursors.SetCursor(t.Context(), "c", token(0), nil); err != nil {
+			if _, err := f.cursors.SetCursor(t.Context(), "c", token(0), "", nil); err != nil {
 				t.Fatal(err)
 			}
 			if err := call(t.Context(), f); errs.CodeOf(err) != errs.Forbidden {
@@ -198,7 +198,7 @@ func TestCursorsAreAuthorized(t *testing.T) {
 func withOne(t *testing.T) fixture {
 	t.Helper()
 	f := withCursors(t, gateway.Options{}, 1)
-	if _, err := f.cursors.SetCursor(t.Context(), "c", token(0), nil); err != nil {
+	if _, err := f.cursors.SetCursor(t.Context(), "c", token(0), "", nil); err != nil {
 		t.Fatal(err)
 	}
 	return f
@@ -208,6 +208,9 @@ func withOne(t *testing.T) fixture {
 func TestCursorStoreErrors(t *testing.T) {
 	broken, cursors := errs.New(errs.UnknownOutcome, "perhaps"), gatewaytest.NewCursors()
 	f := open(t, gateway.Options{Cursors: cursors})
+	if _, err := cursors.SetCursor(t.Context(), "c", token(0), "", nil); err != nil {
+		t.Fatal(err)
+	}
 	cursors.Fail(broken)
 	if _, _, err := f.SetCursor(t.Context(), anonymous, "c", token(0), nil); !errors.Is(err, broken) {
 		t.Error(err)
@@ -230,7 +233,7 @@ func TestCursorReadsAreNotStale(t *testing.T) {
 	l, cursors, topics := limits.Default(), gatewaytest.NewCursors(), &laggingTopics{known: gatewaytest.NewTopics()}
 	g := fixture{Gateway: gateway.New(gateway.Options{Log: gatewaytest.Log(topics, gatewaytest.NewShard()), Topics: topics, Cursors: cursors, Limits: &l})}
 	for _, now := range []string{token(1), token(2)} {
-		topics.refresh = func() error { _, err := cursors.SetCursor(t.Context(), "c", now, nil); return err }
+		topics.refresh = func() error { _, err := cursors.SetCursor(t.Context(), "c", now, "", nil); return err }
 		if c, err := g.GetCursor(t.Context(), anonymous, "c"); err != nil || c.Position != now {
 			t.Errorf("%+v %v, want it at %s", c, err, now)
 		}

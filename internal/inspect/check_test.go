@@ -106,7 +106,7 @@ func createMeta(ctx context.Context, t *testing.T, fsys vfs.FS, dir string) {
 	for range 64 {
 		group.Go(func() {
 			for i := range 10_000 / 64 {
-				if _, err := m.SetCursor(ctx, "c", fmt.Sprint(i), nil); err != nil {
+				if _, err := m.SetCursor(ctx, "c", fmt.Sprint(i), "", nil); err != nil {
 					t.Error(err)
 					return
 				}
@@ -115,7 +115,7 @@ func createMeta(ctx context.Context, t *testing.T, fsys vfs.FS, dir string) {
 	}
 	group.Wait()
 	for i := range 30 {
-		if _, err := m.SetCursor(ctx, "c", fmt.Sprint(i), nil); err != nil {
+		if _, err := m.SetCursor(ctx, "c", fmt.Sprint(i), "", nil); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -28,8 +28,8 @@ func (n named) Cursors(prefix, after string, limit int) (list []gatewaytest.Curs
 	return list, more
 }
 
-func (n named) SetCursor(ctx context.Context, name, position string, expect *string) (gatewaytest.Cursor, error) {
-	c, err := n.Meta.SetCursor(ctx, name, position, expect)
+func (n named) SetCursor(ctx context.Context, name, position, owner string, expect *string) (gatewaytest.Cursor, error) {
+	c, err := n.Meta.SetCursor(ctx, name, position, owner, expect)
 	return gatewaytest.Cursor(c), err
 }
 

@@ -123,7 +123,7 @@ func TestCursorsAreConditional(t *testing.T) {
 	m := open(t, options(crashfs.New(1)))
 	defer m.Close()
 	set := func(position string, expect *string) error {
-		_, err := m.SetCursor(t.Context(), "c", position, expect)
+		_, err := m.SetCursor(t.Context(), "c", position, "", expect)
 		return err
 	}
 	empty, p1, p2 := "", "p1", "p2"

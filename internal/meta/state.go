@@ -34,6 +34,10 @@ type Cursor struct {
 	Name     string    `json:"name"`
 	Position string    `json:"position"`
 	Updated  time.Time `json:"updated"`
+	// Owner identifies the subject that created the cursor, and is empty if there was none. Releases without owners
+	// ignore it, so it must never affect whether a command is accepted. It has at most 96 bytes, none of which JSON
+	// escapes, and therefore fits in itemOverhead.
+	Owner string `json:"owner,omitempty"`
 }
 
 // setCursor is the command that moves a cursor. Expect, if not nil, is the required current position; empty means that
@@ -254,6 +258,9 @@ func (s *state) setCursor(c *setCursor) error {
 	}
 	if s.Cursors = maps.Clone(s.Cursors); s.Cursors == nil {
 		s.Cursors = map[string]Cursor{}
+	}
+	if ok {
+		c.Owner = was.Owner
 	}
 	s.Cursors[c.Name] = c.Cursor
 	if len(c.Position) <= len(was.Position) {

@@ -40,9 +40,10 @@ func (m *Meta) DeleteTopic(ctx context.Context, name string) error {
 }
 
 // SetCursor durably creates or moves a cursor. If expect is not nil, it returns errs.Conflict unless the cursor is at
-// that position; empty means that it must not exist. The caller must have validated the name and the position.
-func (m *Meta) SetCursor(ctx context.Context, name, position string, expect *string) (Cursor, error) {
-	c := Cursor{Name: name, Position: position, Updated: m.o.Clock.Now().UTC()}
+// that position; empty means that it must not exist. The owner is recorded only for a new cursor. The caller must have
+// validated the name and the position.
+func (m *Meta) SetCursor(ctx context.Context, name, position, owner string, expect *string) (Cursor, error) {
+	c := Cursor{Name: name, Position: position, Updated: m.o.Clock.Now().UTC(), Owner: owner}
 	return c, m.propose(ctx, command{SetCursor: &setCursor{Cursor: c, Expect: expect}})
 }
 

@@ -20,7 +20,7 @@ func TestTopicShards(t *testing.T) {
 			return false
 		}
 	}
-	if _, err := m.SetCursor(t.Context(), "reader", "x", nil); err != nil || closed() {
+	if _, err := m.SetCursor(t.Context(), "reader", "x", "", nil); err != nil || closed() {
 		t.Fatalf("a cursor change woke the topic watchers (%v)", err)
 	}
 	if _, err := m.EnsureTopic(t.Context(), "orders", Layout{}); err != nil || !closed() {

@@ -36,15 +36,21 @@ func (n *Node) initAdminAuth(o *options) error {
 			return err
 		}
 	}
-	all := append(n.config.addresses(), o.addresses()...)
 	n.adminAuth = adminAuth{
 		token: "gesta_" + strings.ToLower(rand.Text()), file: n.config.AdminTokenFile, insecure: n.config.Insecure,
-		loopbackOnly: !slices.ContainsFunc(all, func(a address) bool { return a.addr != "" && !isLoopback(a.addr) }),
+		loopbackOnly: n.config.loopbackOnly(o),
 	}
+	n.startupAuth.Store(&n.adminAuth)
 	if err := writePrivate(n.dataDir.fs, filepath.Join(n.dataDir.dir, TokenName), []byte(n.adminAuth.token+"\n")); err != nil {
 		n.log.Warn("failed to write the admin token; commands that require it are denied until the next start", "file", TokenName, "error", err)
 	}
 	return nil
+}
+
+// loopbackOnly reports whether the node listens only on loopback addresses.
+func (c *Config) loopbackOnly(o *options) bool {
+	all := append(c.addresses(), o.addresses()...)
+	return !slices.ContainsFunc(all, func(a address) bool { return a.addr != "" && !isLoopback(a.addr) })
 }
 
 // minTokenLength is the minimum length of an operator-supplied token. It makes guessing impractical.

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/clock"
 )
 
@@ -45,6 +46,11 @@ type certificates struct {
 // caGracePeriod is how long the previous peer CAs remain trusted after the CA file changes. It gives every node time to
 // load the new CA and to present a certificate signed by it.
 const caGracePeriod = time.Hour
+
+// expiredCertGracePeriod is how long a connection stays open after its client certificate expires. New requests are
+// denied during this time, while those in flight complete. Closing the connection makes the client present its renewed
+// certificate.
+const expiredCertGracePeriod = 10 * time.Second
 
 // openCertificates loads the certificate files. It returns nil if no certificate is configured.
 func openCertificates(c *Config, on clock.Clock, log *slog.Logger) (*certificates, error) {
@@ -126,9 +132,15 @@ func (cs *certificates) server(requestCert bool) *tls.Config {
 	if requestCert && cs.keys.clientCAs != nil {
 		asking := c.Clone()
 		asking.NextProtos, asking.ClientAuth = []string{"h2", "http/1.1"}, tls.VerifyClientCertIfGiven
-		c.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+		c.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			now := asking.Clone()
 			now.ClientCAs = cs.current().clientCAs
+			now.VerifyConnection = func(state tls.ConnectionState) error {
+				if expiry := authz.CertificateExpiry(&state); !expiry.IsZero() {
+					closeAfter(hello.Conn, expiry.Add(expiredCertGracePeriod).Sub(cs.clock.Now()))
+				}
+				return nil
+			}
 			return now, nil
 		}
 	}

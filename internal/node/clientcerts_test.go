@@ -4,13 +4,17 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
+	"io"
 	"log/slog"
 	"net"
 	"os"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/tlsmux"
 )
 
 // A client with a certificate signed by the CA is identified by it, and a client without one can still connect. Both
@@ -64,7 +68,7 @@ func TestOptionalClientCertificates(t *testing.T) {
 			t.Fatal(err)
 		}
 		state := server.ConnectionState()
-		if name := authz.NewCredential(func(string) string { return "" }, &state, "").Certificate; (name != "") != one.known {
+		if name := authz.NewCredential(func(string) []string { return nil }, &state, "").Certificate; (name != "") != one.known {
 			t.Errorf("asked %v: %q", one.asks, name)
 		}
 		if one.asks && state.NegotiatedProtocol != "h2" {
@@ -77,4 +81,34 @@ func TestOptionalClientCertificates(t *testing.T) {
 	if c.checkTLS() == nil {
 		t.Error("client certificates were accepted without TLS")
 	}
+}
+
+func TestConnectionIsClosedAfterClientCertificateExpires(t *testing.T) {
+	c := DefaultConfig()
+	c.TLSCert, c.TLSKey = certificate(t)
+	c.TLSClientCA = c.TLSCert
+	synctest.Test(t, func(t *testing.T) {
+		s, err := openCertificates(&c, clock.System(), slog.New(slog.DiscardHandler))
+		if err != nil {
+			t.Fatal(err)
+		}
+		near, far := net.Pipe()
+		defer far.Close()
+		go func() { _, _ = far.Write([]byte{0}) }()
+		conn, _, err := tlsmux.Detect(&countedConn{Conn: near, connections: &connLimiter{}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		config, err := s.server(true).GetConfigForClient(&tls.ClientHelloInfo{Conn: conn})
+		if err != nil {
+			t.Fatal(err)
+		}
+		expiry := time.Now().Add(time.Hour)
+		if err := config.VerifyConnection(tls.ConnectionState{VerifiedChains: [][]*x509.Certificate{{{NotAfter: expiry}}}}); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := far.Read(make([]byte, 1)); !errors.Is(err, io.EOF) || time.Since(expiry) != expiredCertGracePeriod {
+			t.Errorf("%v after the expiry: %v", time.Since(expiry), err)
+		}
+	})
 }

@@ -21,7 +21,7 @@ func (c *Config) checkCompatSubject() error {
 		return nil
 	}
 	if wrong := resource.CheckSubject(c.CompatSubject); wrong != "" {
-		return invalidSetting("compat_subject", "is %.80q, %s", c.CompatSubject, wrong)
+		return invalidSetting("compat_subject", "is %.80q, %s", authz.RedactSecrets(c.CompatSubject), wrong)
 	}
 	return nil
 }

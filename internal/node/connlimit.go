@@ -83,11 +83,28 @@ type countedConn struct {
 	net.Conn
 	connections *connLimiter
 	closed      atomic.Bool
+	expiry      atomic.Pointer[time.Timer] // set by closeAfter
+}
+
+// closeAfter closes a client connection after a delay. conn is a countedConn, or wraps one and has a NetConn method.
+func closeAfter(conn net.Conn, delay time.Duration) {
+	switch c := conn.(type) {
+	case *countedConn:
+		timer := time.AfterFunc(delay, func() { _ = conn.Close() })
+		if c.expiry.Store(timer); c.closed.Load() {
+			timer.Stop()
+		}
+	case interface{ NetConn() net.Conn }:
+		closeAfter(c.NetConn(), delay)
+	}
 }
 
 func (c *countedConn) Close() error {
 	if !c.closed.Swap(true) {
 		defer c.connections.open.Add(-1)
+	}
+	if timer := c.expiry.Load(); timer != nil {
+		timer.Stop()
 	}
 	return c.Conn.Close()
 }

@@ -256,7 +256,7 @@ func (c cursorStore) Cursors(prefix, after string, limit int) ([]gateway.Cursor,
 }
 
 // SetCursor creates or updates a cursor.
-func (c cursorStore) SetCursor(ctx context.Context, name, position string, expect *string) (gateway.Cursor, error) {
-	set, err := c.Meta.SetCursor(ctx, name, position, expect)
+func (c cursorStore) SetCursor(ctx context.Context, name, position, owner string, expect *string) (gateway.Cursor, error) {
+	set, err := c.Meta.SetCursor(ctx, name, position, owner, expect)
 	return gateway.Cursor(set), err
 }

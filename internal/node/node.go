@@ -29,13 +29,15 @@ import (
 
 // Node is a running server.
 type Node struct {
-	config       Config
-	log          *slog.Logger
-	version      string
-	metrics      *metrics
-	parts        *Parts
-	dataDir      *dataDir
-	adminAuth    adminAuth
+	config    Config
+	log       *slog.Logger
+	version   string
+	metrics   *metrics
+	parts     *Parts
+	dataDir   *dataDir
+	adminAuth adminAuth
+	// startupAuth points to adminAuth once that is set, for the admin listener, which starts earlier.
+	startupAuth  atomic.Pointer[adminAuth]
 	authorizer   authz.Enforcer // evaluates the access rules
 	certificates *certificates  // nil without TLS
 	authn        *authn.Server

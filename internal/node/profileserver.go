@@ -5,6 +5,7 @@ import (
 	"errors"
 	"net"
 	"net/http"
+	"net/url"
 	"sync/atomic"
 	"time"
 
@@ -34,7 +35,7 @@ func (c *Config) checkAdmin() error {
 		return err
 	}
 	if !isLoopback(c.Admin) && !c.Insecure {
-		return invalidSetting("admin", "is %s, which is reachable from other hosts, but profiles are served without authentication or TLS; listen on 127.0.0.1, or pass --insecure to accept the risk", c.Admin)
+		return invalidSetting("admin", "is %s, which is reachable from other hosts, but profiles are served without TLS; listen on 127.0.0.1, or pass --insecure to accept the risk", c.Admin)
 	}
 	if (c.Admin == c.GRPC || c.Admin == c.HTTP) && !freePort(c.Admin) {
 		return invalidSetting("admin", "is %s, which grpc or http already uses; each listener needs its own port", c.Admin)
@@ -51,10 +52,11 @@ func freePort(addr string) bool {
 type profileServer struct {
 	server *http.Server
 	gate   atomic.Pointer[gateway.Gateway] // authorizes requests; nil during startup
+	tokens *atomic.Pointer[adminAuth]      // authorizes requests during startup
 }
 
 func (n *Node) newAdminServer() Server {
-	d := &profileServer{}
+	d := &profileServer{tokens: &n.startupAuth}
 	// There is no write timeout, because the client chooses how long a profile takes.
 	d.server = &http.Server{Handler: rejectHostNames(d.requireAdmin(profiles())), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
 	return d
@@ -78,7 +80,7 @@ func (s *profileServer) Close(context.Context) error { return s.server.Close() }
 // rebinding attacks through a browser on the same machine.
 func rejectHostNames(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if host, _, err := net.SplitHostPort(r.Host); err == nil && host != "localhost" && net.ParseIP(host) == nil {
+		if host := (&url.URL{Host: r.Host}).Hostname(); host != "" && host != "localhost" && net.ParseIP(host) == nil {
 			http.Error(w, "profiles must be requested by IP address or as localhost, not by host name", http.StatusForbidden)
 			return
 		}
@@ -86,28 +88,36 @@ func rejectHostNames(next http.Handler) http.Handler {
 	})
 }
 
-// requireAdmin rejects callers who are not admins when access control is enforced. During startup it allows every
-// request: callers cannot be authenticated yet, and a profile may be needed to diagnose a slow start.
+// requireAdmin rejects the requests that authorize does not allow.
 func (s *profileServer) requireAdmin(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if gate := s.gate.Load(); gate != nil {
-			if err := authorizeProfile(gate, r); err != nil {
-				code := errs.CodeOf(err)
-				if code == errs.Unauthenticated {
-					w.Header().Set("WWW-Authenticate", "Bearer")
-				}
-				writeProfileError(w, errs.RowOf(code).HTTP, err.Error())
-				return
+		if err := s.authorize(r); err != nil {
+			code := errs.CodeOf(err)
+			if code == errs.Unauthenticated {
+				w.Header().Set("WWW-Authenticate", "Bearer")
 			}
+			writeProfileError(w, errs.RowOf(code).HTTP, err.Error())
+			return
 		}
 		next.ServeHTTP(w, r)
 	})
 }
 
-func authorizeProfile(gate *gateway.Gateway, r *http.Request) error {
-	caller, err := gate.Identify(r.Context(), authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
-	if err != nil {
+// authorize requires the Admin permission. During startup, the mode and the rules are unknown, so it accepts only the
+// node's admin tokens, with which an operator can diagnose a slow start.
+func (s *profileServer) authorize(r *http.Request) error {
+	caller := gateway.Caller{Addr: r.RemoteAddr}
+	gate := s.gate.Load()
+	if gate == nil {
+		caller.ReadHeaders(r.Header.Values)
+		if tokens := s.tokens.Load(); tokens != nil && tokens.isAdmin(caller) {
+			return nil
+		}
+		return errs.New(errs.Unavailable, "the node is starting and has not loaded the access rules; retry later, or send the token in %s", TokenName)
+	}
+	var err error
+	if caller.Identity, err = gate.Identify(r.Context(), authz.NewCredential(r.Header.Values, r.TLS, r.RemoteAddr)); err != nil {
 		return err
 	}
-	return gate.Allow(gateway.Caller{Addr: r.RemoteAddr, Identity: caller}, authz.Admin, nil)
+	return gate.Allow(caller, authz.Admin, nil)
 }

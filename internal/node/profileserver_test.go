@@ -3,6 +3,7 @@ package node
 import (
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -86,5 +87,22 @@ func TestAdminCalls(t *testing.T) {
 		if !servers.Has(c) {
 			t.Errorf("%s has no server", c.RPC)
 		}
+	}
+}
+
+func TestProfilesRequireAdminTokenDuringStartup(t *testing.T) {
+	n := &Node{}
+	handler := n.newAdminServer().(*profileServer).server.Handler
+	status := func(authorization ...string) int {
+		r, w := httptest.NewRequest(http.MethodGet, "http://127.0.0.1/debug/pprof/cmdline", nil), httptest.NewRecorder()
+		r.Header["Authorization"] = authorization
+		handler.ServeHTTP(w, r)
+		return w.Code
+	}
+	before := status("Bearer own")
+	n.startupAuth.Store(&adminAuth{token: "own", insecure: true})
+	got := [...]int{before, status(), status("Bearer other"), status("Bearer own", "Bearer other"), status("Bearer own")}
+	if want := [...]int{503, 503, 503, 503, 200}; got != want {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -13,15 +13,21 @@ type Access struct {
 	// Subjects lists the subjects that are granted access. Each is token:NAME, cert:NAME, user:ISSUER/NAME,
 	// group:ISSUER/NAME or `anyone`. The subject `anyone` includes anonymous callers.
 	Subjects []string `json:"subjects"`
-	// Actions lists the granted actions. `operate`, `observe` and `admin` always apply to the whole cluster. `admin`
-	// includes all other actions.
+	// Actions lists the granted actions. `observe` and `admin` always apply to the whole cluster, and `admin` includes
+	// all other actions. To limit `operate`, grant it in a rule of its own that lists topics, subscriptions or sources.
 	Actions []string `json:"actions" enum:"read,append,execute,serve,consume,operate,observe,admin"`
 	// Topics lists the topics and entity kinds to which the actions `read`, `append`, `execute` and `serve` apply. It
-	// is required if the rule grants any of these actions. Use * as a wildcard.
+	// is required if the rule grants any of these actions. It limits `operate` to the subscriptions that read, and the
+	// sources that write, only these topics. Use * as a wildcard.
 	Topics []string `json:"topics,omitempty"`
-	// Subscriptions lists the subscriptions to which the action `consume` applies. It is required if the rule grants
-	// that action. Use * as a wildcard.
+	// Subscriptions lists the subscriptions to which the actions `consume` and `operate` apply. It is required if the
+	// rule grants `consume`. Use * as a wildcard.
 	Subscriptions []string `json:"subscriptions,omitempty"`
+	// Sources lists the sources to which the action `operate` applies. Use * as a wildcard.
+	Sources []string `json:"sources,omitempty"`
+	// Cursors lists the cursors that the subjects may view, move and delete even if another subject created them. It
+	// requires the action `read`. Use * as a wildcard.
+	Cursors []string `json:"cursors,omitempty"`
 }
 
 func (a *Access) setDefaults() {}
@@ -32,7 +38,7 @@ func (a *Access) check(report reportFunc) {
 	}
 	for _, s := range a.Subjects {
 		if what := CheckSubject(s); what != "" {
-			report("subjects", "contains %.80q, %s", s, what)
+			report("subjects", "contains %.80q, %s", authz.RedactSecrets(s), what)
 		}
 	}
 	if len(a.Actions) == 0 {
@@ -40,22 +46,32 @@ func (a *Access) check(report reportFunc) {
 	}
 	r := a.Rule("")
 	topicScoped := slices.ContainsFunc(r.Actions, authz.Action.TopicScoped)
-	const clusterWide = "; operate, observe and admin always apply to the whole cluster"
+	operates := slices.Contains(r.Actions, authz.Operate)
+	const clusterWide = "; observe and admin always apply to the whole cluster"
 	switch {
 	case topicScoped && len(a.Topics) == 0:
 		report("topics", `is missing; list the topics, or use ["*"] for all`)
-	case !topicScoped && len(a.Topics) > 0:
-		report("topics", "is set, but none of the actions applies to topics: it limits only read, append, execute and serve"+clusterWide)
+	case !topicScoped && !operates && len(a.Topics) > 0:
+		report("topics", "is set, but none of the actions applies to topics: it limits only read, append, execute, serve and operate"+clusterWide)
 	}
 	switch consumes := slices.Contains(r.Actions, authz.Consume); {
 	case consumes && len(a.Subscriptions) == 0:
 		report("subscriptions", `is missing; list the subscriptions that may be consumed, or use ["*"] for all`)
-	case !consumes && len(a.Subscriptions) > 0:
-		report("subscriptions", "is set, but consume is not among the actions: it limits only consume"+clusterWide)
+	case !consumes && !operates && len(a.Subscriptions) > 0:
+		report("subscriptions", "is set, but consume is not among the actions: it limits only consume and operate"+clusterWide)
 	}
-	for field, patterns := range map[string][]string{"topics": a.Topics, "subscriptions": a.Subscriptions} {
+	if !operates && len(a.Sources) > 0 {
+		report("sources", "is set, but operate is not among the actions: it limits only operate"+clusterWide)
+	}
+	if !slices.Contains(r.Actions, authz.Read) && len(a.Cursors) > 0 {
+		report("cursors", "is set, but read is not among the actions: using cursors requires read")
+	}
+	scopes := map[string][]string{"topics": a.Topics, "subscriptions": a.Subscriptions, "sources": a.Sources, "cursors": a.Cursors}
+	for field, patterns := range scopes {
 		for _, p := range patterns {
-			if name := strings.ReplaceAll(p, "*", ""); name != "" || p == "" {
+			if authz.FindSecret(p) != "" {
+				report(field, "contains the secret of a token; list names only")
+			} else if name := strings.ReplaceAll(p, "*", ""); name != "" || p == "" {
 				checkTopic(report, field, name)
 			}
 		}
@@ -69,6 +85,8 @@ func CheckSubject(s string) string {
 	switch {
 	case s == authz.Anyone:
 		return ""
+	case authz.FindSecret(s) != "":
+		return "which is the secret of a token, not its name; `gesta whoami` shows the subject that a token authenticates as"
 	case strings.Contains(s, "*"):
 		return "but wildcards are not supported; list each subject, or use a group"
 	case !slices.Contains([]string{"token", "cert", "user", "group"}, kind):
@@ -83,7 +101,7 @@ func CheckSubject(s string) string {
 
 // Rule converts the resource to the form that the authorizer uses.
 func (a *Access) Rule(name string) authz.Rule {
-	r := authz.Rule{Name: name, Subjects: a.Subjects, Topics: a.Topics, Subscriptions: a.Subscriptions}
+	r := authz.Rule{Name: name, Subjects: a.Subjects, Topics: a.Topics, Subscriptions: a.Subscriptions, Sources: a.Sources, Cursors: a.Cursors}
 	for _, action := range a.Actions {
 		r.Actions = append(r.Actions, authz.ParseAction(action))
 	}
@@ -101,4 +119,41 @@ func Rules(all []Resource) (rules []authz.Rule) {
 		}
 	}
 	return rules
+}
+
+// WorkerTopics returns the subscriptions and sources among the resources, as authz.PolicySpec.Workers.
+func WorkerTopics(all []Resource) map[string][]string {
+	workers := map[string][]string{}
+	for i := range all {
+		r := &all[i]
+		switch body, _ := Parse(r.Kind, r.Version().Spec); body := body.(type) {
+		case *Subscription:
+			workers[authz.SubscriptionTarget+r.Name] = body.Patterns()
+		case *Source:
+			topics := []string{placeholder.ReplaceAllString(body.Topic, "*")}
+			if body.CapturesTables() {
+				topics = body.TopicPatterns()
+			}
+			workers[authz.SourceTarget+r.Name] = topics
+		}
+	}
+	return workers
+}
+
+// ExtendsAccess reports whether the application has an access rule or issuer that releases without mirrors would
+// misread: they would grant a limited operate on the whole cluster, and ignore shared cursors and an audience claim.
+func (a *Application) ExtendsAccess() bool {
+	return slices.ContainsFunc(a.Items, func(d Item) bool {
+		if d.Kind != KindAccess && d.Kind != KindIssuer {
+			return false
+		}
+		switch body, _ := Parse(d.Kind, d.Spec); body := body.(type) {
+		case *Access:
+			rule := body.Rule(d.Name)
+			return rule.LimitsOperate() || len(rule.Cursors) > 0
+		case *Issuer:
+			return body.Audience != ""
+		}
+		return false
+	})
 }

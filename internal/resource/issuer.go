@@ -16,6 +16,9 @@ type Issuer struct {
 	Issuer string `json:"issuer"`
 	// Audiences lists the accepted values of the aud claim, such as this cluster's client ID at the provider.
 	Audiences []string `json:"audiences"`
+	// Audience is a CEL expression that computes the token's audience, which must be one of audiences. Use
+	// claims.client_id for Amazon Cognito access tokens, which have no aud claim. Default: the aud claim.
+	Audience Expression `json:"audience,omitempty"`
 	// Keys configures how the signing keys are fetched. Default: OIDC discovery.
 	Keys *IssuerKeys `json:"keys,omitempty"`
 	// User is a CEL expression that computes the user name from the token's claims. It can use claims.email only if the

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
@@ -56,7 +57,7 @@ func (all Problems) Err() error {
 		}
 		lines = append(lines, p.String())
 	}
-	e := errs.New(errs.Invalid, "%s", strings.Join(lines, "\n"))
+	e := errs.New(errs.Invalid, "%s", authz.RedactSecrets(strings.Join(lines, "\n")))
 	for name, value := range map[string]string{"file": all[0].File, "field": all[0].Field} {
 		if value != "" {
 			e = e.With(name, value)

@@ -18,6 +18,9 @@ type peekedConn struct {
 	first []byte
 }
 
+// NetConn returns the underlying connection.
+func (b *peekedConn) NetConn() net.Conn { return b.Conn }
+
 // Read implements net.Conn.
 func (b *peekedConn) Read(p []byte) (int, error) {
 	if len(b.first) == 0 || len(p) == 0 {

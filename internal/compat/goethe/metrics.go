@@ -96,12 +96,15 @@ func (m *Metrics) serve(all http.Handler) {
 // authorize checks the observe permission if the metrics are private.
 func (m *Metrics) authorize(r *http.Request) error {
 	g := m.lag.gateway()
-	if !m.private || g == nil {
+	switch {
+	case !m.private:
 		return nil
+	case g == nil:
+		return errors.New("the node is starting and has not loaded the access rules; retry later")
 	}
 	caller := gateway.Caller{Addr: r.RemoteAddr}
 	var err error
-	if caller.Identity, err = g.Identify(r.Context(), authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr)); err != nil {
+	if caller.Identity, err = g.Identify(r.Context(), authz.NewCredential(r.Header.Values, r.TLS, r.RemoteAddr)); err != nil {
 		return err
 	}
 	return g.Allow(caller, authz.Observe, nil)

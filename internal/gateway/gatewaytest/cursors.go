@@ -53,7 +53,7 @@ func (c *Cursors) Cursors(prefix, after string, limit int) (list []Cursor, more 
 }
 
 // SetCursor implements gateway.Cursors.
-func (c *Cursors) SetCursor(_ context.Context, name, position string, expect *string) (Cursor, error) {
+func (c *Cursors) SetCursor(_ context.Context, name, position, owner string, expect *string) (Cursor, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.fail != nil {
@@ -62,7 +62,10 @@ func (c *Cursors) SetCursor(_ context.Context, name, position string, expect *st
 	if was := c.all[name].Position; expect != nil && was != *expect {
 		return Cursor{}, errs.New(errs.Conflict, "cursor %s is at %q, expected %q", name, was, *expect).With("cursor", name).With("actual_position", was)
 	}
-	c.all[name] = Cursor{Name: name, Position: position, Updated: time.Unix(1, 0)}
+	if was, ok := c.all[name]; ok {
+		owner = was.Owner
+	}
+	c.all[name] = Cursor{Name: name, Position: position, Updated: time.Unix(1, 0), Owner: owner}
 	return c.all[name], nil
 }
 

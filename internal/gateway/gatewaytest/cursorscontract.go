@@ -39,7 +39,7 @@ func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
 		{"p1", "p1", nil, ""},
 		{"p2", "p2", nil, ""},
 	} {
-		set, err := c.SetCursor(ctx, "a", step.to, step.expect)
+		set, err := c.SetCursor(ctx, "a", step.to, "owner of "+step.to, step.expect)
 		if step.code == "" && (err != nil || set.Name != "a" || set.Position != step.to || set.Updated.IsZero()) {
 			t.Fatalf("to %s: %+v, %v", step.to, set, err)
 		}
@@ -47,6 +47,9 @@ func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
 			t.Fatalf("to %s: %v, want %s with the position %q", step.to, err, step.code, step.at)
 		}
 		found, ok := c.Cursor("a")
+		if ok && found.Owner != "owner of p1" {
+			t.Fatalf("to %s: the owner is %q, want the creator", step.to, found.Owner)
+		}
 		if found.Position != step.at || ok != (step.at != "") || step.code == "" && !found.Updated.Equal(set.Updated) {
 			t.Fatalf("cursor after %s is %+v %v, want %q", step.to, found, ok, step.at)
 		}
@@ -57,7 +60,7 @@ func cursorsMoved(ctx context.Context, t *testing.T, c gateway.Cursors) {
 func cursorsListed(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	t.Helper()
 	for _, name := range []string{"b", "ab"} {
-		if _, err := c.SetCursor(ctx, name, "p1", nil); err != nil {
+		if _, err := c.SetCursor(ctx, name, "p1", "", nil); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -108,7 +111,7 @@ func cursorsShared(ctx context.Context, t *testing.T, c gateway.Cursors) {
 	var readers sync.WaitGroup
 	results := make([]error, 4)
 	for i := range results {
-		readers.Go(func() { _, results[i] = c.SetCursor(ctx, "b", "p2", &from) })
+		readers.Go(func() { _, results[i] = c.SetCursor(ctx, "b", "p2", "", &from) })
 	}
 	readers.Wait()
 	moved := 0

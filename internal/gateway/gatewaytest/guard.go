@@ -26,6 +26,8 @@ func (g *Guard) Declare(rules ...authz.Rule) {
 // Identify implements authz.Authenticator.
 func (g *Guard) Identify(_ context.Context, c authz.Credential) (*authz.Identity, error) {
 	switch {
+	case c.Repeated:
+		return nil, errs.New(errs.Unauthenticated, "the request has several Authorization headers").With("reason", "scheme")
 	case c.Scheme != "":
 		return nil, errs.New(errs.Unauthenticated, "unsupported authentication scheme %s; use a bearer token", c.Scheme).With("reason", "scheme")
 	case c.Bearer == "wrong":

@@ -131,3 +131,13 @@ func TestStartingErrorPrecedesAuthorization(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestTwoAuthorizationHeaders(t *testing.T) {
+	f, _ := enforced(t)
+	for _, values := range [][]string{{"Bearer ann", "Bearer bob"}, {"Bearer bob", "Bearer ann"}} {
+		ctx := metadata.NewOutgoingContext(within(t), metadata.MD{"authorization": values})
+		if err := f.call(ctx, gestav1.Log_Append_FullMethodName); errs.CodeOf(err) != errs.Unauthenticated {
+			t.Error(values, err)
+		}
+	}
+}

@@ -33,7 +33,7 @@ func (srv *Server) adminCall(c *admin.Call) grpc.MethodHandler {
 	info := &grpc.UnaryServerInfo{FullMethod: c.RPC}
 	serve := func(ctx context.Context, request any) (any, error) {
 		caller, _ := srv.callerOf(ctx)
-		caller.ReadHeaders(func(name string) string { return rpc.Header(ctx, name) })
+		caller.ReadHeaders(rpc.Headers(ctx))
 		return srv.gw.Call(ctx, caller, c, request.(proto.Message))
 	}
 	return func(_ any, ctx context.Context, decode func(any) error, intercept grpc.UnaryServerInterceptor) (any, error) {

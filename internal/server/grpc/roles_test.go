@@ -94,8 +94,11 @@ func TestEveryCallAgainstEveryRole(t *testing.T) {
 	roles := append(authz.Actions(), "known", "stranger")
 	var rules []authz.Rule
 	for _, name := range authz.Actions() {
-		rules = append(rules, authz.Rule{Name: name, Subjects: []string{"token:" + name}, Actions: []authz.Action{authz.ParseAction(name)},
-			Topics: []string{"*"}, Subscriptions: []string{"*"}})
+		rule := authz.Rule{Name: name, Subjects: []string{"token:" + name}, Actions: []authz.Action{authz.ParseAction(name)}}
+		if name != "operate" { // a scope would limit it
+			rule.Topics, rule.Subscriptions = []string{"*"}, []string{"*"}
+		}
+		rules = append(rules, rule)
 	}
 	f := enforcedWithAllServices(t, gatewaytest.Closed(rules...))
 	for name, needed := range everyCall() {

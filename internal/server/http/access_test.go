@@ -3,6 +3,7 @@ package http
 import (
 	"bufio"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -69,6 +70,25 @@ func TestProbesHideDetailsWithoutObserve(t *testing.T) {
 		}
 		if (metrics.StatusCode == 200) != may {
 			t.Errorf("%q: %d %s", shown, metrics.StatusCode, metrics.body)
+		}
+	}
+}
+
+func TestPrivateMetricsAreUnavailableDuringStartup(t *testing.T) {
+	f, _ := enforced(t, Settings{MetricsPrivate: true})
+	f.server.gw.Store(nil)
+	if a := f.do("GET", "/metrics", ""); a.StatusCode != 503 {
+		t.Error(a.StatusCode, a.body)
+	}
+}
+
+func TestTwoAuthorizationHeaders(t *testing.T) {
+	f, _ := enforced(t, Settings{})
+	for _, values := range [][]string{{"Bearer ann", "Bearer bob"}, {"Bearer bob", "Bearer ann"}, {"Bearer ann", "Bearer ann"}} {
+		r, w := httptest.NewRequest("GET", "/v1/topics/orders/events", nil), httptest.NewRecorder()
+		r.Header["Authorization"] = values
+		if f.server.ServeHTTP(w, r); w.Code != 401 {
+			t.Error(values, w.Code)
 		}
 	}
 }

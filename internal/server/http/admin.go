@@ -40,7 +40,7 @@ func (srv *Server) adminCall(a *admin.Call) handler {
 		if err := srv.readRequest(w, c, a, request); err != nil {
 			return err
 		}
-		c.caller.ReadHeaders(c.Header.Get)
+		c.caller.ReadHeaders(c.Header.Values)
 		response, err := c.gw.Call(c.Context(), c.caller, a, request)
 		if err != nil {
 			return err

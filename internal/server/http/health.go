@@ -56,7 +56,11 @@ func (srv *Server) version(w http.ResponseWriter, _ *call) error {
 
 // metrics serves Prometheus metrics. It requires no authentication unless Settings.MetricsPrivate is set.
 func (srv *Server) metrics(w http.ResponseWriter, c *call) error {
-	if c.gw = srv.gw.Load(); srv.opts.Settings.MetricsPrivate && c.gw != nil {
+	if c.gw = srv.gw.Load(); srv.opts.Settings.MetricsPrivate {
+		if c.gw == nil { // callers cannot be authorized yet
+			_, checks := srv.opts.Gateway.Ready()
+			return gateway.ErrStarting(checks)
+		}
 		if err := c.identify(); err != nil {
 			return err
 		}

@@ -72,8 +72,11 @@ func TestEveryRouteAgainstEveryRole(t *testing.T) {
 	f.server.opts.Entities = guarded{guard}
 	var rules []authz.Rule
 	for _, name := range authz.Actions() {
-		rules = append(rules, authz.Rule{Name: name, Subjects: []string{"token:" + name}, Actions: []authz.Action{authz.ParseAction(name)},
-			Topics: []string{"*"}, Subscriptions: []string{"*"}})
+		rule := authz.Rule{Name: name, Subjects: []string{"token:" + name}, Actions: []authz.Action{authz.ParseAction(name)}}
+		if name != "operate" { // a scope would limit it
+			rule.Topics, rule.Subscriptions = []string{"*"}, []string{"*"}
+		}
+		rules = append(rules, rule)
 	}
 	guard.Declare(rules...)
 	for _, route := range f.server.routes {

@@ -281,7 +281,7 @@ func (r *route) methods() (allowed []string) {
 
 // identify authenticates the caller. In enforced mode, it rejects invalid credentials.
 func (c *call) identify() (err error) {
-	c.caller.Identity, err = c.gw.Identify(c.Context(), authz.NewCredential(c.Header.Get, c.TLS, c.RemoteAddr))
+	c.caller.Identity, err = c.gw.Identify(c.Context(), authz.NewCredential(c.Header.Values, c.TLS, c.RemoteAddr))
 	return err
 }
 

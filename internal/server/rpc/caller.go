@@ -40,7 +40,7 @@ func (srv *Server) authenticate(stream grpc.ServerStream) (grpc.ServerStream, er
 		}
 	}
 	var err error
-	caller.Identity, err = srv.opts.Identify(ctx, srv.Gate(), authz.NewCredential(func(name string) string { return Header(ctx, name) }, tlsState, caller.Addr))
+	caller.Identity, err = srv.opts.Identify(ctx, srv.Gate(), authz.NewCredential(Headers(ctx), tlsState, caller.Addr))
 	if err != nil {
 		return nil, err
 	}
@@ -52,18 +52,15 @@ func (o *Options) Identify(ctx context.Context, g *gateway.Gateway, credential a
 	if o.Foreign {
 		credential = credential.WithoutForeign()
 	}
-	if o.Caller != nil && credential.Bearer == "" && credential.Scheme == "" && credential.Certificate == "" {
+	if o.Caller != nil && !credential.HasAuthorization() && credential.Certificate == "" {
 		return o.Caller, nil
 	}
 	return g.Identify(ctx, credential)
 }
 
-// Header returns the first value of a request header, or "" if it is absent.
-func Header(ctx context.Context, name string) string {
-	if values := metadata.ValueFromIncomingContext(ctx, strings.ToLower(name)); len(values) > 0 {
-		return values[0]
-	}
-	return ""
+// Headers returns a function that returns all values of a request header.
+func Headers(ctx context.Context) func(name string) []string {
+	return func(name string) []string { return metadata.ValueFromIncomingContext(ctx, strings.ToLower(name)) }
 }
 
 // Caller returns the caller of a call. A program that embeds the node has the server's own identity and is never

@@ -39,6 +39,9 @@ type socket struct {
 // gRPC passes to calls without the per-message cost of a stats handler.
 func (s *socket) RemoteAddr() net.Addr { return s.state }
 
+// NetConn returns the underlying connection.
+func (s *socket) NetConn() net.Conn { return s.Conn }
+
 // Close implements net.Conn.
 func (s *socket) Close() error {
 	if !s.closed.Swap(true) {

@@ -77,7 +77,7 @@ func (d *Probes) caller(r *http.Request) (caller gateway.Caller, canObserve bool
 	}
 	caller.Addr = r.RemoteAddr
 	var err error
-	caller.Identity, err = g.Identify(r.Context(), authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
+	caller.Identity, err = g.Identify(r.Context(), authz.NewCredential(r.Header.Values, r.TLS, r.RemoteAddr))
 	return caller, err == nil && g.Sees(caller, authz.Observe, nil)
 }
 
