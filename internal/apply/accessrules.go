@@ -16,6 +16,7 @@ import (
 func (s *Server) checkAccessRules(ctx context.Context, effects []resource.Effect, answer []*gestav1.ResourceEffect, opts applyOptions) error {
 	force := opts.force && !opts.rollback
 	all, _, _ := s.store.Declared(resource.KindAccess)
+	before := resource.Rules(all)
 	var changed []resource.Resource
 	for i := range effects {
 		e := &effects[i]
@@ -32,6 +33,9 @@ func (s *Server) checkAccessRules(ctx context.Context, effects []resource.Effect
 		all, changed = append(all, e.Now), append(changed, e.Now)
 	}
 	noteReaders(resource.Rules(all), effects, answer)
+	if len(changed) > 0 {
+		notePermissionChanges(authz.NewRuleDiff(before, resource.Rules(all)), effects, answer)
+	}
 	if len(changed) == 0 || s.CheckRules == nil {
 		return nil
 	}
@@ -42,6 +46,27 @@ func (s *Server) checkAccessRules(ctx context.Context, effects []resource.Effect
 		}
 	}
 	return err
+}
+
+// notePermissionChanges states for each access rule which subjects gain or lose which permissions.
+func notePermissionChanges(diff authz.RuleDiff, effects []resource.Effect, answer []*gestav1.ResourceEffect) {
+	ruleOf := func(r *resource.Resource) *authz.Rule {
+		if r != nil {
+			if rules := resource.Rules([]resource.Resource{*r}); len(rules) > 0 {
+				return &rules[0]
+			}
+		}
+		return &authz.Rule{}
+	}
+	for i := range effects {
+		if e := &effects[i]; e.Now.Kind == resource.KindAccess && e.Action != resource.Unchanged {
+			notes := diff.Describe(ruleOf(e.Was), ruleOf(&e.Now))
+			if len(notes) == 0 {
+				notes = []string{"no subject gains or loses a permission"}
+			}
+			answer[i].Notes = append(answer[i].Notes, notes...)
+		}
+	}
 }
 
 // noteReaders names the subjects that can read a derived topic but not all of its input topics.
