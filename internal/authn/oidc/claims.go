@@ -1,6 +1,7 @@
 package oidc
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -21,9 +22,12 @@ func (i *issuer) validateClaims(s *parsedToken, now time.Time) (*Proof, error) {
 	switch {
 	case string(s.Issuer) != i.spec.Issuer:
 		return nil, errInvalidToken("issuer", "the token's iss claim is %q, but issuer %s is configured as %q; they must match exactly", s.Issuer, i.name, i.spec.Issuer)
+	case i.audience == nil && len(s.Audience) == 0:
+		return nil, errInvalidToken("audience", "the token has no audience (aud), but issuer %s accepts only %q; request a token for one of these, or, for Amazon Cognito access tokens, set audience: claims.client_id in the issuer",
+			i.name, i.spec.Audiences)
 	case !i.acceptsAudience(s):
-		return nil, errInvalidToken("audience", "the token's audience (aud) is %q, but issuer %s accepts only %q; request a token for one of these, or add the audience to the issuer",
-			[]string(s.Audience), i.name, i.spec.Audiences)
+		return nil, errInvalidToken("audience", "the token's audience (%s) is %q, but issuer %s accepts only %q; request a token for one of these, or add the audience to the issuer",
+			cmp.Or(string(i.spec.Audience), "aud"), i.audienceOf(s), i.name, i.spec.Audiences)
 	case s.Expires == nil:
 		return nil, errInvalidToken("malformed", "the token has no exp claim; issuer %s must set an expiration time", i.name)
 	case !now.Before(s.Expires.Add(clockSkew)):
@@ -38,7 +42,38 @@ func (i *issuer) validateClaims(s *parsedToken, now time.Time) (*Proof, error) {
 
 // acceptsAudience reports whether a token names one of the configured audiences.
 func (i *issuer) acceptsAudience(s *parsedToken) bool {
-	return slices.ContainsFunc(s.Audience, func(a string) bool { return slices.Contains(i.spec.Audiences, a) })
+	return slices.ContainsFunc(i.audienceOf(s), func(a string) bool { return slices.Contains(i.spec.Audiences, a) })
+}
+
+// audienceOf returns the token's aud claim, or the strings that the issuer's audience expression computes.
+func (i *issuer) audienceOf(s *parsedToken) (all []string) {
+	if i.audience == nil {
+		return s.Audience
+	}
+	result, err := i.audience.Eval(filter.Claims(s.claims))
+	if err != nil {
+		return nil
+	}
+	for _, one := range elements(result) {
+		if one.Kind == filter.Text {
+			all = append(all, one.Text)
+		}
+	}
+	return all
+}
+
+// elements returns the elements of a list, nothing for a missing or null value, and otherwise the value itself.
+func elements(r filter.Result) (all []filter.Result) {
+	switch {
+	case r.Kind == filter.None, r.Kind == filter.Null:
+		return nil
+	case r.Kind != filter.JSON || r.IsObject():
+		return []filter.Result{r}
+	}
+	for _, one := range r.Members() {
+		all = append(all, one)
+	}
+	return all
 }
 
 // maxNameLen limits the length of a user or group name.
@@ -78,17 +113,7 @@ func (i *issuer) resolveGroups(claims []byte, scope *filter.Scope, p *Proof) err
 	if err != nil {
 		return errInvalidToken("groups", "issuer %s: the groups expression (%s) failed for this token: %s", i.name, i.groups, errs.As(err).Message)
 	}
-	all := []filter.Result{groups}
-	switch {
-	case groups.Kind == filter.None, groups.Kind == filter.Null:
-		return nil
-	case groups.Kind == filter.JSON && !groups.IsObject():
-		all = all[:0]
-		for _, one := range groups.Members() {
-			all = append(all, one)
-		}
-	}
-	for _, g := range all {
+	for _, g := range elements(groups) {
 		if g.Kind != filter.Text && g.Kind != filter.Number || !isName(g.Text) {
 			return errInvalidToken("groups", "issuer %s: %s does not evaluate to a list of names for this token", i.name, i.groups)
 		}
@@ -97,8 +122,11 @@ func (i *issuer) resolveGroups(claims []byte, scope *filter.Scope, p *Proof) err
 	return nil
 }
 
+// isName reports whether s is a valid user or group name. It allows all Unicode spaces, and the zero-width joiners that
+// Persian, Indic scripts and emoji need.
 func isName(s string) bool {
-	return s != "" && len(s) <= maxNameLen && !strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) })
+	invalid := func(r rune) bool { return !unicode.IsGraphic(r) && !unicode.Is(unicode.Join_Control, r) }
+	return s != "" && len(s) <= maxNameLen && !strings.ContainsFunc(s, invalid)
 }
 
 // dropUnverifiedEmail returns the claims without the email claim, unless the provider has verified the address.

@@ -145,7 +145,7 @@ func (w *providerClient) get(ctx context.Context, at string) ([]byte, error) {
 	if err != nil {
 		return nil, errs.New(errs.Unavailable, "cannot fetch the issuer's keys: invalid URL %s", at)
 	}
-	q.Header.Set("Accept", "application/json")
+	q.Header.Set("Accept", "application/jwk-set+json, application/json") // Kubernetes serves keys only as the former
 	if w.token != "" && q.URL.Scheme == w.origin.Scheme && q.URL.Host == w.origin.Host {
 		q.Header.Set("Authorization", "Bearer "+w.token)
 	}

@@ -32,15 +32,27 @@ func TestClaims(t *testing.T) {
 		"another audience":       {"", with{"aud": "other"}, `(aud) is ["other"], but issuer corp accepts only ["gesta"]`},
 		"a part of the audience": {"", with{"aud": "gest"}, "(aud)"},
 		"no audience":            {"", with{"aud": nil}, "(aud)"},
-		"no sub":                 {"", with{"sub": nil}, "issuer corp identifies users by claims.sub, which is missing from the token"},
-		"an empty sub":           {"", with{"sub": ""}, "claims.sub"},
-		"a sub of two lines":     {"", with{"sub": "a\nb"}, "is not a valid user name"},
-		"a number for a name":    {"user: claims.uid", with{"uid": 17}, "user:corp/17"},
-		"groups":                 {"groups: claims.groups", with{"groups": []string{"admins", "b"}}, "user:corp/u1 group:corp/admins group:corp/b"},
-		"one group as a text":    {"groups: claims.groups", with{"groups": "admins"}, "user:corp/u1 group:corp/admins"},
-		"no groups":              {"groups: claims.groups", with{}, "user:corp/u1"},
-		"groups that are none":   {"groups: claims.groups", with{"groups": map[string]int{"a": 1}}, "a list of names"},
-		"groups not configured":  {"", with{"groups": []string{"admins"}}, "user:corp/u1"},
+		"Cognito": {"audience: claims.client_id\ngroups: claims['cognito:groups']", with{"aud": nil, "client_id": "gesta", "cognito:groups": []string{"a"}},
+			"user:corp/u1 group:corp/a"},
+		"Cognito, not configured": {"", with{"aud": nil, "client_id": "gesta"}, "set audience: claims.client_id"},
+		"Cognito, another client": {"audience: claims.client_id", with{"client_id": "other"}, `(claims.client_id) is ["other"]`},
+		"Cognito, no client":      {"audience: claims.client_id", with{}, "(claims.client_id) is []"},
+		"computed audiences":      {"audience: claims.apps", with{"apps": []string{"a", "gesta"}}, "user:corp/u1"},
+		"Unicode spaces": {"groups: claims.groups", with{"groups": []string{"a\u3000b", "c\u00a0d\u200ce"}},
+			"user:corp/u1 group:corp/a\u3000b group:corp/c\u00a0d\u200ce"},
+		"a bidirectional override": {"", with{"sub": "a\u202eb"}, "is not a valid user name"},
+		"exp as a string":          {"", with{"exp": "1893456000"}, "the exp claim must be"},
+		"nbf as a string":          {"", with{"nbf": "0"}, "the nbf claim must be"},
+		"aud as a number":          {"", with{"aud": 1}, "the aud claim must be"},
+		"no sub":                   {"", with{"sub": nil}, "issuer corp identifies users by claims.sub, which is missing from the token"},
+		"an empty sub":             {"", with{"sub": ""}, "claims.sub"},
+		"a sub of two lines":       {"", with{"sub": "a\nb"}, "is not a valid user name"},
+		"a number for a name":      {"user: claims.uid", with{"uid": 17}, "user:corp/17"},
+		"groups":                   {"groups: claims.groups", with{"groups": []string{"admins", "b"}}, "user:corp/u1 group:corp/admins group:corp/b"},
+		"one group as a text":      {"groups: claims.groups", with{"groups": "admins"}, "user:corp/u1 group:corp/admins"},
+		"no groups":                {"groups: claims.groups", with{}, "user:corp/u1"},
+		"groups that are none":     {"groups: claims.groups", with{"groups": map[string]int{"a": 1}}, "a list of names"},
+		"groups not configured":    {"", with{"groups": []string{"admins"}}, "user:corp/u1"},
 		"roles of a client": {`groups: claims.resource_access["my.app"].roles`, with{"resource_access": with{"my.app": with{"roles": []string{"r"}}}},
 			"user:corp/u1 group:corp/r"},
 		"an address":               {"user: claims.email", with{"email": "a@b", "email_verified": true}, "user:corp/a@b"},
@@ -313,6 +325,34 @@ func TestTry(t *testing.T) {
 		}
 		if err := try(issuerSpec(p, "keys: {token_file: '"+filepath.ToSlash(file)+"'}")); (err == nil) != want || err != nil && text != "" && strings.Contains(err.Error(), text) {
 			t.Errorf("%.10q: %v", text, err)
+		}
+	}
+}
+
+// renamedMethod is a signing method with another name in the token's header.
+type renamedMethod struct {
+	jwt.SigningMethod
+	name string
+}
+
+func (m renamedMethod) Alg() string { return m.name }
+
+func TestBothNamesOfEd25519(t *testing.T) {
+	for _, inKey := range []string{"", "EdDSA", "Ed25519"} {
+		key, other := newPair(t, "k", "EdDSA"), newPair(t, "k", "EdDSA")
+		public := key.public()
+		public["alg"] = inKey
+		p, b := newProvider(t, public), newHarness(t)
+		b.Set([]resource.Resource{declared(t, "corp", issuerSpec(p, ""))})
+		for _, inToken := range []string{"EdDSA", "Ed25519"} {
+			key.method = renamedMethod{jwt.SigningMethodEdDSA, inToken}
+			other.method = key.method
+			if _, err := b.Find(t.Context(), key.sign(t, claims(p, nil)), true); err != nil {
+				t.Errorf("key %q, token %q: %v", inKey, inToken, err)
+			}
+			if _, err := b.Find(t.Context(), other.sign(t, claims(p, nil)), true); errs.CodeOf(err) != errs.Unauthenticated {
+				t.Errorf("key %q, token %q from another key: %v", inKey, inToken, err)
+			}
 		}
 	}
 }

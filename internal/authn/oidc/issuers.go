@@ -48,6 +48,7 @@ type issuer struct {
 	name, id     string
 	spec         *resource.Issuer
 	user, groups *filter.Value // groups is nil if not configured
+	audience     *filter.Value // nil selects the aud claim
 	*keyring
 }
 
@@ -117,6 +118,11 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 	}
 	if i.spec.Groups != "" {
 		if i.groups, err = s.values().Value(string(i.spec.Groups), "groups"); err != nil {
+			return nil, err
+		}
+	}
+	if i.spec.Audience != "" {
+		if i.audience, err = s.values().Value(string(i.spec.Audience), "audience"); err != nil {
 			return nil, err
 		}
 	}

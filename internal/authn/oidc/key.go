@@ -75,6 +75,7 @@ func readKey(text []byte) (key, error) {
 		return key{}, err
 	}
 	allowed := algorithmsFor(parsed.Key())
+	w.Algorithm = canonicalAlgorithm(w.Algorithm)
 	if slices.Contains(allowed, w.Algorithm) {
 		allowed = []string{w.Algorithm}
 	} else if w.Algorithm != "" || allowed == nil {

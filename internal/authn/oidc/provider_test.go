@@ -61,6 +61,9 @@ func (p *provider) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	case r.URL.Path == "/app/.well-known/openid-configuration":
 		doc = map[string]any{"issuer": p.name, "jwks_uri": p.URL + "/keys"}
+	case r.URL.Path == "/keys" && !strings.Contains(r.Header.Get("Accept"), "application/jwk-set+json"):
+		w.WriteHeader(http.StatusNotAcceptable) // like the Kubernetes API server
+		return
 	case r.URL.Path == "/keys":
 		p.fetches.Add(1)
 		doc = map[string]any{"keys": p.keys}

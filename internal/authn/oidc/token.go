@@ -17,7 +17,15 @@ import (
 const maxTokenBytes = 32 << 10
 
 // algorithms lists the supported signature algorithms, all of which are asymmetric.
-var algorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA"}
+var algorithms = []string{"RS256", "RS384", "RS512", "PS256", "PS384", "PS512", "ES256", "ES384", "ES512", "EdDSA", "Ed25519"}
+
+// canonicalAlgorithm maps Ed25519, the name that RFC 9864 introduces for EdDSA with that curve, to the older name.
+func canonicalAlgorithm(name string) string {
+	if name == "Ed25519" {
+		return "EdDSA"
+	}
+	return name
+}
 
 // parsedToken is a decoded token that has not been verified.
 type parsedToken struct {
@@ -98,7 +106,9 @@ func parseToken(t authz.Token) (*parsedToken, error) {
 	if err == nil {
 		err = json.Unmarshal(s.claims, &s.standardClaims)
 	}
-	switch {
+	switch claim := mistypedClaim(s.claims, err); {
+	case claim != "":
+		return nil, errInvalidToken("malformed", "malformed token: %s; correct the issuer's configuration", claim)
 	case err != nil:
 		return nil, errInvalidToken("malformed", "malformed token: expected an unmodified JSON Web Token")
 	case header.Critical != nil:
@@ -106,15 +116,31 @@ func parseToken(t authz.Token) (*parsedToken, error) {
 	case !slices.Contains(algorithms, header.Algorithm):
 		return nil, errInvalidToken("algorithm", "unsupported token signing algorithm %.40q; supported algorithms are %s", header.Algorithm, strings.Join(algorithms, ", "))
 	}
-	s.key, s.algorithm = string(header.Key), header.Algorithm
+	s.key, s.algorithm = string(header.Key), canonicalAlgorithm(header.Algorithm)
 	return s, nil
 }
 
-// signatureParser verifies only signatures. This package validates the claims itself.
-var signatureParser = jwt.NewParser(jwt.WithoutClaimsValidation(), jwt.WithStrictDecoding())
+// mistypedClaim describes the registered claim whose type caused the decoding error err, or returns "" if there is none.
+func mistypedClaim(claims []byte, err error) string {
+	var all map[string]json.RawMessage
+	if err == nil || json.Unmarshal(claims, &all) != nil {
+		return ""
+	}
+	for _, name := range []string{"exp", "nbf"} {
+		if value, ok := all[name]; ok && json.Unmarshal(value, new(unixTime)) != nil {
+			return "the " + name + " claim must be a JSON number of seconds"
+		}
+	}
+	if value, ok := all["aud"]; ok && json.Unmarshal(value, new(audience)) != nil {
+		return "the aud claim must be a string or a list of strings"
+	}
+	return ""
+}
 
 // signedBy reports whether one of the keys signed the token, and whether any of them matches the token's key ID.
 func (s *parsedToken) signedBy(all []key) (signed, named bool) {
+	dot := strings.LastIndexByte(s.text, '.')
+	signature, err := base64.RawURLEncoding.Strict().DecodeString(s.text[dot+1:])
 	for _, k := range all {
 		if s.key != "" && s.key != k.id {
 			continue
@@ -123,7 +149,7 @@ func (s *parsedToken) signedBy(all []key) (signed, named bool) {
 		if !slices.Contains(k.algorithms, s.algorithm) {
 			continue
 		}
-		if _, err := signatureParser.Parse(s.text, func(*jwt.Token) (any, error) { return k.public, nil }); err == nil {
+		if err == nil && jwt.GetSigningMethod(s.algorithm).Verify(s.text[:dot], signature, k.public) == nil {
 			return true, true
 		}
 	}
