@@ -9,19 +9,26 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
 // setCredentials configures the client's token. It uses the first source that is present, without falling back: the
-// token file, GESTA_TOKEN, or the token saved by gesta login. With none of these, a local node is sent its own admin
-// token if the user can read it.
+// token file, GESTA_TOKEN, GESTA_TOKEN_FILE, or the token saved by gesta login. With none of these, a local node is sent
+// its own admin token if the user can read it.
 func (a *app) setCredentials(o *client.Options, file string) error {
 	if file != "" {
 		return useTokenFile(o, file)
 	}
 	if o.Token = strings.TrimSpace(a.getenv("GESTA_TOKEN", "")); o.Token != "" {
 		return checkToken(o.Token, "GESTA_TOKEN")
+	}
+	if file := a.getenv("GESTA_TOKEN_FILE", ""); file != "" {
+		if err := useTokenFile(o, file); err != nil {
+			return errs.New(errs.CodeOf(err), "GESTA_TOKEN_FILE: %s", authz.RedactSecrets(errs.As(err).Message))
+		}
+		return nil
 	}
 	stored, err := readCredentials(a.credentialsFile())
 	if err != nil {

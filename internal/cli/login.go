@@ -53,8 +53,10 @@ func (c *loginCmd) Run(a *app) error {
 		return errs.New(errs.Invalid, "cannot save the token: %w", err)
 	}
 	a.note("saved the token for %s in %s", strings.Join(c.Addr, ", "), file)
-	if a.getenv("GESTA_TOKEN", "") != "" {
-		a.note("GESTA_TOKEN is set and takes precedence; unset it to use the saved token")
+	for _, name := range []string{"GESTA_TOKEN", "GESTA_TOKEN_FILE"} {
+		if a.getenv(name, "") != "" {
+			a.note("%s is set and takes precedence; unset it to use the saved token", name)
+		}
 	}
 	return nil
 }

@@ -87,6 +87,9 @@ func TestTokenPrecedence(t *testing.T) {
 	}{
 		{all, file, "a:1", "from-file", false},
 		{all, "", "a:1", "from-variable", false},
+		{append(all, "GESTA_TOKEN_FILE="+file), "", "a:1", "from-variable", false},
+		{append(all[1:], "GESTA_TOKEN_FILE="+file), "", "a:1", "from-file", false},
+		{append(all[1:], "GESTA_TOKEN_FILE=missing"), file, "a:1", "from-file", false},
 		{all[1:], "", "a:1", "from-login", false},
 		{all[1:], "", "b:1", "from-node", true},
 		{all[2:], "", "a:1", "from-node", true},
@@ -96,6 +99,9 @@ func TestTokenPrecedence(t *testing.T) {
 		}
 	}
 	for _, missing := range []string{filepath.Join(dir, "empty"), filepath.Join(dir, "nothing")} {
+		if _, _, err := tokenSentTo(t, []string{"GESTA_TOKEN_FILE=" + missing}, "", "a:1"); err == nil || !strings.Contains(err.Error(), "GESTA_TOKEN_FILE") {
+			t.Error(missing, err)
+		}
 		if _, _, err := tokenSentTo(t, all, missing, "a:1"); err == nil {
 			t.Error(missing, "is a token")
 		}

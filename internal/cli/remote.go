@@ -17,7 +17,7 @@ type remote struct {
 	Addr      []string      `name:"addr" env:"GESTA_ADDR" default:"127.0.0.1:7070" placeholder:"HOST:PORT" help:"Comma-separated gRPC addresses of the servers (default 127.0.0.1:7070)."`
 	TLS       bool          `name:"tls" help:"Connect with TLS and verify the server's certificate."`
 	TLSCA     string        `name:"tls-ca" env:"GESTA_TLS_CA" placeholder:"FILE" help:"PEM file of CA certificates to trust. Implies --tls."`
-	TokenFile string        `name:"token-file" placeholder:"FILE" help:"File that contains the authentication token; an alternative to GESTA_TOKEN. If neither is set, the token saved by gesta login is used. If there is none and the server is local, its admin.token file is read from the directory in GESTA_DATA, ./gesta-data, ./gesta-dev or /var/lib/gesta."`
+	TokenFile string        `name:"token-file" placeholder:"FILE" help:"File that contains the authentication token. Without this flag, the token comes from GESTA_TOKEN, the file in GESTA_TOKEN_FILE, or gesta login, in that order. If there is none and the server is local, its admin.token file is read from the directory in GESTA_DATA, ./gesta-data, ./gesta-dev or /var/lib/gesta."`
 	Timeout   time.Duration `name:"timeout" default:"10s" placeholder:"DURATION" help:"Time limit for a request, including retries (default 10s). Imports and --follow retry indefinitely unless this flag is set."`
 }
 
