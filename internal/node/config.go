@@ -39,6 +39,8 @@ type Config struct {
 	Web           HTTPConfig
 	Cluster       ClusterConfig
 	Limits        limits.Limits
+
+	unknownEnv string // space-separated names of the unknown GESTA_ variables that were ignored
 }
 
 // DefaultConfig returns a Config with every setting at its default.

@@ -119,9 +119,39 @@ func TestServiceLinkVariablesAreIgnored(t *testing.T) {
 	if c, err := LoadConfig(Sources{Env: links}); err != nil || c != DefaultConfig() {
 		t.Errorf("%+v, %v", c, err)
 	}
-	for _, pair := range []string{"GESTA_PORT=7070", "GESTA_HTTP_PORT=7080", "GESTA_SERVICE=x"} {
-		if _, err := LoadConfig(Sources{Env: []string{pair}}); errs.CodeOf(err) != errs.Invalid {
-			t.Errorf("%s was ignored: %v", pair, err)
+}
+
+func TestUnknownVariablesAreIgnoredWithWarning(t *testing.T) {
+	for _, name := range strings.Fields(`PORT HTTP_PORT SERVICE URL HOST VERSION HOME USER PASSWORD TOPIC NAME IMAGE DEBUG API_KEY
+		CLIENT_CERT CLIENT_KEY GRPC_ADDR HTTP_URL TIMEOUT ENDPOINT ADMIN_TOKEN TEST_LOG LOG_FILE DB`) {
+		c, err := LoadConfig(Sources{Env: []string{"GESTA_" + name + "=7070"}})
+		if err != nil || strings.TrimSpace(c.unknownEnv) != "GESTA_"+name {
+			t.Errorf("%s: warns about %q, error %v", name, c.unknownEnv, err)
+		}
+	}
+	for _, name := range otherEnv {
+		if c, err := LoadConfig(Sources{Env: []string{name + "=x"}}); err != nil || c != DefaultConfig() {
+			t.Errorf("%s: warns about %q, error %v", name, c.unknownEnv, err)
+		}
+	}
+}
+
+func TestMisspelledVariablesAreRejected(t *testing.T) {
+	for name, want := range map[string]string{
+		"DATA_DIR": "DATA", "TLS_CERT_FILE": "TLS_CERT", "LOGLEVEL": "LOG_LEVEL", "log_level": "LOG_LEVEL", "CONFIG_FILE": "CONFIG",
+		"EVENT_BYTES": "LIMITS_EVENT_BYTES", "INTIAL_ACESS": "INITIAL_ACCESS", "UNSECURE": "INSECURE",
+	} {
+		_, err := LoadConfig(Sources{Env: []string{"GESTA_" + name + "=x"}})
+		if errs.CodeOf(err) != errs.Invalid || !strings.Contains(err.Error(), "did you mean GESTA_"+want+"?") {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	for _, env := range envNames() {
+		i := len(env) - 2
+		for _, typo := range []string{env[:i] + env[i+1:], env[:i+1] + env[i:], env[:i] + env[i+1:] + env[i:i+1]} {
+			if misspelledEnv(typo) == "" {
+				t.Errorf("%s is not recognized as a typo of %s", typo, env)
+			}
 		}
 	}
 }

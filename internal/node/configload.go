@@ -22,10 +22,14 @@ type Sources struct {
 const secretEnv = "GESTA_SECRET_"
 
 // otherEnv lists the GESTA_ variables that are not server settings, because other commands use them.
-var otherEnv = []string{"GESTA_ADDR", "GESTA_CONFIG", "GESTA_DEV_GRPC", "GESTA_DEV_HTTP", "GESTA_DEV_PEER", "GESTA_PROBES", "GESTA_TLS_CA", "GESTA_TOKEN"}
+var otherEnv = []string{
+	"GESTA_ADDR", "GESTA_CONFIG", "GESTA_CREDENTIALS", "GESTA_DEV_GRPC", "GESTA_DEV_HTTP", "GESTA_DEV_PEER", "GESTA_PROBES",
+	"GESTA_TLS_CA", "GESTA_TOKEN", "GESTA_TOKEN_FILE",
+}
 
-// LoadConfig merges the sources over the defaults and validates the result. It rejects unknown keys, variables and
-// flags with an invalid error that gives the location (file and line, or name) and suggests a similar name.
+// LoadConfig merges the sources over the defaults and validates the result. It rejects unknown keys and flags, and
+// misspelled variables, with an invalid error that gives the location (file and line, or name) and suggests a similar
+// name. Other unknown variables are ignored, and the node logs a warning for each.
 func LoadConfig(s Sources) (Config, error) {
 	c := DefaultConfig()
 	for name, value := range s.Defaults {
@@ -63,7 +67,11 @@ func (c *Config) readEnv(environ []string) error {
 			continue
 		}
 		if !ok {
-			return errs.New(errs.Invalid, "unknown environment variable %s%s", name, suggest.DidYouMean(name, envNames())).With("field", name)
+			if meant := misspelledEnv(name); meant != "" {
+				return errs.New(errs.Invalid, "unknown environment variable %s; did you mean %s?", name, meant).With("field", name)
+			}
+			c.unknownEnv += " " + name
+			continue
 		}
 		if strings.Contains(value, " # ") && !pathExists(value) {
 			return errs.New(errs.Invalid, "environment variable %s: %q contains an inline comment, which would become part of the value; "+
@@ -77,9 +85,33 @@ func (c *Config) readEnv(environ []string) error {
 	return checkAliases(values, "", Field.Env)
 }
 
+// misspelledEnv returns the setting's variable that an unknown variable was probably meant to be, or "" if there is
+// none. Applications have GESTA_ variables of their own, so the test is stricter than suggest.DidYouMean. It ignores
+// case and underscores, and accepts a typo, an added suffix such as _FILE, or an omitted section such as LIMITS_.
+func misspelledEnv(name string) (meant string) {
+	fold := func(s string) string { return strings.ReplaceAll(strings.ToUpper(s), "_", "") }
+	word, best := fold(strings.TrimPrefix(name, "GESTA_")), 3
+	for _, env := range append(envNames(), "GESTA_CONFIG") {
+		setting := strings.TrimPrefix(env, "GESTA_")
+		suffix, extends := strings.CutPrefix(word, fold(setting))
+		_, key, _ := strings.Cut(setting, "_")
+		distance := suggest.Distance(word, fold(setting))
+		switch {
+		case extends && slices.Contains([]string{"FILE", "DIR", "PATH"}, suffix), strings.Contains(key, "_") && word == fold(key):
+			distance = min(distance, 2)
+		case distance > 1 && len(setting) < 9:
+			continue // short names differ from unrelated words by few letters
+		}
+		if distance < best {
+			meant, best = env, distance
+		}
+	}
+	return meant
+}
+
 // serviceLink matches the variables that Kubernetes injects for every service, and Docker for every linked container,
 // such as GESTA_SERVICE_HOST and GESTA_PORT=tcp://… for a service named gesta. It does not match GESTA_PORT=7070, which
-// a user must have set expecting it to have an effect.
+// deserves a warning, because a user must have set it.
 var serviceLink = regexp.MustCompile(
 	`^\w+_(SERVICE_HOST|SERVICE_PORT(_\w+)?|PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?)=|^\w+_PORT=\w+://`)
 

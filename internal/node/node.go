@@ -176,6 +176,9 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 // logStartup logs the effective settings, and warns about conditions that the operator may not have intended.
 func (n *Node) logStartup(exposed bool) {
 	n.config.logSettings(n.log)
+	for _, name := range strings.Fields(n.config.unknownEnv) {
+		n.log.Warn("ignoring environment variable " + name + ", which is not a setting")
+	}
 	n.certificates.logExpiryWarnings(n.log)
 	if n.dataDir.fresh {
 		n.log.Info("created a new data directory", "data", n.config.Data, "node", n.ID())

@@ -26,7 +26,8 @@ func configurationPage() string {
 
 You can set each ` + "`gesta serve`" + ` setting with a flag, an environment variable, or a YAML configuration file
 (` + "`--config FILE` or `GESTA_CONFIG`" + `). Flags take precedence over environment variables, which take precedence over the
-file. Unknown names are rejected. The server logs its effective settings at startup.
+file. Unknown flags and keys are rejected. An unknown ` + "`GESTA_*`" + ` variable is rejected if it looks like a misspelled
+setting, and is otherwise ignored with a warning. The server logs its effective settings at startup.
 
 ` + "```yaml" + `
 # gesta.yaml: dotted names, such as tls.cert, are written as nested keys
