@@ -122,6 +122,10 @@ func (c *chiefOfStateCmd) nodeOptions(s *chiefofstate.Settings, log *slog.Logger
 		reads.Register(d)
 		return reads.Wrap(d)
 	})
-	add("chief-of-state-http", "COS_HTTP_PORT", s.HTTP, func(p *node.Parts) readiness.Server { return reads.Wrap(side.HTTP(p.RPC())) })
+	add("chief-of-state-http", "COS_HTTP_PORT", s.HTTP, func(p *node.Parts) readiness.Server {
+		web := side.HTTP(p.RPC())
+		web.CheckHost = p.CheckHost
+		return reads.Wrap(web)
+	})
 	return options, nil
 }

@@ -1,11 +1,13 @@
 package node
 
 import (
+	"net/http"
 	"net/url"
 	"runtime"
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/cluster"
 	httpserver "github.com/gesta-db/gesta/internal/server/http"
 )
 
@@ -33,16 +35,33 @@ type HTTPConfig struct {
 func (h HTTPConfig) settings() httpserver.Settings {
 	return httpserver.Settings{
 		HeaderTimeout: h.HeaderTimeout, ReadTimeout: h.BodyTimeout, WriteTimeout: h.WriteTimeout, IdleTimeout: h.IdleTimeout,
-		Heartbeat: h.Heartbeat, CORSOrigins: splitList(h.CORSOrigins), Hosts: splitList(strings.ToLower(h.Hosts)), MetricsPrivate: h.MetricsPrivate,
+		Heartbeat: h.Heartbeat, CORSOrigins: splitList(h.CORSOrigins), MetricsPrivate: h.MetricsPrivate,
 	}
 }
 
 func (n *Node) newHTTPServer() Server {
 	return httpserver.New(httpserver.Options{
 		Gateway: n.starting, Metrics: n.metrics.handler(), TLS: n.parts.WebTLS, Plain: n.parts.Plain, Logger: n.log, Version: n.versionInfo,
-		Settings: n.config.Web.settings(), Memory: n.parts.Memory,
-		Private: func() bool { return n.adminAuth.loopbackOnly && !n.authorizer.Policy().Closed },
+		Settings: n.config.Web.settings(), Memory: n.parts.Memory, CheckHost: n.parts.CheckHost,
 	})
+}
+
+// newHostCheck returns the DNS rebinding check of the client-facing HTTP listeners. It applies only in permissive mode,
+// because a page has no credentials.
+func (n *Node) newHostCheck(o *options) func(*http.Request) error {
+	c := &n.config
+	policy := httpserver.HostPolicy{
+		Hosts: splitList(strings.ToLower(c.Web.Hosts)), Origins: splitList(c.Web.CORSOrigins), Exposed: !c.loopbackOnly(o),
+	}
+	for _, host := range cluster.HostsOf([]string{c.HTTP, c.Cluster.HTTPAdvertise, c.Cluster.Advertise}) {
+		policy.Hosts = append(policy.Hosts, strings.ToLower(host))
+	}
+	return func(r *http.Request) error {
+		if n.authorizer.Policy().Closed {
+			return nil
+		}
+		return policy.Check(r)
+	}
 }
 
 func (n *Node) versionInfo() httpserver.Version {
@@ -80,8 +99,8 @@ func httpFields() []Field {
 		Help:   "origins that may call the HTTP API from a browser (CORS)",
 		Reason: "allowing no origins by default prevents websites from reaching a server on the user's own machine"},
 		func(c *Config) *string { return &c.Web.CORSOrigins })
-	hosts := text(Field{Name: "http_hosts", Kind: Text, List: true, Range: "comma-separated host names such as gesta.example.org",
-		Help:   "host names that browsers may use, in addition to IP addresses and localhost, to reach a loopback-only node in permissive mode",
+	hosts := text(Field{Name: "http_hosts", Kind: Text, List: true, Range: "comma-separated host names such as gesta.example.org or *.example.org, or * for all",
+		Help:   "host names that browsers may use, in addition to IP addresses, localhost and the advertised hosts, to reach a node in permissive mode. A node that other machines can reach also accepts service names and requests over TLS",
 		Reason: "allowing no other names by default prevents DNS rebinding attacks"},
 		func(c *Config) *string { return &c.Web.Hosts })
 	metrics := boolean(Field{Name: "metrics_private", Default: "false", Help: "require the observe permission for /metrics when access control is enabled",

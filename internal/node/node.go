@@ -106,6 +106,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.parts = &Parts{
 		Starting: n.starting, Limits: &c.Limits, Memory: gateway.NewMemory(c.inFlightLimit(), &c.Limits),
 		TLS: o.certificates.server(true), WebTLS: o.certificates.server(c.Web.ClientCertificates), Plain: c.prefersTLS(), Logger: n.log, Caller: c.compatIdentity(),
+		CheckHost: n.newHostCheck(o),
 	}
 	n.serve(stageAlways)
 	hooks, err := c.readWebhooks()

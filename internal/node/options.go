@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/tls"
 	"log/slog"
+	"net/http"
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/clock"
@@ -114,6 +115,8 @@ type Parts struct {
 	Plain    bool            // accept plaintext in addition to TLS
 	Logger   *slog.Logger
 	Caller   *authz.Identity // identity of compatibility clients without credentials; may be nil
+	// CheckHost returns an error for an HTTP request that may be a DNS rebinding attack.
+	CheckHost func(*http.Request) error
 }
 
 // RPC returns the options for a gRPC server that uses these components.

@@ -5,37 +5,41 @@ import (
 	"testing"
 )
 
-// A page that uses DNS rebinding cannot read from a node that is open to all local callers.
+// A page that uses DNS rebinding cannot reach a node in permissive mode, but other clients can use any name.
 func TestDNSRebindingIsDenied(t *testing.T) {
-	f := openWith(t, Settings{Hosts: []string{"gesta.test"}}, "a")
-	private := true
-	f.server.opts.Private = func() bool { return private }
-	status := func(host string, headers ...string) int {
+	f := openWith(t, Settings{}, "a")
+	policy := HostPolicy{Hosts: []string{"gesta.test", "*.corp.test"}, Origins: []string{"https://app.test"}}
+	f.server.opts.CheckHost = policy.Check
+	check := func(allowed bool, host string, headers ...string) {
+		t.Helper()
 		r := httptest.NewRequest("GET", "/v1/topics", nil)
 		r.Host = host
 		for i := 0; i < len(headers); i += 2 {
 			r.Header.Set(headers[i], headers[i+1])
 		}
 		w := httptest.NewRecorder()
-		f.server.ServeHTTP(w, r)
-		return w.Code
-	}
-	browsers := [][]string{{"Accept-Language", "de"}, {"Origin", "http://evil.test"}, {"Referer", "http://evil.test/"}, {"User-Agent", "Mozilla/5.0"}}
-	for _, browser := range browsers {
-		for host, want := range map[string]int{
-			"evil.test:7080": 403, "evil.test": 403, "localhost.evil.test": 403, "127.0.0.1.evil.test": 403,
-			"localhost:7080": 200, "LOCALHOST.": 200, "gesta.localhost:7080": 200, "127.0.0.1:7080": 200, "[::1]:7080": 200, "[::1]": 200, "Gesta.test:7080": 200,
-		} {
-			if got := status(host, browser...); got != want {
-				t.Error(browser, host, got)
-			}
+		if f.server.ServeHTTP(w, r); w.Code != map[bool]int{true: 200, false: 403}[allowed] {
+			t.Errorf("exposed %t, host %s, headers %q: status %d", policy.Exposed, host, headers, w.Code)
 		}
 	}
-	if got := status("gesta:7080", "User-Agent", "curl/8"); got != 200 {
-		t.Error("non-browser request with a container host name:", got)
-	}
-	private = false // the node is reachable from other machines, or in enforced mode
-	if got := status("evil.test", browsers[0]...); got != 200 {
-		t.Error(got)
+	for _, exposed := range []bool{false, true} {
+		policy.Exposed = exposed
+		for _, browser := range [][]string{{"Accept-Language", "de"}, {"Origin", "http://evil.test"}, {"Referer", "http://evil.test/"}, {"User-Agent", "Mozilla/5.0"}} {
+			for host, allowed := range map[string]bool{
+				"evil.test:7080": false, "evil.test": false, "evil.test.": false, "localhost.evil.test": false, "127.0.0.1.evil.test": false,
+				"gesta.svc.evil.test": false, "evilcorp.test": false,
+				"localhost:7080": true, "LOCALHOST.": true, "gesta.localhost:7080": true, "127.0.0.1:7080": true, "[::1]:7080": true, "[::1]": true,
+				"Gesta.test:7080": true, "n1.corp.test": true,
+				"gesta:7080": exposed, "gesta.prod.svc": exposed, "gesta-0.gesta.prod.svc.cluster.local:7080": exposed, "host.docker.internal": exposed,
+			} {
+				check(allowed, host, browser...)
+			}
+		}
+		check(true, "gesta.prod", "User-Agent", "curl/8")
+		check(true, "gesta.prod", "User-Agent", "node", "Accept-Language", "*", "Sec-Fetch-Mode", "cors")
+		check(true, "gesta.prod", "User-Agent", "Mozilla/5.0 (Windows NT 10.0) PowerShell/7.4")
+		check(exposed, "db.test", "Origin", "https://app.test")
+		check(exposed, "db.test", "User-Agent", "Mozilla/5.0", "X-Forwarded-Proto", "https", "Sec-Fetch-Site", "none")
+		check(false, "evil.test", "User-Agent", "Mozilla/5.0", "X-Forwarded-Proto", "https")
 	}
 }

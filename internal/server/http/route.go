@@ -85,9 +85,11 @@ func (srv *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeProblem(w, errs.New(errs.Invalid, "received a gRPC call on the HTTP port; use the gRPC address (port 7070 by default)"))
 		return
 	}
-	if err := srv.checkHost(r); err != nil {
-		writeProblem(w, err)
-		return
+	if check := srv.opts.CheckHost; check != nil {
+		if err := check(r); err != nil {
+			writeProblem(w, err)
+			return
+		}
 	}
 	found := srv.find(&c)
 	if srv.cors(w, r, found) {

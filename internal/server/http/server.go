@@ -31,9 +31,8 @@ type Options struct {
 	Settings Settings        // zero fields get their defaults
 	Entities Entities        // defaults to the gateway
 	Memory   *gateway.Memory // shared by all connections; nil means no limit
-	// Private reports whether the node allows every caller everything and is reachable only from this machine. Nil is
-	// treated as false.
-	Private func() bool
+	// CheckHost returns an error for a request that may be a DNS rebinding attack; see HostPolicy. It may be nil.
+	CheckHost func(*http.Request) error
 }
 
 // Version describes the running binary and node.
@@ -60,9 +59,6 @@ type Settings struct {
 	// CORSOrigins lists the origins whose pages may call the API, such as https://example.org. "*" allows all origins.
 	// By default, none is allowed.
 	CORSOrigins []string
-	// Hosts lists the lowercase host names that browsers may use for a private node, in addition to IP addresses and
-	// localhost.
-	Hosts []string
 	// MetricsPrivate requires the Observe permission for metrics in enforced mode.
 	MetricsPrivate bool
 }

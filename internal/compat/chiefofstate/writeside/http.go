@@ -28,6 +28,8 @@ type Web struct {
 	o      rpc.Options
 	server *http.Server
 	opened atomic.Bool
+	// CheckHost returns an error for a request that may be a DNS rebinding attack. It may be nil.
+	CheckHost func(*http.Request) error
 }
 
 // HTTP returns an HTTP server that has not been started. It uses only the options that the node sets.

@@ -104,8 +104,13 @@ func (d *Web) state(w http.ResponseWriter, r *http.Request, id string) {
 
 // caller authenticates the request. In enforced mode it rejects invalid credentials.
 func (d *Web) caller(r *http.Request) (caller gateway.Caller, err error) {
+	if d.CheckHost != nil {
+		if err := d.CheckHost(r); err != nil {
+			return caller, statusOf(err)
+		}
+	}
 	caller.Addr = r.RemoteAddr
-	caller.Identity, err = d.o.Identify(r.Context(), d.side.gate, authz.NewCredential(r.Header.Get, r.TLS, r.RemoteAddr))
+	caller.Identity, err = d.o.Identify(r.Context(), d.side.gate, authz.NewCredential(r.Header.Values, r.TLS, r.RemoteAddr))
 	if err != nil {
 		err = statusOf(err)
 	}
