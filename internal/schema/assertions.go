@@ -9,8 +9,6 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 	"github.com/santhosh-tekuri/jsonschema/v6/kind"
-
-	"github.com/gesta-db/gesta/internal/cost"
 )
 
 // general checks the keywords that apply to values of all types, and returns the first that fails.
@@ -50,10 +48,8 @@ func (v *validator) hasFormat(value any, format *jsonschema.Format) bool {
 		return true
 	case format.Name != "regex":
 		return v.spend(4+len(text)/8) && format.Validate(value) == nil
-	case !v.spend(cost.RegexpParseSteps(text)):
-		return false
 	}
-	_, err := cost.RegexpSize(text) // parses without compiling
+	_, err := v.patternSize(text)
 	return err == nil
 }
 

@@ -33,7 +33,7 @@ func TestBreakingChanges(t *testing.T) {
 		edit(`"maxLength": 3`,
 			`"maxLength": 2`): "data.items[] | maxLength 3 | maxLength 2",
 		edit(`"type": "object"`, `"type": "object", "additionalProperties": false`): "data.* | anything | not allowed",
-		edit(`"type": "object"`, `"type": "object", "not": {}`):                     "data | not none | not {}",
+		edit(`"type": "object"`, `"type": "object", "not": {}`):                     "data | not none | not added or changed",
 	} {
 		got := ""
 		for _, c := range parsed(t, was).BreakingChanges(parsed(t, now)) {
@@ -113,10 +113,15 @@ func TestCompatibleEditAcceptsOldData(t *testing.T) {
 		if m := now.Check(doc); m != nil && was.Check(doc) == nil && !strings.Contains(m.Field, ".") &&
 			m.Field != "data" {
 			t.Fatalf("%s\n%s\ntook %s, and now: %s", text, next, doc, m.Error())
-		} else if m != nil && was.Check(doc) == nil && !newField(was.doc, now.doc, m.Field) {
+		} else if m != nil && was.Check(doc) == nil && !newField(was.documents[mainDocument], now.documents[mainDocument], m.Field) {
 			t.Fatalf("%s\n%s\ntook %s, and now: %s", text, next, doc, m.Error())
 		}
 	})
+}
+
+func properties(s map[string]any) map[string]any {
+	all, _ := s["properties"].(map[string]any)
+	return all
 }
 
 // newField reports whether a path is inside a field that only the new schema declares.

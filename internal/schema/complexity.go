@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/cost"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
@@ -94,10 +93,9 @@ func (c *Complexity) addPatterns(object map[string]any) error {
 }
 
 func (c *Complexity) addPattern(text string) {
-	if c.patternCost += cost.RegexpParseSteps(text); c.patternCost <= maxPatternCost {
-		size, _ := cost.RegexpSize(text) // the compiler reports an invalid pattern
-		c.patternCost += size
-	}
+	m := meter{maxPatternCost - c.patternCost}
+	size, _ := m.patternSize(text) // the compiler reports an invalid pattern
+	c.patternCost = maxPatternCost - m.remaining + size
 }
 
 // sourceComplexity accumulates the cost of compiling a .proto file and its imports.

@@ -112,15 +112,22 @@ func TestMessagesThatAreExpensiveToConvert(t *testing.T) {
 }
 
 func TestComparisonsAreBounded(t *testing.T) {
-	ring := func(n int) *JSON {
-		return parsed(t, `{"$defs": {`+each(n, `"d{i}": {"properties": {"next": {"$ref": "#/$defs/d{next}"}}},`)+
-			`"x": {}}, "properties": {"a": {"$ref": "#/$defs/d0"}}}`)
+	ring := func(n int, first string) *JSON {
+		text := `{"$defs": {` + each(n, `"d{i}": {"properties": {"next": {"$ref": "#/$defs/d{next}"}}},`) +
+			`"x": {}}, "properties": {"a": {"$ref": "#/$defs/d0"}}}`
+		return parsed(t, strings.Replace(text, `"next":`, first+`"next":`, 1))
 	}
-	if got := ring(300).BreakingChanges(ring(301)); !slices.Equal(got, []Change{tooComplexToCompare}) {
+	if got := ring(300, `"b": {},`).BreakingChanges(ring(301, `"b": {}, "c": {},`)); !slices.Equal(got, []Change{tooComplexToCompare}) {
 		t.Errorf("JSON rings of different lengths: %d changes", len(got))
 	}
-	if got := ring(300).BreakingChanges(ring(300)); got != nil {
-		t.Errorf("equal JSON rings: %v", got)
+	if got := ring(300, "").BreakingChanges(ring(301, "")); got != nil {
+		t.Errorf("equivalent JSON rings: %v", got)
+	}
+	unions := func(more string) *JSON {
+		return parsed(t, `{"allOf": [`+each(40, `{"anyOf": [{"required": ["a{i}"]}, {"required": ["b{i}"]}`+more+`]},`)+`{}]}`)
+	}
+	if got := unions("").BreakingChanges(unions(`, {"required": ["c"]}`)); got != nil && got[0] != tooComplexToCompare {
+		t.Errorf("2^40 combinations of alternatives: %v", got)
 	}
 	chain := mustCompile(t, each(2000, "message M{i} { M{next} the_next_message_in_a_very_long_chain = 1; }"))
 	if got := chain.BreakingChanges(chain); !slices.Equal(got, []Change{tooComplexToCompare}) {

@@ -9,22 +9,22 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// ParseExternalJSON compiles a JSON Schema from an external schema registry. Unlike ParseJSON, it ignores unknown
-// keywords and defaults to draft 7, as those registries do. refs holds the referenced documents by URL or relative name.
+// ParseExternalJSON compiles a JSON Schema from an external schema registry. Unlike ParseJSON, it defaults to draft 7,
+// as those registries do. refs holds the referenced documents by URL or relative name.
 // The result can validate data, but cannot be compared with another schema.
 func ParseExternalJSON(text string, refs map[string]string) (_ *JSON, err error) {
 	defer errs.Recover(&err)
-	c := jsonschema.NewCompiler()
+	c := newCompiler()
 	c.DefaultDraft(jsonschema.Draft7)
 	c.UseLoader(externalLoader(refs))
 	doc, problem := document("the schema", []byte(text))
 	if problem != nil {
 		return nil, problem
 	}
-	if err := c.AddResource(addressOf(mainDocument), doc); err != nil {
+	if err := c.AddResource(base+"main", doc); err != nil {
 		return nil, err
 	}
-	compiled, err := c.Compile(addressOf(mainDocument))
+	compiled, err := c.Compile(base + "main")
 	if err != nil {
 		return nil, err
 	}

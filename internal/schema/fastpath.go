@@ -1,11 +1,13 @@
 package schema
 
 import (
-	"encoding/json"
 	"maps"
 	"math"
+	"math/big"
 	"slices"
-	"strings"
+	"strconv"
+
+	"github.com/santhosh-tekuri/jsonschema/v6"
 )
 
 // The full validator decodes every document, which takes many allocations. A schema is therefore also compiled into a
@@ -16,11 +18,11 @@ import (
 // only the full validator can decide.
 type fastRule struct {
 	undecidable bool
-	slowKeyword string // the keyword that requires the full validator
+	slowKeyword string    // the keyword that requires the full validator
+	nonNull     *fastRule // if set, the value is null or satisfies this entry, and no other constraint applies
 	kinds       kinds
 	fields      map[string]member
 	required    uint64    // one bit per required field
-	closed      bool      // additional fields are not allowed
 	additional  *fastRule // constraints on additional fields, or nil for none
 	items       *fastRule
 	enum        map[string]bool // the allowed strings, or nil for any
@@ -57,104 +59,81 @@ var kindNamed = map[string]kinds{
 	"null": isNull, "boolean": isBool, "string": isString, "integer": isInteger, "number": isInteger | isNumber, "array": isArray, "object": isObject,
 }
 
-// buildFastPath builds the fast-path table for a schema.
-func (d documents) buildFastPath() *fastRule {
-	doc := d.doc
-	// the root's own ID does not affect internal references
-	if object, is := doc.(map[string]any); is && len(d.refs) == 0 {
-		object = maps.Clone(object)
-		delete(object, "$id")
-		delete(object, "id")
-		doc = object
+// fastRule returns the fast-path entry for a subschema. known holds the entries built so far, which ends the recursion
+// for recursive schemas.
+func (g *graph) fastRule(s *jsonschema.Schema, known map[*node]*fastRule) *fastRule {
+	n := g.follow(s)
+	if q := known[n]; q != nil {
+		return q
 	}
-	if hasIDs(doc) {
-		return &fastRule{undecidable: true, slowKeyword: "$id"}
+	q := &fastRule{kinds: n.types, maxLength: math.MaxInt, low: math.Inf(-1), high: math.Inf(1), fields: map[string]member{}}
+	known[n] = q
+	if other := g.nullable(n); other != nil {
+		q.nonNull = g.fastRule(other, known)
+		return q
 	}
-	return d.fastRule(d.doc, map[string]*fastRule{})
-}
-
-// hasIDs reports whether a document identifies subschemas by IDs or anchors.
-func hasIDs(v any) bool {
-	switch v := v.(type) {
-	case []any:
-		return slices.ContainsFunc(v, hasIDs)
-	case map[string]any:
-		for name, one := range v {
-			if isIDKeyword(name, one) || hasIDs(one) {
-				return true
+	for _, c := range n.constraints {
+		switch c.keyword {
+		case "false":
+			q.kinds = 0
+		case "properties":
+			q.fields[c.value.(string)] = member{rule: g.fastRule(c.subschemas[0], known)}
+		case "additionalProperties":
+			q.additional = g.fastRule(c.subschemas[0], known)
+		case "items":
+			q.items = g.fastRule(c.subschemas[0], known)
+		default:
+			if !q.addAssertion(n, c.keyword) {
+				q.undecidable, q.slowKeyword = true, c.keyword
 			}
 		}
 	}
-	return false
-}
-
-// isIDKeyword reports whether a member is an ID or anchor keyword, as opposed to a property of that name, whose value
-// would be a schema.
-func isIDKeyword(name string, v any) bool {
-	_, text := v.(string)
-	return (text || strings.HasPrefix(name, "$")) && (name == "$id" || name == "id" || strings.HasSuffix(name, "nchor"))
-}
-
-// fastRule returns the fast-path entry for subschema v. known holds the entries built so far, by the address of their
-// subschema, which ends the recursion for recursive schemas.
-func (d documents) fastRule(v any, known map[string]*fastRule) *fastRule {
-	v = d.follow(v)
-	s, is := v.(map[string]any)
-	if !is {
-		return &fastRule{undecidable: v != true, kinds: isAny, maxLength: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
-	}
-	at := pointer(s)
-	if q := known[at]; q != nil {
-		return q
-	}
-	q := &fastRule{kinds: isAny, maxLength: math.MaxInt, low: math.Inf(-1), high: math.Inf(1)}
-	known[at] = q
-	for _, name := range slices.Sorted(maps.Keys(s)) {
-		if !d.keyword(q, name, s[name], known) {
-			q.undecidable, q.slowKeyword = true, name
-		}
-	}
-	d.require(q, s)
+	q.require(n.Required)
 	return q
 }
 
-// keyword adds a keyword to the table. It returns false if the fast path cannot check it.
-func (d documents) keyword(q *fastRule, name string, v any, known map[string]*fastRule) bool {
-	switch name {
-	case "$schema", "$id", "id", "$comment", "$defs", "definitions", "title", "description", "default", "examples", "readOnly", "writeOnly", "deprecated", "required":
-		return true
-	case "type":
-		named := kinds(0)
-		for _, one := range typesOf(map[string]any{"type": v}) {
-			named |= kindNamed[one]
-		}
-		q.kinds &= named
-		return true
-	case "properties":
-		object, _ := v.(map[string]any)
-		if q.fields == nil {
-			q.fields = map[string]member{}
-		}
-		for field, s := range object {
-			q.fields[field] = member{d.fastRule(s, known), q.fields[field].bit}
-		}
-		return true
-	case "additionalProperties":
-		if q.closed = v == false; !q.closed {
-			q.additional = d.fastRule(v, known)
-		}
-		return true
-	case "items":
-		q.items = d.fastRule(v, known)
-		_, list := v.([]any)
-		return !list
-	case "enum":
-		return q.addEnum(v)
-	case "format":
-		q.format = fastFormats[v.(string)]
-		return q.format != nil
+// nullable returns X if n consists of an anyOf with the alternatives X and null, and otherwise nil.
+func (g *graph) nullable(n *node) *jsonschema.Schema {
+	if len(n.constraints) != 1 || len(n.AnyOf) != 2 {
+		return nil
 	}
-	return strings.HasPrefix(name, "x-") || q.limit(name, v)
+	for i, s := range n.AnyOf {
+		if null := g.follow(s); len(null.constraints) == 1 && null.types == isNull {
+			return n.AnyOf[1-i]
+		}
+	}
+	return nil
+}
+
+// addAssertion adds a keyword of n that has no subschema. It returns false if the fast path cannot check it.
+func (r *fastRule) addAssertion(n *node, keyword string) bool {
+	switch keyword {
+	case "type":
+	case "required":
+		return len(n.Required) <= 64
+	case "const":
+		return r.addEnum([]any{*n.Const})
+	case "enum":
+		return n.Const == nil && r.addEnum(n.Enum.Values)
+	case "format":
+		r.format = fastFormats[n.Format.Name]
+		return r.format != nil
+	case "minLength":
+		r.minLength = *n.MinLength
+	case "maxLength":
+		r.maxLength = *n.MaxLength
+	case "minimum":
+		r.low = max(r.low, inwards(n.Minimum, 1))
+	case "maximum":
+		r.high = min(r.high, inwards(n.Maximum, -1))
+	case "exclusiveMinimum":
+		r.low = max(r.low, math.Nextafter(inwards(n.ExclusiveMinimum, 1), math.Inf(1)))
+	case "exclusiveMaximum":
+		r.high = min(r.high, math.Nextafter(inwards(n.ExclusiveMaximum, -1), math.Inf(-1)))
+	default:
+		return false
+	}
+	return true
 }
 
 // Slow lists the places at which only the full validator can decide, which is much slower. Each is preceded by the
@@ -170,6 +149,7 @@ func (r *fastRule) slowAt(path string, seen map[*fastRule]bool) (all []string) {
 	if r.slowKeyword != "" {
 		return []string{r.slowKeyword + " at " + path}
 	}
+	all = r.nonNull.slowAt(path, seen)
 	for _, name := range slices.Sorted(maps.Keys(r.fields)) {
 		all = append(all, r.fields[name].rule.slowAt(memberPath(path, name), seen)...)
 	}
@@ -177,8 +157,7 @@ func (r *fastRule) slowAt(path string, seen map[*fastRule]bool) (all []string) {
 }
 
 // addEnum adds an enum keyword. It returns false unless all of its values are strings.
-func (r *fastRule) addEnum(v any) bool {
-	list, _ := v.([]any)
+func (r *fastRule) addEnum(list []any) bool {
 	r.enum = map[string]bool{}
 	for _, one := range list {
 		text, is := one.(string)
@@ -191,55 +170,28 @@ func (r *fastRule) addEnum(v any) bool {
 	return true
 }
 
-// limit adds a length or range keyword. It returns false for any other keyword, and for a bound that is too large to
-// compare as a float.
-func (r *fastRule) limit(name string, v any) bool {
-	n, is := v.(json.Number)
-	f, err := n.Float64()
-	if !is || err != nil || math.Abs(f) > 1e15 {
-		return false
+// inwards converts a bound to a float. Unless the bound compares exactly as a float, it is moved by a margin in the given
+// direction: 1 for a minimum, and -1 for a maximum.
+func inwards(bound *big.Rat, direction float64) float64 {
+	f, _ := bound.Float64()
+	if math.IsInf(f, 0) {
+		return f
 	}
-	around := 0.0
-	if len(n) > maxExactDigits || strings.ContainsAny(n.String(), "eE") {
-		around = margin(f)
+	text := strconv.FormatFloat(f, 'f', -1, 64)
+	if short, _ := new(big.Rat).SetString(text); len(text) <= maxExactDigits && short.Cmp(bound) == 0 {
+		return f
 	}
-	switch name {
-	case "minLength":
-		r.minLength = int(f)
-	case "maxLength":
-		r.maxLength = int(f)
-	case "minimum":
-		r.low = max(r.low, f+around)
-	case "maximum":
-		r.high = min(r.high, f-around)
-	case "exclusiveMinimum":
-		r.low = max(r.low, math.Nextafter(f+around, math.Inf(1)))
-	case "exclusiveMaximum":
-		r.high = min(r.high, math.Nextafter(f-around, math.Inf(-1)))
-	default:
-		return false
-	}
-	return true
+	return f + direction*margin(f)
 }
 
 // require assigns a bit to each required field.
-func (d documents) require(q *fastRule, s map[string]any) {
-	for i, name := range stringsIn(s["required"]) {
-		if i >= 64 {
-			q.undecidable, q.slowKeyword = true, "required"
-			return
-		}
-		if q.fields == nil {
-			q.fields = map[string]member{}
-		}
-		f := q.fields[name]
-		if f.rule == nil { // it is an additional property
-			f.rule = q.additional
-			if q.closed {
-				q.undecidable, q.slowKeyword = true, "required"
-			}
+func (r *fastRule) require(names []string) {
+	for i, name := range names {
+		f, declared := r.fields[name]
+		if !declared {
+			f.rule = r.additional
 		}
 		f.bit = 1 << i
-		q.fields[name], q.required = f, q.required|f.bit
+		r.fields[name], r.required = f, r.required|f.bit
 	}
 }

@@ -1,13 +1,5 @@
 package schema
 
-import (
-	"fmt"
-	"reflect"
-)
-
-// pointer returns a key that identifies a map by its address.
-func pointer(m map[string]any) string { return fmt.Sprint(reflect.ValueOf(m).Pointer()) }
-
 // fastFormats recognize only the common forms of each format. Anything else goes to the full validator.
 var fastFormats = map[string]func([]byte) bool{"date": isDate, "date-time": isTime, "uuid": isUUID}
 

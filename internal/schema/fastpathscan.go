@@ -58,6 +58,9 @@ func (w *fastScanner) value(q *fastRule, remainingDepth int) bool {
 	if remainingDepth == 0 || q.undecidable {
 		return false
 	}
+	if q.nonNull != nil && w.next() != 'n' {
+		return w.value(q.nonNull, remainingDepth-1)
+	}
 	switch w.next() {
 	case '{':
 		return q.kinds&isObject != 0 && w.object(q, remainingDepth)
@@ -110,7 +113,7 @@ func (w *fastScanner) object(q *fastRule, remainingDepth int) bool {
 		if !known {
 			f.rule = q.additional
 		}
-		if !ok || !known && q.closed || !w.take(':') || !w.value(f.rule, remainingDepth-1) {
+		if !ok || !w.take(':') || !w.value(f.rule, remainingDepth-1) {
 			return false
 		}
 		if found |= f.bit; !w.take(',') {

@@ -35,6 +35,7 @@ type node struct {
 	dependencies   []dependency
 	// discriminators are the properties with const or enum, which usually tell the alternatives of a union apart.
 	discriminators []string
+	constraints    []constraint
 }
 
 // pattern is a regular expression and its cost.
@@ -60,6 +61,8 @@ type dependency struct {
 // newGraph builds the nodes for all subschemas that are reachable from root.
 func newGraph(root *jsonschema.Schema) *graph {
 	g := &graph{root: root, nodes: map[*jsonschema.Schema]*node{}}
+	g.add(trueSchema)
+	g.add(falseSchema)
 	g.add(root)
 	if g.dynamic {
 		g.addDynamicTargets()
@@ -90,7 +93,9 @@ func (g *graph) addDynamicTargets() {
 		size = len(g.nodes)
 		resources := map[*jsonschema.Schema]bool{}
 		for s := range g.nodes {
-			resources[resourceOf(s)] = true
+			if resource := resourceOf(s); resource != nil {
+				resources[resource] = true
+			}
 		}
 		for resource := range resources {
 			for anchors := dynamicAnchors(resource).MapRange(); anchors.Next(); {
@@ -128,6 +133,10 @@ func schemaAt(pointer reflect.Value) *jsonschema.Schema {
 
 // newNode builds the lookup tables for a subschema. It sorts them, so that validation is deterministic.
 func newNode(s *jsonschema.Schema) *node {
+	if s.Ref != nil && s.DraftVersion < 2019 {
+		// These drafts ignore the keywords next to $ref, but the library compiles some of them.
+		s.Const, s.Contains, s.PropertyNames, s.If, s.Then, s.Else = nil, nil, nil, nil, nil, nil
+	}
 	n := &node{Schema: s, types: isAny}
 	if s.Types != nil && !s.Types.IsEmpty() {
 		n.types = 0
@@ -163,12 +172,16 @@ func newNode(s *jsonschema.Schema) *node {
 	for _, name := range slices.Sorted(maps.Keys(s.DependentSchemas)) {
 		n.dependencies = append(n.dependencies, dependency{name: name, schema: s.DependentSchemas[name]})
 	}
+	n.constraints = n.listConstraints()
 	return n
 }
 
 // newPattern estimates the cost of matching a regular expression from the size of its compiled program. An unanchored
 // expression costs more, because it is tried at every position.
 func newPattern(re jsonschema.Regexp) pattern {
+	if p, ok := re.(*ecmaPattern); ok {
+		return pattern{re, 4 * p.size}
+	}
 	size, _ := cost.RegexpSize(re.String()) // it has been compiled already
 	if !strings.HasPrefix(re.String(), "^") {
 		size *= 4

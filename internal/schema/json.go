@@ -19,8 +19,12 @@ import (
 // JSON is a compiled JSON Schema. It is immutable and safe for concurrent use.
 type JSON struct {
 	graph *graph
-	documents
 	table *fastRule
+	// documents holds the decoded documents by name.
+	documents map[string]any
+	ignored   []Ignored
+	// relinked is set if a reference could not be resolved by its URL alone.
+	relinked bool
 }
 
 // base is the base URL against which a schema's documents reference each other. It is never fetched.
@@ -32,14 +36,8 @@ const mainDocument = "."
 // root is the path of the whole payload.
 const root = "data"
 
-// formats lists the values of the format keyword that are validated.
-var formats = []string{
-	"date", "date-time", "duration", "email", "hostname", "ipv4", "ipv6", "iri", "iri-reference", "json-pointer", "period", "regex", "relative-json-pointer", "semver",
-	"time", "uri", "uri-reference", "uri-template", "uuid",
-}
-
 // ParseJSON compiles a JSON Schema. refs holds the documents that it references, by name; nothing is ever loaded from a
-// file or URL. Keywords that would have no effect are reported as problems too, in a deterministic order.
+// file or URL. Unknown keywords and formats are annotations; see JSON.Ignored.
 func ParseJSON(text []byte, refs map[string][]byte) (s *JSON, problems []Violation) {
 	if err := errs.Guard(func() error { s, problems = parseJSON(text, refs); return nil }); err != nil {
 		return nil, []Violation{{Rule: "cannot be compiled: " + err.Error(), Panic: err}}
@@ -48,12 +46,14 @@ func ParseJSON(text []byte, refs map[string][]byte) (s *JSON, problems []Violati
 }
 
 func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
-	c := jsonschema.NewCompiler()
+	c := newCompiler()
 	c.AssertFormat()
 	c.UseLoader(noLoader{})
-	s := &JSON{documents: documents{refs: map[string]any{}}}
-	all := linter{formats: formats}
-	for _, name := range append([]string{mainDocument}, slices.Sorted(maps.Keys(refs))...) {
+	s := &JSON{documents: map[string]any{}}
+	all := linter{reported: map[[2]string]bool{}}
+	names := append([]string{mainDocument}, slices.Sorted(maps.Keys(refs))...)
+	addresses := newAddressBook(names)
+	for _, name := range names {
 		body, path := text, ""
 		if name != mainDocument {
 			body, path = refs[name], name
@@ -62,21 +62,14 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 		if problem != nil {
 			return nil, []Violation{*problem}
 		}
-		if name == mainDocument {
-			s.doc = doc
-		} else {
-			s.refs[name] = doc
-		}
-		all.draft = draftOf(doc)
+		s.documents[name], all.draft = doc, draftOf(doc)
 		all.schema(path, doc)
-		if err := c.AddResource(addressOf(name), doc); err != nil {
+		if err := c.AddResource(addresses.of(name).String(), doc); err != nil {
 			return nil, []Violation{{Field: path, Rule: "is not a valid document name"}}
 		}
 	}
-	if len(all.problems) > 0 {
-		return nil, all.problems
-	}
-	compiled, err := c.Compile(addressOf(mainDocument))
+	s.ignored, s.relinked = all.ignored, addresses.link(s.documents)
+	compiled, err := c.Compile(addresses.of(mainDocument).String())
 	if err != nil {
 		return nil, []Violation{all.explain(err)}
 	}
@@ -84,8 +77,55 @@ func parseJSON(text []byte, refs map[string][]byte) (*JSON, []Violation) {
 	if m := s.findCycle(); m != nil {
 		return nil, []Violation{*m}
 	}
-	s.table = s.buildFastPath()
+	s.table = s.graph.fastRule(compiled, map[*node]*fastRule{})
 	return s, nil
+}
+
+// newCompiler returns a compiler that uses this package's patterns and formats.
+func newCompiler() *jsonschema.Compiler {
+	c := jsonschema.NewCompiler()
+	c.UseRegexpEngine(compilePattern)
+	for name, valid := range ownFormats {
+		c.RegisterFormat(&jsonschema.Format{Name: name, Validate: func(v any) error {
+			if text, ok := v.(string); ok && !valid(text) {
+				return errFormat
+			}
+			return nil
+		}})
+	}
+	return c
+}
+
+// Ignored lists the keywords and formats of the schema that have no effect, in a deterministic order.
+func (s *JSON) Ignored() []Ignored { return s.ignored }
+
+// Extended reports whether the schema uses something that nodes below cluster feature level 6 cannot compile: an
+// ignored keyword or format, a pattern outside Go's syntax, or a reference that its URL alone does not resolve.
+func (s *JSON) Extended() bool {
+	extended := len(s.ignored) > 0 || s.relinked
+	check := func(text string) {
+		if !extended {
+			_, err := cost.RegexpSize(text)
+			extended = err != nil
+		}
+	}
+	for name, doc := range s.documents {
+		extended = extended || strings.HasPrefix(name, "../")
+		walkSchemas(doc, &url.URL{}, func(object map[string]any, _ *url.URL) {
+			text, _ := object["pattern"].(string)
+			check(text)
+			patterns, _ := object["patternProperties"].(map[string]any)
+			for text := range patterns {
+				check(text)
+			}
+		})
+	}
+	return extended
+}
+
+// Fields returns the top-level properties that the schema declares.
+func (s *JSON) Fields() []string {
+	return slices.Sorted(maps.Keys(s.graph.follow(s.graph.root).Properties))
 }
 
 // noLoader is a loader that rejects every URL.
@@ -94,14 +134,6 @@ type noLoader struct{}
 // Load always fails.
 func (noLoader) Load(string) (any, error) {
 	return nil, errors.New("loading schemas from URLs is not supported")
-}
-
-// addressOf returns the URL under which the library knows the named document.
-func addressOf(name string) string {
-	if name == mainDocument {
-		return base + "main"
-	}
-	return base + (&url.URL{Path: strings.TrimPrefix(name, "./")}).EscapedPath()
 }
 
 // document decodes one document of a schema. path names it in the Violation.
@@ -140,11 +172,11 @@ func (l *linter) explain(err error) Violation {
 		m := explain(e)
 		m.Field = strings.TrimPrefix(pathAt(shape.URL)+"."+m.Field, ".")
 		if strings.HasSuffix(m.Rule, " regex") {
-			m.Rule = "cannot be used as a pattern" + re2Hint
+			m.Rule = "cannot be used as a pattern" + patternHint
 		}
 		return *m
 	case errors.As(err, &regex):
-		return Violation{Field: pathAt(regex.URL), Rule: fmt.Sprintf("cannot use %.80q as a pattern", regex.Regex) + re2Hint}
+		return Violation{Field: pathAt(regex.URL), Rule: fmt.Sprintf("cannot use %.80q as a pattern", regex.Regex) + patternHint}
 	case errors.As(err, &load):
 		return Violation{Field: l.pathOf(load.URL),
 			Rule: "has an unresolved reference; the server does not load files or URLs, but `gesta apply` uploads files referenced by relative path"}
@@ -158,8 +190,8 @@ func (l *linter) explain(err error) Violation {
 	return Violation{Rule: strings.ReplaceAll(text, base, "")}
 }
 
-// re2Hint explains the supported pattern syntax.
-const re2Hint = ": patterns use Go (RE2) syntax, without lookahead or backreferences"
+// patternHint explains why a pattern may be rejected.
+const patternHint = ": it is invalid, or has a backreference, a repetition count above 1,000 or more than 32 lookarounds"
 
 // pathOf returns the path of the $ref that points to a URL.
 func (l *linter) pathOf(address string) string {
@@ -175,7 +207,7 @@ func (l *linter) pathOf(address string) string {
 // pathAt converts one of the library's URLs into a path in the schema.
 func pathAt(address string) (path string) {
 	document, fragment, _ := strings.Cut(address, "#")
-	if path = strings.TrimPrefix(document, base); path == "main" || path == document {
+	if path = strings.ReplaceAll(strings.TrimPrefix(document, base), unnamedDirectory, ""); path == "main" || !strings.HasPrefix(document, base) {
 		path = ""
 	}
 	for _, part := range strings.Split(strings.Trim(fragment, "/"), "/") {

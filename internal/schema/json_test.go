@@ -87,21 +87,15 @@ func TestLongNumbersAreRejected(t *testing.T) {
 	}
 }
 
-func TestIneffectiveKeywordsAreRejected(t *testing.T) {
+func TestInvalidSchemasAreRejected(t *testing.T) {
 	for text, want := range map[string]string{
-		`{"requried": ["a"]}`:                                     "requried is not a JSON Schema keyword; prefix custom keywords with x-",
-		`{"properties": {"a": {"min": 1}}}`:                       "properties.a.min is not a JSON Schema keyword; prefix custom keywords with x-",
 		`{"properties": {"a": {"type": "nmber"}}}`:                "properties.a.type must be one of",
-		`{"properties": {"a": {"format": "datetime"}}}`:           "properties.a.format is \"datetime\", which is an unknown format",
 		`{"properties": {"a": {"$ref": "file:///etc/passwd"}}}`:   "properties.a.$ref has an unresolved reference",
 		`{"properties": {"a": {"$ref": "http://127.0.0.1:1/a"}}}`: "properties.a.$ref has an unresolved reference",
 		`{"properties": {"a": {"$ref": "#/$defs/b"}}}`:            "properties.a.$ref refers to a location that does not exist",
-		`{"properties": {"a": {"pattern": "a(?=b)"}}}`:            "properties.a.pattern cannot be used as a pattern: patterns use Go (RE2) syntax, without lookahead",
-		`{"then": {"type": "string"}}`:                            "then has no effect without if",
-		`{"items": {}, "additionalItems": false}`:                 "additionalItems is not a keyword in this draft",
+		`{"properties": {"a": {"pattern": "(a)\\1"}}}`:            "properties.a.pattern cannot be used as a pattern: it is invalid, or has a backreference",
 		`{"$ref": "#"}`: "has a reference cycle",
 		`{"properties": {"n": {"minimum": 1e10000000}}}`: "contains a number whose length or exponent exceeds 400 digits",
-		`{"$schema": "http://json-schema.org/draft-07/schema#", "$ref": "#/definitions/a", "type": "object", "definitions": {"a": {}}}`: "type is ignored next to $ref",
 		`{"a": `: "is not valid JSON",
 	} {
 		s, problem := ParseJSON([]byte(text), nil)
@@ -109,7 +103,28 @@ func TestIneffectiveKeywordsAreRejected(t *testing.T) {
 			t.Errorf("%s\n got %v\nwant %s", text, problem, want)
 		}
 	}
-	parsed(t, `{"x-owner": {"minim": 1}, "properties": {"requried": {"x-note": true}}}`)
+}
+
+func TestIneffectiveKeywordsAreAnnotations(t *testing.T) {
+	for text, want := range map[string]string{
+		`{"requried": ["b"]}`:                                "requried is not a JSON Schema keyword",
+		`{"properties": {"a": {"min": 1}, "b": {"min": 1}}}`: "properties.a.min is not a JSON Schema keyword",
+		`{"properties": {"a": {"format": "datetime"}}}`:      `properties.a.format is "datetime", which is an unknown format`,
+		`{"then": {"type": "string"}}`:                       "then has no effect without if",
+		`{"items": {}, "additionalItems": false}`:            "additionalItems is not a keyword in this draft",
+		`{"$schema": "http://json-schema.org/draft-07/schema#", "$ref": "#/definitions/a", "const": 1, "definitions": {"a": {}}}`: "const is ignored next to $ref",
+	} {
+		s := parsed(t, text)
+		if all := s.Ignored(); len(all) != 1 || !strings.HasPrefix(all[0].Path+" "+all[0].Reason, want) || !s.Extended() {
+			t.Errorf("%s\n got %v\nwant %s", text, all, want)
+		}
+		if m := s.Check([]byte(`{"a": "x"}`)); m != nil {
+			t.Errorf("%s: %v", text, m)
+		}
+	}
+	if s := parsed(t, `{"x-owner": {"minim": 1}, "properties": {"requried": {"x-note": true, "pattern": "^a"}}}`); s.Extended() {
+		t.Errorf("custom keywords are reported: %v", s.Ignored())
+	}
 }
 
 func TestReferences(t *testing.T) {

@@ -71,21 +71,35 @@ func draftOf(doc any) int {
 	return 2020
 }
 
-// linter finds the parts of a schema that validation would silently ignore.
+// keywordNames lists the names of all keywords, for suggestions.
+var keywordNames = slices.Sorted(maps.Keys(keywords))
+
+// linter finds the parts of a schema that validation ignores.
 type linter struct {
 	draft    int
-	formats  []string
-	problems []Violation
+	ignored  []Ignored
+	reported map[[2]string]bool // by name and reason
 	refs     []reference
+}
+
+// Ignored describes a keyword or format that has no effect on validation.
+type Ignored struct {
+	// Path locates its first occurrence in the schema, and Reason completes a sentence that starts with Path.
+	Path, Reason string
+	// Name is the keyword or format. If it is unknown, Known lists the names that may have been meant.
+	Name  string
+	Known []string
 }
 
 // reference is a $ref and its path in the schema.
 type reference struct{ path, to string }
 
-// report records a problem at a path in the schema. The caller may add to the result until the next call.
-func (l *linter) report(path, format string, args ...any) *Violation {
-	l.problems = append(l.problems, Violation{Field: path, Rule: fmt.Sprintf(format, args...)})
-	return &l.problems[len(l.problems)-1]
+// report records an ignored keyword or format, unless it has been reported for the same reason.
+func (l *linter) report(path, name, reason string, known []string) {
+	if key := [2]string{name, reason}; !l.reported[key] {
+		l.reported[key] = true
+		l.ignored = append(l.ignored, Ignored{Path: path, Reason: reason, Name: name, Known: known})
+	}
 }
 
 // schema checks the keywords of the subschema at path, and of those nested in it.
@@ -99,9 +113,9 @@ func (l *linter) schema(path string, v any) {
 		switch at := memberPath(path, name); {
 		case strings.HasPrefix(name, "x-"):
 		case !known:
-			l.report(at, "is not a JSON Schema keyword; prefix custom keywords with x-").Known = slices.Sorted(maps.Keys(keywords))
+			l.report(at, name, "is not a JSON Schema keyword and has no effect", keywordNames)
 		case !k.definedIn(l.draft):
-			l.report(at, "is not a keyword in this draft ($schema, default 2020-12) and would have no effect")
+			l.report(at, name, "is not a keyword in this draft ($schema, default 2020-12) and has no effect", nil)
 		default:
 			l.descend(at, k.content, object[name])
 		}
@@ -117,20 +131,19 @@ func (l *linter) ineffective(path string, object map[string]any) {
 	if _, conditional := object["if"]; !conditional {
 		for _, name := range []string{"then", "else"} {
 			if _, present := object[name]; present {
-				l.report(memberPath(path, name), "has no effect without if")
+				l.report(memberPath(path, name), name, "has no effect without if", nil)
 			}
 		}
 	}
-	if format, is := object["format"].(string); is && !slices.Contains(l.formats, format) {
-		l.report(memberPath(path, "format"), "is %.60q, which is an unknown format and would have no effect",
-			format).Known = l.formats
+	if format, is := object["format"].(string); is && !slices.Contains(formats, format) {
+		l.report(memberPath(path, "format"), format, fmt.Sprintf("is %.60q, which is an unknown format and has no effect", format), formats)
 	}
 	if _, refers := object["$ref"]; !refers || l.draft >= 2019 {
 		return
 	}
-	for name := range object {
-		if !slices.Contains(annotations, name) && !strings.HasPrefix(name, "x-") {
-			l.report(memberPath(path, name), "is ignored next to $ref in this draft; put both in allOf")
+	for _, name := range slices.Sorted(maps.Keys(object)) {
+		if _, known := keywords[name]; known && !slices.Contains(annotations, name) {
+			l.report(memberPath(path, name), name, "is ignored next to $ref in this draft; put both in allOf", nil)
 		}
 	}
 }

@@ -33,6 +33,8 @@ type validator struct {
 	exhaustive bool
 	stack      []application
 	cycles     int // reference cycles found so far
+	// usedScope is set once the outcome depends on the path that led to a dynamic reference.
+	usedScope bool
 }
 
 // application is a subschema that is currently being applied to a value.
@@ -210,6 +212,7 @@ func (v *validator) references(o *outcome, n *node, in *instance) {
 func (v *validator) resolveDynamic(
 	fallback *jsonschema.Schema, find func(*jsonschema.Schema) *jsonschema.Schema,
 ) *jsonschema.Schema {
+	v.usedScope = true
 	for _, a := range v.stack {
 		v.spend(1)
 		if target := find(a.node.Schema); target != nil {

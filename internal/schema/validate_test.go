@@ -205,6 +205,7 @@ func TestValidationBeyondTheLimitsIsRefused(t *testing.T) {
 		"stack":              {`{"allOf": [{"allOf": [{"properties": {"next": {"$ref": "#"}}}]}]}`, chain(9000, "{}")},
 		"wide":               {`{"items": {"allOf": ` + list(500, `{"minItems": 1}`) + `}}`, list(1000, "0")},
 		"pattern":            {`{"pattern": "[ab]{1000}[ab]{1000}c"}`, `"` + strings.Repeat("a", 100_000) + `"`},
+		"lookahead":          {`{"pattern": "(?=[ab]{1000}[ab]{1000}c)"}`, `"` + strings.Repeat("a", 100_000) + `"`},
 		"format regex":       {`{"format": "regex"}`, `"(?i)` + strings.Repeat(`[B-\\x{1e942}]`, 1000) + `"`},
 		"elements":           {`{"uniqueItems": true}`, list(1_000_000, "{}")},
 	} {
