@@ -149,6 +149,9 @@ func (s *Server) applyOnce(
 		_, change, _ := s.store.Declared("")
 		return answer, change, nil
 	}
+	if err := s.checkSchemaSupport(ctx, all, effects); err != nil {
+		return nil, 0, err
+	}
 	before := planned - 1
 	a.Expect = &before
 	_, change, err := s.store.Declare(ctx, a)

@@ -100,7 +100,21 @@ func (s *Server) validateStoredEvents(
 		if err != nil {
 			return err
 		}
-		answer[i].Notes = append(append(answer[i].Notes, found.Notes(c)...), c.Costs()...)
+		answer[i].Notes = slices.Concat(answer[i].Notes, c.Ignored(), found.Notes(c), c.Costs())
+	}
+	return nil
+}
+
+// checkSchemaSupport rejects a changed schema that a node of an older release would ignore, and so would not enforce.
+func (s *Server) checkSchemaSupport(ctx context.Context, all []*resource.Declaration, effects []resource.Effect) error {
+	for i, d := range all {
+		spec, is := d.Body.(*resource.EventSchema)
+		if !is || effects[i].Action == resource.Unchanged || s.AllowExtendedSchema == nil {
+			continue
+		}
+		if c, _ := registry.Compile(d.Name, spec); c.Extended() {
+			return s.AllowExtendedSchema(ctx)
+		}
 	}
 	return nil
 }

@@ -59,6 +59,8 @@ type Options struct {
 	// Enter waits until a schema change has been written to the shards' logs. It returns the position from which the
 	// change is enforced, and the shards that have not confirmed it. It may be nil.
 	Enter func(ctx context.Context, change uint64) (from string, left []uint32)
+	// AllowExtendedSchema returns an error unless all nodes can compile every JSON Schema that this one can. It may be nil.
+	AllowExtendedSchema func(ctx context.Context) error
 	// Serves returns the service that has a handler for an entity kind, or "" if there is none. It may be nil.
 	Serves func(kind string) string
 	// Writes returns the snapshot type and version that a kind's newest handler writes, or "" if they are unknown. It

@@ -47,6 +47,10 @@ func (n *Node) serveResources(sinks map[string]subscription.Factory, sources map
 			}
 			return checkSink(ctx, sinks[s.To.Kind()], s)
 		},
+		AllowExtendedSchema: func(ctx context.Context) error {
+			return n.engine.host.Meta().Require(ctx, meta.FeatureMirrors,
+				"a JSON Schema with ignored keywords or formats, ECMA-262 patterns, or references by $id")
+		},
 		Enter:        n.awaitSchemas,
 		Taken:        func(ctx context.Context) { n.consumers.Taken(ctx) },
 		Removes:      n.forecastRetention,

@@ -1,0 +1,38 @@
+package registry
+
+import (
+	"fmt"
+
+	"github.com/gesta-db/gesta/internal/suggest"
+)
+
+// maxIgnored limits the number of ignored keywords and formats that are listed for one version.
+const maxIgnored = 20
+
+// Ignored returns a note for each keyword and format that has no effect on validation, because it may be misspelled.
+func (c *Schema) Ignored() (notes []string) {
+	for _, version := range c.Versions() {
+		form, is := c.versions[version].(jsonForm)
+		if !is {
+			continue
+		}
+		all := form.Ignored()
+		for _, one := range all[:min(len(all), maxIgnored)] {
+			notes = append(notes, fmt.Sprintf("version %d: %s %s%s", version, one.Path, one.Reason, suggest.DidYouMean(one.Name, one.Known)))
+		}
+		if len(all) > maxIgnored {
+			notes = append(notes, fmt.Sprintf("version %d: %d more keywords or formats have no effect", version, len(all)-maxIgnored))
+		}
+	}
+	return notes
+}
+
+// Extended reports whether nodes below cluster feature level 6 cannot compile one of the JSON Schemas.
+func (c *Schema) Extended() bool {
+	for _, form := range c.versions {
+		if form, is := form.(jsonForm); is && form.Extended() {
+			return true
+		}
+	}
+	return false
+}
