@@ -15,7 +15,6 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
-	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // Complete inlines the files that a schema resource references and checks that it compiles. sent holds the uploaded
@@ -55,8 +54,7 @@ func Complete(ctx context.Context, d *resource.Declaration, sent map[string][]by
 	}
 	_, wrong := Compile(d.Name, whole.Body.(*resource.EventSchema))
 	for _, m := range wrong {
-		last := m.Field[strings.LastIndexByte(m.Field, '.')+1:]
-		c.problems.Add(d.Problem(m.Field, "%s%s", m.Rule, suggest.DidYouMean(last, m.Known)))
+		c.refuse(m.Field, "%s", m.Rule)
 	}
 	return whole, c.problems
 }
@@ -130,30 +128,7 @@ func (c *completion) json(field, name string, v *resource.SchemaVersion) {
 		c.refuse(field, "refers to %s, which is not valid JSON: %s", name, err)
 		return
 	}
-	v.Refs = maps.Clone(v.Refs)
-	c.refs(path.Join(c.dir, name), "/", v.JSON, v)
-}
-
-// refs recursively adds the uploaded documents that doc references. at is the path of doc's file, and as is its name
-// within the schema.
-func (c *completion) refs(at, as string, doc resource.Document, v *resource.SchemaVersion) {
-	for _, to := range schema.References(doc) {
-		file, name := path.Join(path.Dir(at), to), path.Join(path.Dir(as), to)[1:]
-		text, sent := c.sent[file]
-		if _, known := v.Refs[name]; known || !sent || len(c.problems) > 0 || sizeOf(*v) > resource.MaxBytes {
-			continue
-		}
-		other, err := canonical(text)
-		if err != nil {
-			c.refuse("", "refers to %s, which is not valid JSON: %s", file, err)
-			continue
-		}
-		if v.Refs == nil {
-			v.Refs = map[string]resource.Document{}
-		}
-		v.Refs[name] = other
-		c.refs(file, "/"+name, other, v)
-	}
+	c.addReferences(path.Join(c.dir, name), v)
 }
 
 // canonical returns a JSON document in compact form, with its members sorted by name.
