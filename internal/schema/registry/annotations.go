@@ -2,7 +2,9 @@ package registry
 
 import (
 	"fmt"
+	"strings"
 
+	"github.com/gesta-db/gesta/internal/schema"
 	"github.com/gesta-db/gesta/internal/suggest"
 )
 
@@ -18,13 +20,24 @@ func (c *Schema) Ignored() (notes []string) {
 		}
 		all := form.Ignored()
 		for _, one := range all[:min(len(all), maxIgnored)] {
-			notes = append(notes, fmt.Sprintf("version %d: %s %s%s", version, one.Path, one.Reason, suggest.DidYouMean(one.Name, one.Known)))
+			notes = append(notes, fmt.Sprintf("version %d: %s %s%s", version, one.Path, one.Reason, spellingHint(one)))
 		}
 		if len(all) > maxIgnored {
 			notes = append(notes, fmt.Sprintf("version %d: %d more keywords or formats have no effect", version, len(all)-maxIgnored))
 		}
 	}
 	return notes
+}
+
+// spellingHint suggests a known name only if it is very close, because most unknown names are intended.
+func spellingHint(one schema.Ignored) string {
+	const maxNameBytes = 64
+	for _, known := range one.Known {
+		if len(one.Name) <= maxNameBytes && suggest.Distance(strings.ToLower(one.Name), strings.ToLower(known)) <= len(one.Name)/5 {
+			return "; did you mean " + known + "?"
+		}
+	}
+	return ""
 }
 
 // Extended reports whether nodes below cluster feature level 6 cannot compile one of the JSON Schemas.
