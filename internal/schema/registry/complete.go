@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"path"
 	"slices"
@@ -125,26 +126,27 @@ func (c *completion) json(field, name string, v *resource.SchemaVersion) {
 	}
 	var err error
 	if v.JSON, err = canonical(text); err != nil {
-		c.refuse(field, "refers to %s, which is not valid JSON: %s", name, err)
+		c.refuse(field, "refers to %s, which %s", name, err)
 		return
 	}
 	c.addReferences(path.Join(c.dir, name), v)
 }
 
-// canonical returns a JSON document in compact form, with its members sorted by name.
+// canonical returns a JSON document in compact form, with its members sorted by name. Its errors complete a
+// sentence that starts with the file name.
 func canonical(text []byte) (resource.Document, error) {
 	plain, err := jsondata.Parse(text)
 	if err != nil {
 		return nil, err
 	}
 	if err := cost.CheckJSON(plain, cost.MaxMessage, ""); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("cannot be decoded: %w", err)
 	}
 	d := json.NewDecoder(bytes.NewReader(plain))
 	d.UseNumber()
 	var v any
 	if err := d.Decode(&v); err != nil {
-		return nil, err
+		return nil, fmt.Errorf("cannot be decoded: %w", err)
 	}
 	return json.Marshal(v)
 }

@@ -39,7 +39,7 @@ func (c *completion) collectReferences(at, as string, doc resource.Document, v *
 		}
 		other, err := canonical(text)
 		if err != nil {
-			c.refuse("", "refers to %s, which is not valid JSON: %s", file, err)
+			c.refuse("", "refers to %s, which %s", file, err)
 			continue
 		}
 		if v.Refs == nil {
