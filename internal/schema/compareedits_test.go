@@ -116,6 +116,18 @@ func TestLargeUnionIsCompared(t *testing.T) {
 	}
 }
 
+func TestCombinationsOfUnionsAreBounded(t *testing.T) {
+	if testing.Short() {
+		t.Skip("uses the whole step budget")
+	}
+	unions := func(more string) *JSON {
+		return parsed(t, `{"allOf": [`+each(40, `{"anyOf": [{"required": ["a{i}"]}, {"required": ["b{i}"]}`+more+`]},`)+`{}]}`)
+	}
+	if got := unions("").BreakingChanges(unions(`, {"required": ["c"]}`)); got != nil && got[0] != tooComplexToCompare {
+		t.Errorf("2^40 combinations of alternatives: %v", got)
+	}
+}
+
 // edit changes one random subschema of a document in place.
 func (g generator) edit(doc any) {
 	var all []map[string]any

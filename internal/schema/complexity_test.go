@@ -123,12 +123,6 @@ func TestComparisonsAreBounded(t *testing.T) {
 	if got := ring(300, "").BreakingChanges(ring(301, "")); got != nil {
 		t.Errorf("equivalent JSON rings: %v", got)
 	}
-	unions := func(more string) *JSON {
-		return parsed(t, `{"allOf": [`+each(40, `{"anyOf": [{"required": ["a{i}"]}, {"required": ["b{i}"]}`+more+`]},`)+`{}]}`)
-	}
-	if got := unions("").BreakingChanges(unions(`, {"required": ["c"]}`)); got != nil && got[0] != tooComplexToCompare {
-		t.Errorf("2^40 combinations of alternatives: %v", got)
-	}
 	chain := mustCompile(t, each(2000, "message M{i} { M{next} the_next_message_in_a_very_long_chain = 1; }"))
 	if got := chain.BreakingChanges(chain); !slices.Equal(got, []Change{tooComplexToCompare}) {
 		t.Errorf("a long Protobuf chain: %d changes", len(got))
