@@ -109,9 +109,9 @@ func (k *maintainer) exclusively(do func() error) error {
 }
 
 // compactionPolicy returns a function that decides whether a segment is worth compacting now. A segment qualifies if it
-// contains events to be erased, if a quarter of its events are removed, or if the lists of hidden events use too much
-// memory. Compaction is delayed while a follower still needs the segment (see followerGracePeriod), and may be delayed
-// for deduplication (see maxHoldTime).
+// contains events to be erased, if a quarter of its events are removed (by size, if some have expired), or if the lists
+// of hidden events use too much memory. Compaction is delayed while a follower still needs the segment (see
+// followerGracePeriod), and may be delayed for deduplication (see maxHoldTime).
 func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 	events, inDedupWindow, bytes := map[uint64]uint64{}, map[uint64]bool{}, 0
 	since := k.s.o.Clock.Now().Add(-min(k.s.Settings().IDWindow, maxHoldTime)).UnixNano()
@@ -122,6 +122,11 @@ func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 	for i := range k.s.removed.load().hidden {
 		bytes += k.s.removed.load().hidden[i].Gone.Bytes()
 	}
+	expired := uint64(0)
+	for _, loss := range k.s.removed.load().Losses {
+		expired = max(expired, loss.Expired)
+	}
+	maps.DeleteFunc(k.shares, func(segment uint64, _ hiddenShare) bool { return k.s.removed.load().hiddenIn(segment) == nil })
 	firstRecent := k.s.disk.Log.SealedBefore(recentSegments)
 	maps.DeleteFunc(k.firstConsidered, func(segment uint64, _ time.Time) bool { return segment < firstRecent })
 	return func(s seglog.Segment, list *event.List) bool {
@@ -132,7 +137,13 @@ func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 		if list.Hold && !erases && bytes <= maxHiddenBytes && inDedupWindow[s.First] {
 			return false
 		}
-		return erases || bytes > maxHiddenBytes || 4*list.Gone.Len() >= events[s.First]
+		if erases || bytes > maxHiddenBytes {
+			return true
+		}
+		if m, ok := k.s.ix.Summary(s.First); ok && m.Events > 0 && m.FirstOffset <= expired {
+			return k.hidesQuarter(&m, list)
+		}
+		return 4*list.Gone.Len() >= events[s.First]
 	}
 }
 

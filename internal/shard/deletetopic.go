@@ -11,27 +11,31 @@ import (
 // entries up to that offset are then ignored, so its streams are empty and their IDs can be reused. The events
 // themselves are removed afterward, like any others.
 
-// liveHead returns the stream head h, or an empty head if h was written before its topic was deleted.
+// liveHead returns the stream head h, or an empty head if h has expired or was written before its topic was deleted.
 func (l *removalView) liveHead(topic []byte, h index.Head) index.Head {
-	if len(l.Losses) > 0 && h.Offset <= l.forTopic(topic).Closed {
+	if l.isDropped(topic, h.Offset) {
 		return index.Head{}
 	}
 	return h
 }
 
-// head returns a stream's head, or an empty head if its topic was deleted. The index can retain such a head after the
-// events are gone.
+// head returns a stream's head, or an empty head if it has expired or its topic was deleted. The index can retain such
+// a head after the events are gone.
 func (l *removalView) head(ix *index.Index, topic, key []byte) (index.Head, error) {
 	h, _, err := ix.Head(topic, key)
-	if isGone(err) && l.inClosedTopic(topic, h.Offset) {
+	if isGone(err) && l.isDropped(topic, h.Offset) {
 		err = nil
 	}
 	return l.liveHead(topic, h), err
 }
 
-// inClosedTopic reports whether the event at an offset was written before its topic was deleted.
-func (l *removalView) inClosedTopic(topic []byte, offset uint64) bool {
-	return len(l.Losses) > 0 && offset <= l.forTopic(topic).Closed
+// isDropped reports whether the event at an offset has expired or was written before its topic was deleted.
+func (l *removalView) isDropped(topic []byte, offset uint64) bool {
+	if len(l.Losses) == 0 {
+		return false
+	}
+	loss := l.forTopic(topic)
+	return offset <= max(loss.Closed, loss.Expired)
 }
 
 // CloseTopic deletes all events of a topic that no longer receives writes. It first marks the topic as deleted up to
@@ -133,8 +137,8 @@ func (s *store) eachInTopic(topic []byte, from uint64, f func(index.Posting) boo
 	}
 }
 
-// streams implements Streams, and skips the streams from before the topic was deleted. The caller must hold the read
-// lock (see acquire).
+// streams implements Streams, and skips the streams that have expired or are from before the topic was deleted. The
+// caller must hold the read lock (see acquire).
 func (s *store) streams(topic, prefix, after []byte, hasAfter bool, limit int) (all []index.StreamHead, more bool, err error) {
 	removals := s.removed.load()
 	for more = true; more && len(all) < limit; hasAfter = true {
@@ -144,7 +148,7 @@ func (s *store) streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 		}
 		after = some[len(some)-1].Key
 		for _, one := range some {
-			if !removals.inClosedTopic(topic, one.Offset) {
+			if !removals.isDropped(topic, one.Offset) {
 				all = append(all, one)
 			}
 		}
@@ -152,13 +156,18 @@ func (s *store) streams(topic, prefix, after []byte, hasAfter bool, limit int) (
 	return all, more, nil
 }
 
-// topicEvents counts a topic's events. For a recreated topic, it excludes leftovers from before the deletion.
+// topicEvents counts a topic's events. It excludes expired events, and leftovers from before the topic was deleted.
 func (s *store) topicEvents(topic []byte) (n uint64, err error) {
-	closed := s.removed.load().forTopic(topic).Closed
-	if closed == 0 {
-		return s.ix.TopicEvents(topic)
+	removals := s.removed.load()
+	loss := removals.forTopic(topic)
+	if loss.Closed <= loss.Expired {
+		if n, err = s.ix.TopicEvents(topic); err != nil {
+			return 0, err
+		}
+		expired, err := s.expiredInFiles(removals, topic)
+		return n - min(expired, n), err
 	}
-	it := s.ix.Topic(topic, closed+1, false)
+	it := s.ix.Topic(topic, loss.Closed+1, false)
 	defer it.Close()
 	var room [256]index.Posting
 	for {

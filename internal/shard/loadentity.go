@@ -382,11 +382,11 @@ func (l *loader) beginAt(p index.Posting) error {
 			With("first_revision", strconv.FormatUint(first, 10))
 	}
 	l.Revision = first - 1
-	_, loc, ok, err := l.r.s.ix.State(l.spec.Topic, l.spec.Key, first)
+	revision, loc, ok, err := l.r.s.ix.State(l.spec.Topic, l.spec.Key, first)
 	if err != nil {
 		return err
 	}
-	if ok {
+	if ok && revision == first { // an earlier snapshot has expired, but is still in its file
 		c, err := l.state(first, loc)
 		if err != nil {
 			return err

@@ -43,16 +43,17 @@ type maintainer struct {
 	freedBytes    atomic.Int64 // bytes freed by removals since the shard was opened
 	// firstConsidered holds, by segment, when its compaction was first delayed for a follower.
 	firstConsidered map[uint64]time.Time
-	bytesSincePause int       // bytes that compaction has read since it last paused
-	resumedAt       time.Time // when that pause ended
-	lastEntry       uint64    // last entry of the log at the previous pause
+	shares          map[uint64]hiddenShare // by segment
+	bytesSincePause int                    // bytes that compaction has read since it last paused
+	resumedAt       time.Time              // when that pause ended
+	lastEntry       uint64                 // last entry of the log at the previous pause
 }
 
 // newMaintainer returns a maintainer for the files of s. The caller starts its run and merge goroutines, which exit on
 // close or when halted is closed.
 func newMaintainer(s *store, a *admission, halted <-chan struct{}) *maintainer {
 	return &maintainer{
-		s: s, admission: a, halted: halted,
+		s: s, admission: a, halted: halted, shares: map[uint64]hiddenShare{},
 		wakeCh: make(chan struct{}, 1), stop: make(chan struct{}), merging: make(chan struct{}, 1),
 	}
 }

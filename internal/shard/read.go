@@ -108,6 +108,7 @@ type reader struct {
 
 	resolves      bool           // the starting point was trimmed, so the first batch reports the actual start
 	resolved      uint64         // the actual start offset
+	checked       uint64         // the newest removal that is known to have deleted nothing that the read needs
 	swaps         uint64         // store.swaps when the postings were fetched
 	live, done    bool           // caught up with the log at least once; nothing more to return
 	progressTimer *time.Timer    // fires when a following read has reported nothing for a while
@@ -244,11 +245,14 @@ func (r *reader) consider(payload []byte, v *eventwire.View, copied bool) error 
 	}
 	r.examined++
 	var wanted []byte
-	if !r.s.removed.load().isRemoved(v.Offset) {
-		var err error
-		if wanted, err = r.match(payload, v); err != nil {
-			return err
-		}
+	var err error
+	if l := r.s.removed.load(); l.isRemoved(v.Offset) {
+		err = r.checkMissed(l) // the removal may be newer than this batch
+	} else {
+		wanted, err = r.match(payload, v)
+	}
+	if err != nil {
+		return err
 	}
 	r.advancePast(v.Offset)
 	if wanted != nil {
@@ -265,7 +269,7 @@ func (r *reader) consider(payload []byte, v *eventwire.View, copied bool) error 
 
 // advancePast moves the reader past an offset.
 func (r *reader) advancePast(offset uint64) {
-	if r.next = offset + 1; r.spec.Backwards {
+	if r.next = max(r.next, offset+1); r.spec.Backwards { // the index may list expired events before the reader's position
 		r.next = offset
 	}
 }

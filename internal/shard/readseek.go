@@ -16,12 +16,16 @@ func (r *reader) seek() error {
 	if err := r.resolve(); err != nil {
 		return err
 	}
-	if l := r.s.removed.load(); !r.spec.Backwards && r.next < l.Offset {
-		if r.spec.From.Kind == event.AtPosition {
-			return r.checkTrimmed()
+	if l := r.s.removed.load(); !r.spec.Backwards {
+		if first := l.firstRetained(&r.spec); r.next < first && r.spec.From.Kind != event.AtPosition {
+			r.resolves = l.missedUpTo(&r.spec, r.next) > 0
+			if r.next = first; first > l.Offset {
+				r.revision = 0 // the index may still list the stream's expired events
+			}
 		}
-		r.resolves = l.missesEvents(&r.spec, r.next)
-		r.next = l.Offset
+		if err := r.checkTrimmed(); err != nil {
+			return err
+		}
 	}
 	if r.spec.Backwards && r.next <= 1 {
 		r.done = true
@@ -30,21 +34,40 @@ func (r *reader) seek() error {
 	return nil
 }
 
-// checkTrimmed skips the part of the log that was trimmed during the read, if it held no events for this read.
+// checkTrimmed skips the part of the log that retention has deleted, if it held no events that this read needs.
 // Otherwise it fails the read, so that no event is skipped silently.
 func (r *reader) checkTrimmed() error {
 	l := r.s.removed.load()
-	if r.spec.Backwards || r.next >= l.Offset {
+	if r.spec.Backwards {
 		return nil
 	}
-	if l.missesEvents(&r.spec, r.next) {
-		first := event.Point{Kind: event.AtPosition, Position: r.s.position(l.Offset - 1)}
-		return errs.New(errs.Trimmed, "unread events after offset %d have been deleted; the oldest retained event is at offset %d. Resume from there (%s) or from start", r.next-1, l.Offset, first).
-			With("field", "from").With("first_offset", strconv.FormatUint(l.Offset, 10)).With("first_kept", first.String())
+	if err := r.checkMissed(l); err != nil {
+		return err
 	}
-	r.dropPostings()
-	r.next = l.Offset
+	if first := l.firstRetained(&r.spec); r.next < first {
+		r.dropPostings()
+		r.next = first
+	}
+	r.checked = l.at
 	return nil
+}
+
+// checkMissed returns errs.Trimmed if retention has deleted events that a forward read needs and has not reached.
+func (r *reader) checkMissed(l *removalView) error {
+	if r.spec.Backwards || l.at == r.checked {
+		return nil
+	}
+	upTo := l.missedUpTo(&r.spec, r.next)
+	if upTo == 0 {
+		return nil
+	}
+	first := event.Point{Kind: event.AtPosition, Position: r.s.position(upTo)}
+	e := errs.New(errs.Trimmed, "unread events after offset %d have been deleted; the oldest retained event is at offset %d. Resume from there (%s) or from start", r.next-1, upTo+1, first).
+		With("field", "from").With("first_offset", strconv.FormatUint(upTo+1, 10)).With("first_kept", first.String())
+	if number := newestExpiry(l.Losses); number > 0 {
+		e = e.With(event.ExpiryDetail, strconv.FormatUint(number, 10))
+	}
+	return e
 }
 
 // resolve sets the reader's position from the read's starting point, without regard to trimming.

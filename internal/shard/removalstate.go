@@ -154,15 +154,3 @@ func (l *removalView) forTopic(topic []byte) event.Loss {
 	}
 	return l.Losses[i]
 }
-
-// missesEvents reports whether a read from an offset would miss trimmed events in its scope.
-func (l *removalView) missesEvents(spec *event.ReadSpec, offset uint64) bool {
-	if offset >= l.Offset {
-		return false
-	}
-	if spec.Scope == event.ScopeAll {
-		return true
-	}
-	newest := l.forTopic(spec.Topic).Offset
-	return newest >= offset && newest > 0
-}

@@ -115,7 +115,7 @@ func (r *resolver) findID(t *task, s *event.Append, n, j int) error {
 			return err
 		}
 		t.checked = append(t.checked, offset)
-		if r.removed.load().inClosedTopic(v.Topic, offset) {
+		if r.removed.load().isDropped(v.Topic, offset) {
 			continue
 		}
 		if e := &s.Events[j]; isIn(s, v.Topic, v.Key) && bytes.Equal(v.ID, e.ID) && event.SameSource(v.Event, e.Bytes) {
@@ -150,7 +150,7 @@ func (r *resolver) findExpected(t *task, s *event.Append, first int, newest uint
 		}
 		for _, p := range at[:n] {
 			v, err := r.view(p.Offset)
-			if isGone(err) || r.removed.load().inClosedTopic(s.Topic, p.Offset) {
+			if isGone(err) || r.removed.load().isDropped(s.Topic, p.Offset) {
 				return nil
 			}
 			if err != nil {

@@ -26,7 +26,7 @@ func (r *resolver) findCommand(t *task) error {
 			if err != nil {
 				return err
 			}
-			if found != nil && !r.removed.load().inClosedTopic(found.Topic, offset) && isIn(&streams[i], found.Topic, found.Key) && bytes.Equal(found.ID, t.call.Commit.CommandID) {
+			if found != nil && !r.removed.load().isDropped(found.Topic, offset) && isIn(&streams[i], found.Topic, found.Key) && bytes.Equal(found.ID, t.call.Commit.CommandID) {
 				t.compare(found, i == 0)
 			}
 		}

@@ -11,12 +11,15 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// Selection collects individual events for Shard.RemoveSelected to delete. It must never include a stream's newest
-// event, which records the stream's revision. The zero value is empty and ready to use.
+// Selection collects individual events for Shard.RemoveSelected to delete. Only SelectExpired may add a stream's
+// newest event, which records the stream's revision. The zero value is empty and ready to use.
 type Selection struct {
 	// Hold keeps the events in the files while their IDs are in the deduplication window, for at most a day.
 	Hold bool
+	// Deferred leaves the active segment open, so the files are not rewritten before it is sealed. Hold implies it.
+	Deferred bool
 
+	expired     map[uint64][]event.Loss   // the effect of SelectExpired on each topic, by segment
 	bySegment   map[uint64]*event.Offsets // by segment
 	newest      map[string]uint64         // newest selected offset, by topic
 	events      int                       // number of selected events
@@ -109,13 +112,13 @@ func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64
 		}
 		lists = append(lists, list)
 	}
-	return n, s.submitRemoval(ctx, &removal{deferred: x.Hold && !erase, build: func(r *event.Removal) error {
+	return n, s.submitRemoval(ctx, &removal{deferred: (x.Hold || x.Deferred) && !erase, build: func(r *event.Removal) error {
 		for i := range lists {
 			if (&removalView{Removal: *r}).newestFor(lists[i].Segment) != known.newestFor(lists[i].Segment) {
 				return errStaleList
 			}
 		}
-		r.Losses = mergeLosses(r.Losses, losses)
+		r.Losses = x.withExpiry(mergeLosses(r.Losses, losses), segments[:n])
 		// Drop the segments that were trimmed entirely.
 		r.Lists = slices.DeleteFunc(lists, func(l event.List) bool { return l.Segment < r.Entry })
 		return nil

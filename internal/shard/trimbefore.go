@@ -119,7 +119,10 @@ func mergeLosses(before, now []event.Loss) []event.Loss {
 	all := map[string]event.Loss{}
 	for _, l := range slices.Concat(before, now) {
 		was := all[l.Topic]
-		all[l.Topic] = event.Loss{Topic: l.Topic, Offset: max(was.Offset, l.Offset), Floor: max(was.Floor, l.Floor), Closed: max(was.Closed, l.Closed)}
+		all[l.Topic] = event.Loss{
+			Topic: l.Topic, Offset: max(was.Offset, l.Offset), Floor: max(was.Floor, l.Floor), Closed: max(was.Closed, l.Closed),
+			Expired: max(was.Expired, l.Expired), Expiry: max(was.Expiry, l.Expiry),
+		}
 	}
 	merged := make([]event.Loss, 0, len(all))
 	for _, topic := range slices.Sorted(maps.Keys(all)) {
