@@ -110,7 +110,7 @@ func (m *Subscriptions) laneCheckpoint(ctx context.Context, at laneKey, s *subsc
 	if found || err != nil {
 		return c, err
 	}
-	if c.Position, err = startPosition(ctx, log, &Source{Lane: lane, Start: c.Position}); err != nil {
+	if c, err = startCursor(ctx, log, &Source{Lane: lane, Start: c.Position, Spec: s.readScope(lane)}); err != nil {
 		return c, err
 	}
 	return c, m.copyCheckpoint(ctx, lane, log, c)

@@ -29,7 +29,7 @@ func (w *worker) startWithoutRow(ctx context.Context) (at Cursor, err error) {
 	if found && copied.Reached == 0 {
 		return copied, nil
 	}
-	if at.Position, err = startPosition(ctx, w.log, &w.src); err != nil {
+	if at, err = startCursor(ctx, w.log, &w.src); err != nil {
 		return at, err
 	}
 	const missing = "the sink has no checkpoint for this subscription, which was at %s; the database may have been replaced or restored"

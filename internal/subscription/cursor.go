@@ -24,7 +24,10 @@ type Cursor struct {
 	Reached uint64
 	// Applied is set only for custom statements.
 	Applied Applied
-	Holds   map[HoldKey]Hold
+	// Accepted is the newest expiry that preceded the lane's start or restart, if it deleted events after Position. The
+	// lane skips those events; see event.Needs.
+	Accepted uint64
+	Holds    map[HoldKey]Hold
 }
 
 // HoldKey identifies the target of a Hold: a stream, or a single event of a stream.

@@ -20,6 +20,7 @@ type storedCheckpoint struct {
 	Repeated uint64       `json:"repeated,omitempty"`
 	Reached  uint64       `json:"reached,omitempty"`
 	Applied  Applied      `json:"applied,omitzero"`
+	Accepted uint64       `json:"accepted,omitempty"`
 	Held     []storedHold `json:"held,omitempty"`
 	// Freed lists the holds that have been released.
 	Freed []HoldKey `json:"freed,omitempty"`
@@ -51,7 +52,7 @@ func (c *Cursor) Changes(since *Cursor) []byte {
 // encode completes ch with the cursor's fields and with the holds that differ from known, and returns it as JSON.
 func (c *Cursor) encode(ch storedCheckpoint, known map[HoldKey]Hold) []byte {
 	ch.Position, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached = c.Position.String(), c.Ahead, c.Restart, c.Repeated, c.Reached
-	ch.Applied = c.Applied
+	ch.Applied, ch.Accepted = c.Applied, c.Accepted
 	for p, h := range c.Holds {
 		if k, ok := known[p]; !ok || k != h {
 			ch.Held = append(ch.Held, storedHold{p, h})
@@ -87,7 +88,7 @@ func (c *Cursor) Fold(data []byte) error {
 		c.Holds = map[HoldKey]Hold{}
 	}
 	c.Position, c.Ahead, c.Restart, c.Repeated, c.Reached = at, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached
-	c.Applied = ch.Applied
+	c.Applied, c.Accepted = ch.Applied, ch.Accepted
 	for _, p := range ch.Freed {
 		delete(c.Holds, p)
 	}

@@ -181,7 +181,8 @@ func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err e
 		src.inScope = func(other Lane) bool { return s.scope(other) == s.scope(lane) }
 		src.reached = src.totals.reachedBy(lane, s.spec.To.SQLite)
 	}
-	spec := event.ReadSpec{Scope: event.ScopeAll, Types: toBytes(s.spec.Types), Tags: toBytes(s.spec.Tags), KeyPrefix: []byte(s.spec.KeyPrefix)}
+	spec := s.readScope(lane)
+	spec.Types, spec.Tags, spec.KeyPrefix = toBytes(s.spec.Types), toBytes(s.spec.Tags), []byte(s.spec.KeyPrefix)
 	spec.Commits, src.reads = s.spec.To.Rows() != nil || s.spec.To.HTTP != nil, s.topics(lane)
 	src.topics = func() topicShards {
 		all, _ := m.topics()
@@ -190,11 +191,7 @@ func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err e
 	if to := s.spec.To; to.Rows() != nil && to.Rows().Delete != "" {
 		src.copiesOnly = func(topic string) bool { return m.isOnlyInput(topic, to) }
 	}
-	patterns := s.spec.Patterns()
-	one := len(patterns) == 1 && event.CheckTopic(patterns[0]) == nil && s.scopes == nil
-	if one {
-		spec.Scope, spec.Topic = event.ScopeTopic, []byte(patterns[0])
-	}
+	one := spec.Scope == event.ScopeTopic
 	if s.spec.Lanes > 1 {
 		src.Keep = func(v *eventwire.View) bool { return LaneOf(v.Key, s.spec.Lanes) == lane.Number%s.spec.Lanes }
 	}

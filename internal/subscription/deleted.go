@@ -28,17 +28,19 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 	if !slices.ContainsFunc(events, waited) {
 		return events, nil
 	}
-	newest, err := firstLocalOffset(ctx, log, event.ReadSpec{
+	erased, err := firstLocalOffset(ctx, log, event.ReadSpec{
 		Scope: event.ScopeTopic, Topic: []byte(event.Erasures), From: event.Point{Kind: event.End}, Backwards: true,
 	})
-	if err != nil || newest == 0 {
-		return events, existenceUnknown(err)
+	if err != nil {
+		return nil, existenceUnknown(err)
 	}
-	var some []Event
+	some := make([]Event, 0, len(events))
+	checked := map[string]bool{} // Retention deletes a topic's oldest events first, so one check per topic suffices.
 	for i := range events {
 		e := &events[i]
-		if offset := e.View.Offset; waited(*e) && offset < newest && !e.isDefinition() {
-			offset, err = firstLocalOffset(ctx, log, event.ReadSpec{
+		if waited(*e) && !e.isDefinition() && (e.View.Offset < erased || !checked[string(e.View.Topic)]) {
+			checked[string(e.View.Topic)] = true
+			offset, err := firstLocalOffset(ctx, log, event.ReadSpec{
 				Scope: event.ScopeStream, Topic: e.View.Topic, Key: e.View.Key, From: event.Point{Kind: event.Number, Number: e.View.Revision},
 			})
 			if err != nil {
@@ -48,7 +50,9 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 				if err := checkEventTrimmed(ctx, log, e, table); err != nil {
 					return nil, err
 				}
-				continue
+				if e.View.Offset < erased { // otherwise, compaction removed it
+					continue
+				}
 			}
 		}
 		some = append(some, *e)
@@ -56,7 +60,7 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 	return some, nil
 }
 
-// checkEventTrimmed returns an error if a missing event was trimmed by retention.
+// checkEventTrimmed returns an error if retention has deleted an event.
 func checkEventTrimmed(ctx context.Context, log Log, e *Event, table bool) error {
 	_, at, err := log.Head(ctx, e.View.Topic, e.View.Key)
 	if err == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -132,6 +133,7 @@ func (m *Subscriptions) findPending(ctx context.Context, r *laneRunner, at *idle
 		}
 		at.reads, at.keep = &src.Spec, src.Keep
 		at.reads.Stale, at.reads.ReportEnd = true, true
+		at.reads.Needs.Accepted = math.MaxUint64 // count the events that remain
 		if p := at.cursor.Position; p.Offset > 0 {
 			at.reads.From = event.Point{Kind: event.AtPosition, Position: p}
 		}

@@ -18,6 +18,7 @@ type logReader struct {
 	w          *worker
 	epoch      uint64
 	at         position.Position
+	accepted   uint64                             // see Cursor.Accepted
 	room       chan struct{}                      // each signal permits reading more events
 	cancelRead atomic.Pointer[context.CancelFunc] // cancels the current read
 	units      *unitReader                        // nil unless the sink is a SQL sink
@@ -88,7 +89,7 @@ func (f *logReader) read(ctx, epoch context.Context) error {
 		return err
 	}
 	defer releaseReader()
-	spec := f.w.src.Spec
+	spec := f.w.src.accepting(f.accepted)
 	spec.Follow, spec.Stale, spec.Quiet = true, true, true
 	spec.From = event.Point{Kind: event.AtPosition, Position: f.at}
 	r, err := f.w.log.Read(ctx, spec)

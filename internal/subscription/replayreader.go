@@ -12,12 +12,14 @@ import (
 )
 
 // replay reads a held stream and passes the result to the core. units is nil unless the sink is a SQL sink.
-func (w *worker) replay(ctx context.Context, ask StreamRead, units *unitReader) {
+// accepted is the lane's Cursor.Accepted.
+func (w *worker) replay(ctx context.Context, ask StreamRead, units *unitReader, accepted uint64) {
 	events, more, err := w.readStream(ctx, ask, units)
 	var trimmed *Failure
 	if at := ask.retained; err == nil && at.History != 0 && (len(events) == 0 || events[0].View.Revision != ask.Revision) {
 		// The read skips deleted events, and no failure has alerted an operator to this stream.
-		if err = checkRetained(ctx, w.log, &w.src.Spec, at); errs.CodeOf(err) == errs.Trimmed {
+		spec := w.src.accepting(accepted)
+		if err = checkRetained(ctx, w.log, &spec, at); errs.CodeOf(err) == errs.Trimmed {
 			trimmed = trimmedFailure(at.Offset, err, w.isRebuildable())
 		}
 	}

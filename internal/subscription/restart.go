@@ -72,6 +72,10 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 	if err != nil {
 		return 0, err
 	}
+	accepted, err := expiryAfter(ctx, w.log, &w.src.Spec, at)
+	if err != nil {
+		return 0, err
+	}
 	newest, err := m.newestOffset(ctx, r)
 	if err != nil {
 		return 0, err
@@ -87,7 +91,11 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 			if noRewind != nil && at.Offset < c.cursor.Reached {
 				return noRewind
 			}
-			return c.Rewind(time.Now(), at, to.Emptied && r.sub.paused, to.Dry)
+			err := c.Rewind(time.Now(), at, to.Emptied && r.sub.paused, to.Dry)
+			if err == nil && !to.Dry {
+				c.cursor.Accepted = accepted
+			}
+			return err
 		})
 	}
 	return newest - min(at.Offset, newest), err

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -42,10 +43,26 @@ func resolve(ctx context.Context, log Log, shard uint32, point event.Point) (pos
 	}
 }
 
-// startPosition returns the starting position of a lane that has no checkpoint.
-func startPosition(ctx context.Context, log Log, src *Source) (position.Position, error) {
-	if src.Start.Offset > 0 {
-		return src.Start, nil
+// startCursor returns the checkpoint of a lane that has none yet.
+func startCursor(ctx context.Context, log Log, src *Source) (at Cursor, err error) {
+	if at.Position = src.Start; at.Position.Offset == 0 {
+		if at.Position, err = resolve(ctx, log, src.Lane.Shard, event.Point{}); err != nil {
+			return at, err
+		}
 	}
-	return resolve(ctx, log, src.Lane.Shard, event.Point{})
+	at.Accepted, err = expiryAfter(ctx, log, &src.Spec, at.Position)
+	return at, err
+}
+
+// expiryAfter returns the value of Cursor.Accepted for a lane that starts at a position now. The lane's reader reports
+// any other problem with the position.
+func expiryAfter(ctx context.Context, log Log, of *event.ReadSpec, at position.Position) (uint64, error) {
+	r, err := log.Read(ctx, retainedSpec(of, at))
+	if err == nil {
+		r.Close()
+	}
+	if code := errs.CodeOf(err); code == errs.Trimmed || code == errs.Invalid {
+		return event.ExpiryOf(err), nil
+	}
+	return 0, err
 }

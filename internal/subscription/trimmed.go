@@ -28,9 +28,9 @@ func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 		return next
 	}
 	w.trimCheckedAt, w.checkingTrim = now, true
-	at, epoch := c.cursor.Position, c.epoch
+	at, spec, epoch := c.cursor.Position, w.src.accepting(c.cursor.Accepted), c.epoch
 	w.spawn(func() {
-		err := checkRetained(ctx, w.log, &w.src.Spec, at)
+		err := checkRetained(ctx, w.log, &spec, at)
 		w.post(func() {
 			if w.checkingTrim = false; errs.CodeOf(err) == errs.Trimmed && c.epoch == epoch && c.cursor.Position == at {
 				c.Stop(trimmedFailure(at.Offset, err, w.isRebuildable()))
@@ -41,10 +41,38 @@ func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 }
 
 // checkRetained returns a Trimmed error if retention has deleted events that follow position at and are in the scope
-// and topic of the read.
+// and topics of the read, except those of the expiries that it accepts.
 func checkRetained(ctx context.Context, log Log, of *event.ReadSpec, at position.Position) error {
-	_, err := firstLocalOffset(ctx, log, event.ReadSpec{Scope: of.Scope, Topic: of.Topic, From: event.Point{Kind: event.AtPosition, Position: at}})
+	_, err := firstLocalOffset(ctx, log, retainedSpec(of, at))
 	return err
+}
+
+// retainedSpec returns an unfiltered read of the same scope and topics as of, after position at.
+func retainedSpec(of *event.ReadSpec, at position.Position) event.ReadSpec {
+	return event.ReadSpec{Scope: of.Scope, Topic: of.Topic, Needs: of.Needs, From: event.Point{Kind: event.AtPosition, Position: at}}
+}
+
+// accepting returns the lane's read for a checkpoint with the given Cursor.Accepted.
+func (s *Source) accepting(expiry uint64) event.ReadSpec {
+	spec := s.Spec
+	spec.Needs.Accepted = expiry
+	return spec
+}
+
+// readScope returns the scope of a lane's reads, and the topics whose events they must not miss.
+func (s *subscription) readScope(l Lane) event.ReadSpec {
+	patterns := s.spec.Patterns()
+	if len(patterns) == 1 && event.CheckTopic(patterns[0]) == nil && s.scopes == nil {
+		return event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(patterns[0])}
+	}
+	needs := event.Needs{Topics: patterns}
+	if s.scopes != nil {
+		needs.Topics = s.scopes[s.scope(l)].Topics
+		for _, earlier := range s.scopes[:s.scope(l)] {
+			needs.Except = append(needs.Except, earlier.Topics...)
+		}
+	}
+	return event.ReadSpec{Scope: event.ScopeAll, Needs: needs}
 }
 
 // trimmedPrefix is the beginning of the status reason of a lane that has stopped because retention deleted (trimmed)

@@ -33,6 +33,20 @@ func TestTrimmedWhileBuffered(t *testing.T) {
 	})
 }
 
+// TestExpiredEventsAreNotDelivered checks that buffered events are not delivered after retention has deleted them, in a
+// log that has never had an erasure.
+func TestExpiredEventsAreNotDelivered(t *testing.T) {
+	log := newMemLog()
+	log.append("orders", "a", "Paid", 1)
+	log.append("orders", "b", "Paid", 1)
+	events := slices.Clone(log.events)
+	log.trim(2)
+	some, err := dropDeleted(t.Context(), log, events, false)
+	if f := new(Failure); !errors.As(err, &f) || f.Fault != FaultStop || len(some) > 0 {
+		t.Errorf("%+v, %v", some, err)
+	}
+}
+
 // TestTrimmedIsNotErased checks that trimmed events are not skipped as if they had been erased.
 func TestTrimmedIsNotErased(t *testing.T) {
 	log := newMemLog()

@@ -188,8 +188,8 @@ func (w *worker) step(ctx context.Context) time.Time {
 			d.cancel()
 		}
 		for _, ask := range k.Streams {
-			units := w.reader.units
-			w.spawn(func() { w.replay(ctx, ask, units) })
+			reader := w.reader
+			w.spawn(func() { w.replay(ctx, ask, reader.units, reader.accepted) })
 		}
 		if k.Write != nil {
 			w.spawn(func() { w.write(ctx, k.Write) })
@@ -258,7 +258,7 @@ func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error)
 	if w.src.TxSink == nil {
 		at, found, err := w.logCursor.load(ctx)
 		if err == nil && !found {
-			at.Position, err = startPosition(ctx, w.log, &w.src)
+			at, err = startCursor(ctx, w.log, &w.src)
 		}
 		return at, row, err
 	}
@@ -330,7 +330,7 @@ func (w *worker) read(ctx context.Context) {
 		w.cancelGroup()
 		w.groupCtx, w.cancelGroup = context.WithCancel(ctx)
 		ctx, cancel := context.WithCancel(ctx)
-		f := &logReader{w: w, epoch: epoch, at: at, room: make(chan struct{}, 1)}
+		f := &logReader{w: w, epoch: epoch, at: at, accepted: w.core.cursor.Accepted, room: make(chan struct{}, 1)}
 		w.epoch, w.stopReading, w.reader = epoch, cancel, f
 		if w.core.set.Units {
 			f.units = newUnitReader(w)
