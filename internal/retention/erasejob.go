@@ -41,6 +41,8 @@ type eraseJob struct {
 	newest      uint64                    // offset of the newest erasure event read
 	checkpoint  uint64                    // stored checkpoint: all erasures up to this offset are complete
 	lastRewrite time.Time                 // when a file rewrite was last requested
+	sealing     uint64                    // this job's newest removal that sealed its segment
+	rollPause   time.Duration             // the minimum time between lastRewrite and a roll for a blocked erasure
 
 	count      atomic.Int64 // len(pending)
 	mu         sync.Mutex
@@ -103,7 +105,8 @@ func (e *eraseJob) nextBatch() (hide, erase []*event.Erasure, err error) {
 }
 
 // rollIfOverdue seals the open segment if its removals have waited long enough, since files are rewritten only after
-// the segment is sealed. A deletion may be blocking an earlier erasure.
+// the segment is sealed. A deletion, such as the one that a derived topic makes of an erased stream, may be blocking an
+// earlier erasure. The first roll for that is immediate, and further ones back off.
 func (e *eraseJob) rollIfOverdue(ctx context.Context) error {
 	waits, erases := e.w.Shard.RemovalOpen()
 	if !waits {
@@ -116,11 +119,16 @@ func (e *eraseJob) rollIfOverdue(ctx context.Context) error {
 	now := e.w.Clock.Now()
 	open := &portions[len(portions)-1]
 	old := open.Begins > 0 && now.Sub(time.Unix(0, open.Begins)) >= maxDeletionDelay
-	if open.Sealed || !old && !(erases && now.Sub(e.lastRewrite) >= max(erasePause(e.w.fragmentation(portions)), minErasePause)) {
+	blocked := erases && e.w.Shard.Removed() != e.sealing
+	if open.Sealed || !old && !(blocked && now.Sub(e.lastRewrite) >= max(erasePause(e.w.fragmentation(portions)), e.rollPause)) {
 		return nil
 	}
-	e.lastRewrite = now
-	return e.w.Shard.Remove(ctx, emptyRemoval)
+	e.lastRewrite, e.rollPause = now, min(2*e.rollPause+time.Second, maxRollPause)
+	if err := e.w.Shard.Remove(ctx, emptyRemoval); err != nil {
+		return err
+	}
+	e.sealing = e.w.Shard.Removed()
+	return nil
 }
 
 // locateTombstones finds the tombstone of each pending erasure that was committed together with one and so does not
@@ -240,6 +248,9 @@ func (e *eraseJob) remove(ctx context.Context, all []*event.Erasure, erase bool)
 			return nil
 		}
 		err := s.RemoveSelected(ctx, &x, erase)
+		if err == nil && erase {
+			e.sealing, e.rollPause = s.Removed(), 0
+		}
 		x = shard.Selection{Hold: !erase}
 		return err
 	}

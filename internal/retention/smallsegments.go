@@ -15,9 +15,9 @@ const (
 	// them have no effect.
 	smallSegmentDivisor   = 8
 	smallSegmentAllowance = 16
-	// minErasePause is the minimum wait of an erasure whose rewrite is blocked by a later deletion. maxErasePause is
-	// the longest pause between two batches of erasures.
-	minErasePause = time.Minute
+	// maxRollPause limits the backoff of an erasure whose rewrite is blocked by later deletions. maxErasePause is the
+	// longest pause between two batches of erasures.
+	maxRollPause  = time.Minute
 	maxErasePause = time.Hour
 	// maxDeletionDelay is the age at which the open segment is sealed for deletions that did not seal it themselves.
 	maxDeletionDelay = 24 * time.Hour
