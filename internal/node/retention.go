@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"math"
 	"strings"
 	"sync"
 	"time"
@@ -22,6 +23,9 @@ func (n *Node) startRetention(o *options) {
 	with := retention.Options{
 		Rules: rules.forShard, Refresh: group.Refresh, Ready: func() bool { return group.Feature() >= meta.FeatureRemovals }, Readers: n.pendingReaders, Carry: carryCursor, Forgets: rules.isOrphaned,
 		Dropped: group.Dropped, Closed: group.TopicClosed,
+		AllowExpiry: func(ctx context.Context) error {
+			return group.Require(ctx, meta.FeatureMirrors, "deleting expired events from segments that other topics still use")
+		},
 		Clock: o.clock, Logger: n.log.With("part", "retention"),
 	}
 	o.retention(&with)
@@ -48,7 +52,7 @@ func (n *Node) startRetention(o *options) {
 }
 
 func (m *metrics) retentionMetrics(r *retention.Retention) {
-	m.gaugeFunc("gesta_keep_held_bytes", "Bytes of expired events that cannot be deleted yet, because of a retention hold or because they share segments with events that another topic retains. Covers the shards that this node leads.", func() float64 {
+	m.gaugeFunc("gesta_keep_held_bytes", "Bytes of expired events that cannot be deleted yet because of a retention hold. Covers the shards that this node leads.", func() float64 {
 		bytes, _ := r.Held()
 		return float64(bytes)
 	})
@@ -158,40 +162,65 @@ func (n *Node) pendingReaders(ctx context.Context, shard uint32, log retention.L
 		if err != nil || s.Events == nil {
 			continue
 		}
-		at, err := n.derivedUpTo(ctx, &declared[i], s, shard)
+		scopes, err := n.derivedScopes(ctx, &declared[i], s, shard)
 		if err != nil {
 			return nil, err
 		}
-		if at < upTo {
-			all = append(all, retention.Waiting{Kind: resource.KindSource, Name: declared[i].Name, Hold: sourceHold, Since: declared[i].Version().Time, Reads: s.Events.Reads, Position: at})
+		for _, scope := range scopes {
+			if scope.offset < upTo {
+				all = append(all, retention.Waiting{Kind: resource.KindSource, Name: declared[i].Name, Hold: sourceHold, Since: declared[i].Version().Time, Reads: scope.reads, Position: scope.offset})
+			}
 		}
 	}
 	return all, nil
 }
 
-// derivedUpTo returns the offset up to which all workers of a derived topic have read a shard. It returns 0 if a
-// worker's checkpoint cannot be read.
-func (n *Node) derivedUpTo(ctx context.Context, r *resource.Resource, s *resource.Source, shard uint32) (uint64, error) {
+// derivedScope is the offset up to which a derived topic has read some of its input topics in a shard.
+type derivedScope struct {
+	reads  func(topic string) bool
+	offset uint64
+}
+
+// derivedScopes returns, for each scope of a derived topic, how far all its workers have read a shard. The offsets are
+// 0 if a worker's checkpoint cannot be read.
+func (n *Node) derivedScopes(ctx context.Context, r *resource.Resource, s *resource.Source, shard uint32) ([]derivedScope, error) {
 	in := sourceTopics{n.engine.host.Meta()}.Shards(s.Single())
 	if r.Shard != 0 {
 		in = []uint32{r.Shard}
 	}
-	lowest := ^uint64(0)
+	scopes := make([]derivedScope, max(len(r.Scopes), 1))
+	for i := range scopes {
+		scopes[i] = derivedScope{offset: math.MaxUint64, reads: func(topic string) bool {
+			return s.Events.Reads(topic) && (len(r.Scopes) <= 1 || resource.ScopeOf(r.Scopes, topic) == i)
+		}}
+	}
 	for _, number := range in {
 		log, err := n.engine.router.Shard(number)
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
 		at, err := source.CursorOf(ctx, log, r.ID)
 		if err != nil {
 			n.log.Debug("cannot read the checkpoint of a derived topic; retention waits for it", "source", r.Name, "shard", number, "error", err)
-			return 0, nil
+			return []derivedScope{{reads: s.Events.Reads}}, nil
 		}
-		offset, err := derived.ReadUpTo(at, r, shard)
+		offsets, err := derived.ReadUpTo(at, r, shard)
 		if err != nil {
-			return 0, err
+			return nil, err
 		}
-		lowest = min(lowest, offset)
+		for i, offset := range offsets {
+			scopes[i].offset = min(scopes[i].offset, offset)
+		}
 	}
-	return lowest, nil
+	return scopes, nil
+}
+
+// derivedUpTo returns the offset up to which all scopes of a derived topic have read a shard.
+func (n *Node) derivedUpTo(ctx context.Context, r *resource.Resource, s *resource.Source, shard uint32) (uint64, error) {
+	scopes, err := n.derivedScopes(ctx, r, s, shard)
+	lowest := uint64(math.MaxUint64)
+	for _, scope := range scopes {
+		lowest = min(lowest, scope.offset)
+	}
+	return lowest, err
 }

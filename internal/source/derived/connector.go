@@ -2,6 +2,8 @@ package derived
 
 import (
 	"context"
+	"errors"
+	"io"
 	"slices"
 
 	"github.com/gesta-db/gesta/api/position"
@@ -104,14 +106,46 @@ func (o *connector) has(scope int, topic string) bool {
 	return len(o.scopes) == 1 || resource.ScopeOf(o.scopes, topic) == scope
 }
 
-// read opens a reader for a part after the given position. The zero position means the start of the shard.
-func (o *connector) read(ctx context.Context, p part, at position.Position) (event.Reader, error) {
+// read opens a reader for a part after the given position. The zero position means the start of the shard. accepted is
+// the value for event.Needs.
+func (o *connector) read(ctx context.Context, p part, at position.Position, accepted uint64) (event.Reader, error) {
+	spec := o.partSpec(p, at, accepted)
+	spec.Follow = true
+	return o.log.Read(ctx, p.shard, spec)
+}
+
+// partSpec returns the specification for reading a part after the given position.
+func (o *connector) partSpec(p part, at position.Position, accepted uint64) event.ReadSpec {
 	spec := o.readSpec(o.scopes[p.scope].Topics, p.shard)
-	spec.Follow, spec.Quiet = true, true
-	if at.Offset > 0 {
+	if spec.Scope == event.ScopeAll {
+		spec.Needs.Topics = o.scopes[p.scope].Topics
+		for _, earlier := range o.scopes[:p.scope] {
+			spec.Needs.Except = append(spec.Needs.Except, earlier.Topics...)
+		}
+	}
+	if spec.Needs.Accepted = accepted; at.Offset > 0 {
 		spec.From = event.Point{Kind: event.AtPosition, Position: at}
 	}
-	return o.log.Read(ctx, p.shard, spec)
+	return spec
+}
+
+// filteredAfter reports whether the type filter may have excluded events of a part after the given position.
+func (o *connector) filteredAfter(ctx context.Context, p part, at position.Position, accepted uint64) bool {
+	spec := o.partSpec(p, at, accepted)
+	if len(spec.Types) == 0 {
+		return false
+	}
+	spec.Types, spec.Limit = nil, 1
+	r, err := o.log.Read(ctx, p.shard, spec)
+	if err != nil {
+		return true
+	}
+	defer r.Close()
+	for {
+		if b, err := r.Next(ctx); err != nil || len(b.Events) > 0 {
+			return !errors.Is(err, io.EOF)
+		}
+	}
 }
 
 // readSpec returns the specification for reading the given topics from a shard.

@@ -14,6 +14,8 @@ import (
 // cursor is the checkpoint of a derived topic. It is stored in the log as JSON.
 type cursor struct {
 	At map[part]progress `json:"at,omitempty"`
+	// Accepted holds each part's event.Needs.Accepted, if it is not 0.
+	Accepted map[part]uint64 `json:"accepted,omitempty"`
 	// Refused counts gesta.refused events. Unanswered counts events skipped because an expression read a missing field.
 	Refused    uint64 `json:"refused,omitempty"`
 	Unanswered uint64 `json:"unanswered,omitempty"`
@@ -29,6 +31,9 @@ func parseCursor(at source.Cursor) (c cursor, err error) {
 	}
 	if c.At == nil {
 		c.At = map[part]progress{}
+	}
+	if c.Accepted == nil {
+		c.Accepted = map[part]uint64{}
 	}
 	return c, err
 }
@@ -94,6 +99,7 @@ func (p *progress) UnmarshalText(text []byte) (err error) {
 // cursorPatch is a JSON merge patch for a cursor. Nil fields are left unchanged.
 type cursorPatch struct {
 	At         map[part]*progress `json:"at,omitempty"`
+	Accepted   map[part]uint64    `json:"accepted,omitempty"`
 	Refused    *uint64            `json:"refused,omitempty"`
 	Unanswered *uint64            `json:"unanswered,omitempty"`
 	Run        int                `json:"run,omitempty"`

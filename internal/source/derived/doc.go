@@ -10,6 +10,7 @@
 //   - A result's ID is computed from the position of its input event, so it is the same on every attempt.
 //   - If the mapping fails for an event, an event of type gesta.refused records the error and processing continues.
 //   - If a shard no longer has the events after the checkpoint, the source stops and reports the gap.
+//   - The stored checkpoint passes an input event within seconds, even if the event has no result.
 //
 // # Design
 //

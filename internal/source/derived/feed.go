@@ -2,7 +2,6 @@ package derived
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -21,8 +21,10 @@ const (
 	// dueOffsets is how far the checkpoint may advance over events without results before it is written. It is roughly
 	// one segment.
 	dueOffsets = 100_000
-	// dueAfter is how long the stored checkpoint may lag because of such events. Retention reads it to decide which
-	// events are still needed.
+	// flushAfter is how long the stored checkpoint may lag behind input events without results. Retention and erasure
+	// read it to decide which events are still needed.
+	flushAfter = 5 * time.Second
+	// dueAfter is how long it may lag behind other events, such as the checkpoints themselves.
 	dueAfter = time.Hour
 	// retryAfter is the delay before retrying a shard that could not be read.
 	retryAfter = time.Second
@@ -39,6 +41,7 @@ type feed struct {
 	// These fields are used only by Next.
 	number    uint64
 	unwritten uint64 // offsets read since the checkpoint was last written
+	passed    bool   // they may include input events
 	written   time.Time
 	first     *source.Batch
 
@@ -71,14 +74,23 @@ func (f *feed) Next(ctx context.Context) (source.Batch, error) {
 			}
 			return f.batch(p), nil
 		case <-ticker.C:
-			f.follow()
+			if f.follow(); f.flushDue() {
+				return f.numbered(source.Batch{Patch: cursorPatch{}.patch(), Due: true}), nil
+			}
 		case <-ctx.Done():
 			return source.Batch{}, ctx.Err()
 		}
 	}
 }
 
+// flushDue reports whether the stored checkpoint has lagged behind input events for long enough.
+func (f *feed) flushDue() bool { return f.passed && time.Since(f.written) >= flushAfter }
+
+// numbered numbers a batch, and records whether it writes the checkpoint.
 func (f *feed) numbered(b source.Batch) source.Batch {
+	if b.Due || len(b.Events) > 0 {
+		f.unwritten, f.passed, f.written = 0, false, time.Now()
+	}
 	f.number++
 	b.Number = f.number
 	return b
@@ -94,7 +106,8 @@ func (f *feed) follow() {
 		}
 		s := &followerState{}
 		f.followers[p] = s
-		r := &follower{mapping: f.mapping, part: p, has: f.has, run: f.cursor.Run, at: f.startOf(p), chunks: f.chunks}
+		_, begun := f.cursor.At[p]
+		r := &follower{mapping: f.mapping, part: p, input: f.connector, run: f.cursor.Run, at: f.startOf(p), begun: begun, accepted: f.cursor.Accepted[p], chunks: f.chunks}
 		f.done.Go(func() {
 			if err := errs.Guard(func() error { return f.run(r, s) }); err != nil {
 				_ = r.send(f.ctx, &chunk{err: err})
@@ -116,8 +129,9 @@ func (f *feed) startOf(p part) progress {
 // run reads a shard until the feed is closed. It returns the errors that a retry cannot fix: a gap or a panic.
 func (f *feed) run(r *follower, s *followerState) error {
 	for f.ctx.Err() == nil {
-		err := f.read(r)
-		if errors.Is(err, errRestart) {
+		err := r.read(f.ctx)
+		if n := event.ExpiryOf(err); !r.begun && n > r.accepted { // the events expired before the source started
+			r.accepted = n
 			continue
 		}
 		if errs.AsPanic(err) != nil {
@@ -134,23 +148,6 @@ func (f *feed) run(r *follower, s *followerState) error {
 		}
 	}
 	return nil
-}
-
-// errRestart ends a reader periodically. The new reader reports the shard's current position even if no event matched.
-var errRestart = errors.New("restarting the shard reader")
-
-func (f *feed) read(r *follower) error {
-	ctx, cancel := context.WithTimeoutCause(f.ctx, dueAfter, errRestart)
-	defer cancel()
-	log, err := f.connector.read(ctx, r.part, r.at.Position)
-	if err == nil {
-		defer log.Close()
-		err = r.read(ctx, log)
-	}
-	if context.Cause(ctx) == errRestart {
-		return errRestart
-	}
-	return err
 }
 
 // gapError returns the error for a shard that no longer has the events after a position.
@@ -181,11 +178,12 @@ func (f *feed) batch(p *chunk) source.Batch {
 		m.Unanswered = &f.cursor.Unanswered
 	}
 	f.failed.add(p.failures)
-	b := source.Batch{Events: p.events, Patch: m.patch(), Due: f.unwritten >= dueOffsets || f.unwritten > 0 && time.Since(f.written) >= dueAfter}
-	if b.Due || len(b.Events) > 0 {
-		f.unwritten, f.written = 0, time.Now()
+	if p.accepted != f.cursor.Accepted[p.part] {
+		f.cursor.Accepted[p.part], m.Accepted = p.accepted, map[part]uint64{p.part: p.accepted}
 	}
-	return f.numbered(b)
+	f.passed = f.passed || p.passed
+	due := p.tombstone || f.flushDue() || f.unwritten >= dueOffsets || f.unwritten > 0 && time.Since(f.written) >= dueAfter
+	return f.numbered(source.Batch{Events: p.events, Patch: m.patch(), Due: due})
 }
 
 // Confirm does nothing, because there is no upstream system to notify.

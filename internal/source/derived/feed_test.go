@@ -257,59 +257,34 @@ func TestStatusReportsFailures(t *testing.T) {
 	}
 }
 
-// TestIdleCheckpoint verifies that the checkpoint is written hourly even if no event has a result, so that retention
-// can delete old events.
-func TestIdleCheckpoint(t *testing.T) { synctest.Test(t, howFarItIs) }
-
-func howFarItIs(t *testing.T) {
-	log := newMemLog(1)
-	log.topic("orders", 1)
-	w := derive(t, log, "topic: made\nevents: {topic: orders, where: data.total > 5}\n", 0, 1)
-	w.mustOpen()
-	due := 0
-	for range 6 * 3 {
-		log.append(1, placed("7", `{"total": 1}`))
-		b, err := w.feed.Next(t.Context())
-		if err != nil || len(b.Events) > 0 {
-			t.Fatal(b, err)
-		}
-		if b.Due {
-			due++
-		}
-		<-time.After(10 * time.Minute)
-	}
-	if due != 3 {
-		t.Errorf("the checkpoint was due %d times in 3 hours", due)
-	}
-}
-
-// TestReaderRestartKeepsUnsentResults verifies that no result is lost if the hourly restart of a reader interrupts a
-// follower that is waiting for the worker.
-func TestReaderRestartKeepsUnsentResults(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		log := newMemLog(1)
-		log.topic("orders", 1)
-		var want, got []string
-		for n := range 50 {
-			want = append(want, fmt.Sprint(n))
-			log.append(1, placed("7", want[n]))
-		}
-		w := derive(t, log, everything, 0, 1)
-		w.lim.CommitEvents = 4 // some chunks end within a batch of the reader
-		w.mustOpen()
-		for w.behind() {
-			<-time.After(dueAfter + time.Minute)
-			if _, err := w.next(); err != nil {
-				t.Fatal(err)
+// TestIdleCheckpoint verifies that the checkpoint is written within seconds after events that have no result, so that
+// retention and erasure do not wait for them, and that nothing is written while no input arrives.
+func TestIdleCheckpoint(t *testing.T) {
+	for _, input := range []string{"topic: orders, where: data.total > 5", "topic: orders, types: [Rare]", `topics: ["o*"], types: [Rare]`} {
+		synctest.Test(t, func(t *testing.T) {
+			log := newMemLog(1)
+			log.topic("orders", 1)
+			w := derive(t, log, "topic: made\nevents: {"+input+"}\n", 0, 1)
+			w.mustOpen()
+			defer w.close()
+			for range 3 {
+				log.append(1, placed("7", `{"total": 1}`))
+				began := time.Now()
+				for stored := false; !stored; {
+					b, err := w.next()
+					if err != nil || len(b.Events) > 0 || time.Since(began) > 2*flushAfter {
+						t.Fatalf("%s: got %+v, %v after %s", input, b, err, time.Since(began))
+					}
+					stored = b.Due && !w.behind()
+				}
 			}
-		}
-		for _, e := range w.events() {
-			got = append(got, string(e.Data))
-		}
-		if !slices.Equal(got, want) {
-			t.Errorf("got %q, want %q", got, want)
-		}
-	})
+			for b, err := w.next(); err == nil; b, err = w.next() {
+				if b.Due {
+					t.Fatalf("%s: the checkpoint of an idle source is due", input)
+				}
+			}
+		})
+	}
 }
 
 // TestWiderScope adds an input topic to a source. The new topic starts at its scope's position, and the old one

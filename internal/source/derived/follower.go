@@ -25,20 +25,27 @@ const (
 type follower struct {
 	*mapping
 	part
-	has    func(scope int, topic string) bool
+	input  *connector
 	run    int
 	chunks chan<- *chunk
 	at     progress // position up to which results have been sent
 	next   *chunk   // results collected since then
+	// begun is set once the part has a position. accepted is the value for event.Needs.
+	begun    bool
+	accepted uint64
 }
 
 // chunk is a group of results that becomes one commit.
 type chunk struct {
 	part
-	at progress
+	at       progress
+	accepted uint64
 	results
 	bytes   int
 	deleted map[string]bool // streams that are deleted in this chunk
+	// passed reports that the follower may have advanced over input events, and tombstone that one of them is a
+	// tombstone, for which an erasure may be waiting.
+	passed, tombstone bool
 	// recorded is the recorded time of the latest input event. live reports that the follower has caught up.
 	recorded time.Time
 	live     bool
@@ -46,7 +53,12 @@ type chunk struct {
 }
 
 // read sends chunks until an error occurs or ctx is done.
-func (r *follower) read(ctx context.Context, log event.Reader) error {
+func (r *follower) read(ctx context.Context) error {
+	log, err := r.input.read(ctx, r.part, r.at.Position, r.accepted)
+	if err != nil {
+		return err
+	}
+	defer log.Close()
 	for {
 		b, err := log.Next(ctx)
 		if err != nil {
@@ -72,6 +84,7 @@ func (r *follower) processBatch(ctx context.Context, b *event.Batch) error {
 		}
 		r.next.at = progress{Position: here}
 	}
+	r.next.passed = len(b.Events) > 0 || b.Position.Offset > r.at.Offset && r.input.filteredAfter(ctx, r.part, r.at.Position, r.accepted)
 	r.next.at, r.next.live = progress{Position: b.Position}, b.Live
 	return r.flush(ctx)
 }
@@ -80,11 +93,11 @@ func (r *follower) processBatch(ctx context.Context, b *event.Batch) error {
 // that the next reader derives the chunk again.
 func (r *follower) flush(ctx context.Context) error {
 	p := r.next
-	p.part = r.part
+	p.part, p.accepted = r.part, r.accepted
 	if err := r.send(ctx, p); err != nil {
 		return err
 	}
-	r.at, r.next = p.at, &chunk{at: p.at, recorded: p.recorded}
+	r.at, r.begun, r.next = p.at, true, &chunk{at: p.at, recorded: p.recorded}
 	return nil
 }
 
@@ -108,7 +121,8 @@ func (r *follower) processEvent(ctx context.Context, recorded []byte, v *eventwi
 		}
 		r.next.recorded = at
 	}
-	if !r.has(r.scope, string(v.Topic)) || !r.selects(v) {
+	r.next.tombstone = r.next.tombstone || string(v.Type) == event.Tombstone
+	if !r.input.has(r.scope, string(v.Topic)) || !r.selects(v) {
 		return nil
 	}
 	made, err := r.derive(ctx, recorded, v, r.idPrefix(here))

@@ -128,9 +128,13 @@ func (r *memReader) Next(ctx context.Context) (event.Batch, error) {
 	}
 	for {
 		r.log.mu.Lock()
+		before := r.after
 		b, grown := r.batch(), r.log.grown
 		r.log.mu.Unlock()
-		if len(b.Events) > 0 || b.Live {
+		if b.Live && !r.spec.Follow {
+			return b, io.EOF
+		}
+		if len(b.Events) > 0 || b.Live || r.after > before && !r.spec.Quiet {
 			return b, nil
 		}
 		select {

@@ -6,33 +6,30 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 )
 
-// ReadUpTo returns the offset up to which a derived topic has read a shard, according to one worker's checkpoint.
-func ReadUpTo(at source.Cursor, r *resource.Resource, shard uint32) (uint64, error) {
+// ReadUpTo returns the offset up to which each scope of a derived topic has read a shard, according to one worker's
+// checkpoint. A source without scopes has one.
+func ReadUpTo(at source.Cursor, r *resource.Resource, shard uint32) ([]uint64, error) {
 	c, err := parseCursor(at)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	scopes := r.Scopes
 	if scopes == nil {
 		scopes = []resource.Scope{{From: r.From}}
 	}
-	lowest := ^uint64(0)
+	offsets := make([]uint64, len(scopes))
 	for i, scope := range scopes {
-		if p, begun := c.At[part{i, shard}]; begun {
-			lowest = min(lowest, p.Offset)
+		if p, begun := c.At[part{i, shard}]; begun || scope.From == "" {
+			offsets[i] = p.Offset
 			continue
 		}
-		offset := uint64(0)
-		if scope.From != "" {
-			from, err := position.ParseList(scope.From)
-			if err != nil {
-				return 0, err
-			}
-			if p, ok := from.In(shard); ok {
-				offset = p.Offset
-			}
+		from, err := position.ParseList(scope.From)
+		if err != nil {
+			return nil, err
 		}
-		lowest = min(lowest, offset)
+		if p, ok := from.In(shard); ok {
+			offsets[i] = p.Offset
+		}
 	}
-	return lowest, nil
+	return offsets, nil
 }

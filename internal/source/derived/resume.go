@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -29,13 +30,16 @@ func (f *feed) resume(ctx context.Context) error {
 		f.cursor.Run++
 		m.Run = f.cursor.Run
 	case accept:
+		m.Accepted = map[part]uint64{}
 		for _, p := range f.parts() {
 			at, err := f.resumePoint(ctx, p, f.startOf(p))
 			if err != nil {
 				return err
 			}
 			f.cursor.At[p] = at
-			m.At[p] = &at
+			if m.At[p] = &at; f.cursor.Accepted[p] > 0 {
+				m.Accepted[p] = f.cursor.Accepted[p]
+			}
 		}
 	default:
 		return fmt.Errorf("this version does not support resume mode %q for derived topics", f.cursor.Resume)
@@ -47,9 +51,13 @@ func (f *feed) resume(ctx context.Context) error {
 
 // resumePoint returns at if the shard still has the events after it. Otherwise, it returns the last offset that the
 // shard has of that position's history, or the start of the shard if it has none. The events after that point have
-// never been read.
+// never been read. It also accepts the loss of expired events.
 func (f *feed) resumePoint(ctx context.Context, p part, at progress) (progress, error) {
-	log, err := f.connector.read(ctx, p, at.Position)
+	log, err := f.connector.read(ctx, p, at.Position, f.cursor.Accepted[p])
+	if n := event.ExpiryOf(err); n > f.cursor.Accepted[p] {
+		f.cursor.Accepted[p] = n
+		return f.resumePoint(ctx, p, at)
+	}
 	if err == nil {
 		log.Close()
 		return at, nil
