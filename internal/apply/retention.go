@@ -3,7 +3,6 @@ package apply
 import (
 	"context"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -16,8 +15,6 @@ import (
 type Removal struct {
 	Events uint64
 	Bytes  int64
-	// Forever maps each topic without a retention policy to the shards on which it blocks deletion.
-	Forever map[string][]uint32
 	// Silent lists the shards for which no estimate is available.
 	Silent []uint32
 	// Least is the minimum retention time that the deduplication window imposes.
@@ -66,10 +63,6 @@ func (r *Removal) notes(k *resource.Keep, when *resource.RetentionState, dry boo
 	default:
 		notes = append(notes, fmt.Sprintf("%s %s permanently deleted immediately", what, verb))
 	}
-	for _, name := range sortedKeys(r.Forever) {
-		notes = append(notes, fmt.Sprintf("topic %s has no retention policy, so nothing after its first event can be deleted on %s; put topics that have a retention policy (keep) on a separate shard",
-			name, shardsText(r.Forever[name])))
-	}
 	if len(r.Silent) > 0 {
 		notes = append(notes, "cannot determine the deletions on "+shardsText(r.Silent)+": no leader is reachable")
 	}
@@ -115,15 +108,6 @@ func compactionText(k *resource.Keep, when *resource.RetentionState, verb string
 		text += fmt.Sprintf(", starting at %s, or immediately with --now", when.From.UTC().Format(time.RFC3339))
 	}
 	return text
-}
-
-// sortedKeys returns the keys of m in order.
-func sortedKeys(m map[string][]uint32) (names []string) {
-	for name := range m {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	return names
 }
 
 // shardsText formats shard numbers, as in "shard 1" or "shards 1, 2".

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"slices"
@@ -58,7 +59,7 @@ func shardRetention(s *retention.Status, topic string) *gestav1.ShardKeep {
 		ClockJumped: timestampProto(s.Doubt), ClockTrusted: timestampProto(s.Trusted),
 	}
 	for _, h := range s.Holders {
-		if h.Replaced != "" && h.Replaced != topic {
+		if of := cmp.Or(h.Topic, h.Replaced); of != "" && of != topic {
 			continue
 		}
 		m.Holders = append(m.Holders, &gestav1.KeepHolder{Kind: h.Kind, Name: h.Name, Bytes: uint64(h.Bytes), Since: timestampProto(h.Since), Until: timestampProto(h.Until)})
@@ -83,13 +84,10 @@ func (n *Node) forecastRetention(ctx context.Context, topic string, k *resource.
 	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
 	defer cancel()
 	found, err := server.Forecast(ctx, topic, k, shards)
-	r.Least, r.Forever, r.Silent = n.config.Limits.IDWindow, map[string][]uint32{}, slices.Clone(shards)
+	r.Least, r.Silent = n.config.Limits.IDWindow, slices.Clone(shards)
 	for _, f := range found {
 		r.Events, r.Bytes = r.Events+f.Events, r.Bytes+f.Bytes
 		r.Silent = slices.DeleteFunc(r.Silent, func(s uint32) bool { return s == f.Shard })
-		for _, name := range f.Forever {
-			r.Forever[name] = append(r.Forever[name], f.Shard)
-		}
 	}
 	return r, err
 }

@@ -34,7 +34,7 @@ type checkpoint struct {
 	// older versions do not write it.
 	Doubt  time.Time   `json:"doubt,omitzero"`
 	Doubts []clockJump `json:"doubts,omitempty"`
-	// Trimmed is when segments were last deleted.
+	// Trimmed is when expired events were last deleted.
 	Trimmed time.Time `json:"trimmed,omitzero"`
 	// Scans holds each topic's compaction scan progress. All superseded events found up to that point have been
 	// removed.

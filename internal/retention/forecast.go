@@ -9,11 +9,9 @@ import (
 // Forecast describes the effect that a policy would have on a topic's current events in one shard.
 type Forecast struct {
 	Shard uint32 `json:"shard"`
-	// Events and Bytes would be deleted immediately, provided that the shard's other topics allow it.
+	// Events and Bytes would be deleted immediately, unless readers hold them.
 	Events uint64 `json:"events,omitempty"`
 	Bytes  int64  `json:"bytes,omitempty"`
-	// Forever lists the topics on the shard that keep all events. Nothing after their first event can be deleted.
-	Forever []string `json:"forever,omitempty"`
 }
 
 // Forecast returns the effect of a policy on each of the topic's shards that this node leads.
@@ -58,11 +56,6 @@ func (w *Worker) forecast(ctx context.Context, topic string, rule Rule) (Forecas
 	for i := range min(n, len(p.segments)-1) {
 		has := p.segments[i].topics[topic]
 		result.Events, result.Bytes = result.Events+has.events, result.Bytes+max(has.bytes, estimateBytes(&p.segments[i], has))
-	}
-	for name := range p.topics() {
-		if first, why := p.deletable(name); why == WhyEverything && first < len(p.segments)-1 {
-			result.Forever = append(result.Forever, name)
-		}
 	}
 	return result, nil
 }

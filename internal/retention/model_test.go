@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -33,13 +34,15 @@ type modelStream struct {
 func (s *modelStream) String() string { return s.topic + "/" + s.key }
 
 // model compares the events that a shard returns with everything that was written, while events are compacted, deleted,
-// erased and retried.
+// erased, expired and retried.
 type model struct {
 	*fixture
 	r       *rand.Rand
 	streams []*modelStream
-	ids     int
-	done    []string
+	// beats holds the revisions written to each stream of a topic with an age limit, which shares the segments.
+	beats [3][]uint64
+	ids   int
+	done  []string
 }
 
 func (m *model) logStep(format string, args ...any) {
@@ -109,6 +112,31 @@ func (m *model) write(s *modelStream) {
 		c.State = &event.State{Version: 3, Payload: event.Payload{Type: "order", Data: []byte(s.folded())}}
 	}
 	m.append(c)
+}
+
+// beat appends an event to the topic with an age limit, and checks that its revision is new.
+func (m *model) beat() {
+	m.ids++
+	key := m.r.IntN(len(m.beats))
+	o, err := m.w.Log.Append(m.t.Context(), event.NewSystem("beats", fmt.Sprint(key), event.Expect{}, m.eventOf(fmt.Sprintf("e%d.", m.ids)), nil))
+	if m.logStep("write to beats/%d: %+v, %v", key, o.Streams, err); err != nil {
+		m.fail("an append failed")
+	}
+	if was := m.beats[key]; len(was) > 0 && o.Streams[0].FirstRevision <= was[len(was)-1] {
+		m.fail("beats/%d reuses a revision after %v", key, was)
+	}
+	m.beats[key] = append(m.beats[key], o.Streams[0].FirstRevision)
+}
+
+// checkBeats checks that each stream of the topic with an age limit has its newest events, and returns their number.
+func (m *model) checkBeats() (n int) {
+	for key, all := range m.beats {
+		left := m.revisions("beats", fmt.Sprint(key))
+		if n += len(left); len(left) > len(all) || !slices.Equal(left, all[len(all)-len(left):]) {
+			m.fail("beats/%d has revisions %v of %v", key, left, all)
+		}
+	}
+	return n
 }
 
 // repeat retries an old event. It is written again if it has been removed.
@@ -184,6 +212,7 @@ func (m *model) restart() {
 // check reads and loads every stream. If removed is set, all requested removals must have taken effect.
 func (m *model) check(removed bool) {
 	m.t.Helper()
+	m.checkBeats()
 	for _, s := range m.streams {
 		there := map[uint64]bool{}
 		for _, revision := range m.revisions(s.topic, s.key) {
@@ -254,7 +283,11 @@ func TestModel(t *testing.T) {
 		at := m.clock.Now().Add(10_000 * time.Hour)
 		m.w.Rules["newest"] = Rule{Newest: true, After: time.Hour, ForcedAt: at}
 		m.w.Rules["states"] = Rule{State: State{Type: "order", Version: 3}, Spares: 1, After: time.Hour, ForcedAt: at}
+		m.w.Rules["beats"] = Rule{Age: time.Hour, ForcedAt: at}
 		for range 300 {
+			if m.r.IntN(3) == 0 {
+				m.beat()
+			}
 			s := m.streams[m.r.IntN(len(m.streams))]
 			switch n := m.r.IntN(100); {
 			case n < 78:
@@ -274,6 +307,12 @@ func TestModel(t *testing.T) {
 				m.fixture.round(after)
 				m.check(true)
 			}
+		}
+		for range 4 {
+			m.fixture.round(2 * day)
+		}
+		if m.check(true); m.checkBeats() > 0 {
+			m.fail("expired events remain")
 		}
 	}
 }

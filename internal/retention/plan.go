@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"time"
@@ -28,20 +29,22 @@ type usage struct {
 	bytes  int64
 }
 
-// logState holds all inputs to the decision of which segments to trim.
+// logState holds all inputs to the decision of which events have expired.
 type logState struct {
 	now time.Time
 	// safeNow is a lower bound for the current time, against which ages are measured. It is earlier than now while the
 	// clock may be ahead.
 	safeNow time.Time
 	rules   map[string]Rule
-	// segments lists the log's segments, oldest first. The last one is open and is never trimmed.
+	// segments lists the log's segments, oldest first, except the settled ones (see settledSegments). The last one is
+	// open, and nothing is deleted from it.
 	segments []segmentInfo
-	portions []shard.Portion // for the same segments
+	portions []shard.Portion // all segments
+	size     int64           // of all segments
 	window   event.Settings  // defines the deduplication window
 }
 
-// Reasons why no more of a topic's segments can be deleted.
+// Reasons why no more of a topic's events can be deleted.
 const (
 	WhyEverything = "keeps everything"
 	WhyLimit      = "limit not reached"
@@ -49,10 +52,12 @@ const (
 	WhyClock      = "clock is not steady"
 	WhyWindow     = "ids are remembered"
 	WhySegment    = "segment has newer events"
+	WhyUpgrade    = "cluster upgrade is incomplete"
 	whyHeld       = "held back by " // followed by the name of the blocker
 )
 
-// deletable returns how many leading segments a topic allows to be deleted, and the reason why it allows no more.
+// deletable returns the number of leading segments in which a topic's policy keeps no events, and the reason why it
+// keeps those in the next.
 func (p *logState) deletable(topic string) (n int, why string) {
 	rule, ruled := p.rules[topic]
 	var rest usage
@@ -138,24 +143,27 @@ func (p *logState) bytes(from, to int) (sum int64) {
 	return sum
 }
 
-// trimPlan is the decision on where the log should start.
+// trimPlan is the decision on which events to delete.
 type trimPlan struct {
-	// segments is the number of segments to delete. expired is the number that would be deleted if no reader and no
-	// topic without a policy blocked them.
-	segments, expired int
-	holders           []Blocker         // the topics and readers that block the deletion of expired segments
-	reasons           map[string]string // by topic, the reason why no more is deleted
-	forever           bool              // set if some topic keeps all events
+	// expired holds, for each topic, the number of leading segments in which its policy keeps no events. released is
+	// the number of those in which no reader needs its events either.
+	expired, released map[string]int
+	// segments is the number of leading segments that all topics have released, which can be deleted whole.
+	segments int
+	holders  []Blocker         // the readers that block the deletion of expired events
+	reasons  map[string]string // by topic, the reason why no more is deleted
+	forever  bool              // set if some topic keeps all events
 }
 
-// Blocker is a topic or reader that blocks the deletion of expired or superseded events.
+// Blocker is a reader that blocks the deletion of expired or superseded events.
 type Blocker struct {
-	// Kind is topic, subscription or source.
+	// Kind is subscription or source. Older releases also report topics.
 	Kind  string `json:"kind"`
 	Name  string `json:"name"`
 	Bytes int64  `json:"bytes"`
-	// Replaced names the topic whose compaction is blocked, in which case the size is not reported. It is empty if
-	// whole segments are blocked.
+	// Topic names the topic whose expired events are blocked. Older releases leave it empty.
+	Topic string `json:"topic,omitempty"`
+	// Replaced is set instead of Topic if the topic's compaction is blocked, in which case the size is not reported.
 	Replaced string `json:"replaced,omitempty"`
 	// Since is the recorded time of the first blocked event. Until is when the reader's retention hold expires, or zero
 	// if it never does.
@@ -163,59 +171,66 @@ type Blocker struct {
 	Until time.Time `json:"until,omitzero"`
 }
 
-// plan decides where the log should start. Readers block the deletion of events that they have not received.
+// plan decides which events to delete. Readers block the deletion of events that they have not received.
 func (p *logState) plan(readers []blocker) trimPlan {
 	open := len(p.segments) - 1
-	c := trimPlan{segments: open, expired: open, reasons: map[string]string{}}
-	ends, lets, first := map[string]int{}, map[string]int{}, ""
-	stop := func(kind, name string, n int) {
-		if n < c.segments {
-			c.segments, first = n, kind+" "+name
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(p.topics())) {
+	c := trimPlan{segments: open, expired: map[string]int{}, reasons: map[string]string{}}
+	for name := range p.topics() {
 		n, why := p.deletable(name)
-		if n = min(n, open); why == WhyEverything {
-			ends[name], c.forever = n, true
+		if c.expired[name] = min(n, open); why == WhyEverything {
+			c.forever = true
 		} else {
-			c.expired, c.reasons[name], lets[name] = min(c.expired, n), why, n
-		}
-		stop("topic", name, n)
-	}
-	hold := func(h Blocker, n int) {
-		stop(h.Kind, h.Name, n)
-		if h.Bytes = p.limitedBytes(n, c.expired); h.Bytes > 0 {
-			c.holders = append(c.holders, h)
+			c.reasons[name] = why
 		}
 	}
-	for name, n := range ends {
-		hold(Blocker{Kind: "topic", Name: name, Since: time.Unix(0, p.segments[n].Begins)}, n)
-	}
+	c.released = maps.Clone(c.expired)
 	for i := range readers {
 		r := &readers[i]
 		n := 0
 		for n < open && p.segments[n].LastOffset < r.from {
 			n++
 		}
-		hold(Blocker{Kind: r.Kind, Name: r.Name, Since: r.since, Until: r.until}, n)
-	}
-	for name, n := range lets {
-		if p.hasEvents(name, c.segments, n) {
-			c.reasons[name] = whyHeld + first
+		if !p.hasEvents(r.topic, n, c.expired[r.topic]) {
+			continue
 		}
+		c.holders = append(c.holders, Blocker{
+			Kind: r.Kind, Name: r.Name, Topic: r.topic, Bytes: p.topicBytes(r.topic, n, c.expired[r.topic]), Since: r.since, Until: r.until,
+		})
+		if n < c.released[r.topic] {
+			c.released[r.topic], c.reasons[r.topic] = n, whyHeld+r.Kind+" "+r.Name
+		}
+	}
+	for _, n := range c.released {
+		c.segments = min(c.segments, n)
 	}
 	return c
 }
 
-// limitedBytes returns the total size of the segments in [from, to) that contain a topic with a limit. Other segments
-// would not be deleted anyway.
-func (p *logState) limitedBytes(from, to int) (sum int64) {
+// expiring returns the sorted topics with released events that a trim cannot delete.
+func (p *logState) expiring(c *trimPlan) (topics []string) {
+	for name, n := range c.released {
+		if p.hasEvents(name, c.segments, n) {
+			topics = append(topics, name)
+		}
+	}
+	slices.Sort(topics)
+	return topics
+}
+
+// affected returns the number of leading segments that a plan deletes, or from which it deletes events.
+func (p *logState) affected(c *trimPlan) int {
+	n := c.segments
+	for _, name := range p.expiring(c) {
+		n = max(n, c.released[name])
+	}
+	return n
+}
+
+// topicBytes estimates the size of a topic's events in the segments in [from, to).
+func (p *logState) topicBytes(topic string, from, to int) (sum int64) {
 	for i := from; i < to; i++ {
-		for name := range p.segments[i].topics {
-			if rule := p.rules[name]; rule.limited() {
-				sum += p.segments[i].Bytes
-				break
-			}
+		if has, some := p.segments[i].topics[topic]; some {
+			sum += cmp.Or(has.bytes, estimateBytes(&p.segments[i], has), 1)
 		}
 	}
 	return sum

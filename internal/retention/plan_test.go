@@ -1,6 +1,7 @@
 package retention
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -94,17 +95,17 @@ func TestPlan(t *testing.T) {
 	}
 }
 
-// TestBlockedReasons checks the reason reported for a topic that exceeds its limit: another topic keeps events in the
-// same segments, or the limit falls inside a segment.
+// TestBlockedReasons checks the reason reported for a topic that exceeds its limit: a reader needs its events, or the
+// limit falls inside a segment. Another topic in the same segments is no reason.
 func TestBlockedReasons(t *testing.T) {
 	p := logOf([]int{10, 10, 10}, Rule{Events: 5})
 	p.rules["slow"] = Rule{Age: day}
 	p.segments[1].topics["slow"] = usage{1, 100}
-	if c := p.plan(nil); c.segments != 1 || c.reasons["beats"] != "held back by topic slow" || c.reasons["slow"] != WhyLimit {
+	if c := p.plan(nil); c.segments != 1 || c.released["beats"] != 2 || c.reasons["beats"] != WhySegment || c.reasons["slow"] != WhyLimit {
 		t.Errorf("%+v", c)
 	}
 	delete(p.segments[1].topics, "slow")
-	if c := p.plan([]blocker{{Waiting: Waiting{Kind: "subscription", Name: "mails"}}}); c.segments != 0 || c.reasons["beats"] != "held back by subscription mails" {
+	if c := p.plan([]blocker{{Waiting: Waiting{Kind: "subscription", Name: "mails"}, topic: "beats"}}); c.segments != 0 || c.reasons["beats"] != "held back by subscription mails" {
 		t.Errorf("%+v", c)
 	}
 	if c := p.plan(nil); c.segments != 2 || c.reasons["beats"] != WhySegment {
@@ -123,14 +124,10 @@ func TestHolders(t *testing.T) {
 		p.segments[i].FirstOffset, p.segments[i].LastOffset = uint64(10*i+1), uint64(10*i+10)
 	}
 	p.segments[3].topics["orders"] = usage{1, 100}
-	c := p.plan([]blocker{{Waiting: Waiting{Kind: "subscription", Name: "slow", Hold: time.Hour}, from: 15, since: noon, until: noon.Add(time.Hour)}})
-	if c.segments != 1 || c.expired != 5 || len(c.holders) != 2 {
-		t.Fatalf("%+v", c)
-	}
-	for _, h := range c.holders {
-		if want := map[string]int64{"orders": 2000, "slow": 4000}[h.Name]; h.Bytes != want || h.Until.IsZero() != (h.Kind == "topic") {
-			t.Errorf("%+v", h)
-		}
+	c := p.plan([]blocker{{Waiting: Waiting{Kind: "subscription", Name: "slow", Hold: time.Hour}, topic: "beats", from: 15, since: noon, until: noon.Add(time.Hour)}})
+	want := []Blocker{{Kind: "subscription", Name: "slow", Topic: "beats", Bytes: 4000, Since: noon, Until: noon.Add(time.Hour)}}
+	if c.segments != 1 || c.expired["beats"] != 5 || !slices.Equal(c.holders, want) {
+		t.Errorf("%+v", c)
 	}
 }
 

@@ -30,6 +30,9 @@ type Options struct {
 	Refresh func(ctx context.Context) error
 	// Ready reports whether every cluster member supports removal records. No job runs until then.
 	Ready func() bool
+	// AllowExpiry returns an error unless every cluster member supports the deletion of one topic's expired events from
+	// a shared segment. It may be nil.
+	AllowExpiry func(ctx context.Context) error
 	// Readers returns the readers that may not have processed a shard's events up to an offset.
 	Readers func(ctx context.Context, shard uint32, log Log, upTo uint64) ([]Waiting, error)
 	// Carry re-appends the state of a cursor stream, so that its earlier events can be deleted. Forgets reports whether

@@ -57,6 +57,8 @@ type simulation struct {
 	latest   time.Time // the latest safe time so far; events selected then may be removed later
 	ruled    bool      // the worker observed the clock in the last round
 	warned   map[string]bool
+	// compacted holds the topics that have had a compaction policy.
+	compacted map[string]bool
 }
 
 type stream struct{ topic, key string }
@@ -73,26 +75,39 @@ func (f simEvent) String() string {
 	return fmt.Sprintf("%s/%s %d (offset %d, %s, %d bytes)", f.topic, f.key, f.revision, f.offset, f.recorded.UTC().Format(time.DateTime), f.bytes)
 }
 
+// newMemoryFixture returns a fixture whose files are in memory, which is much faster.
+func newMemoryFixture(t *testing.T, l limits.Limits, seed uint64) *fixture {
+	x := newClosedFixture(t, l)
+	x.o.FS, x.o.IndexFS, x.o.Dir, x.o.IndexDir = crashfs.New(seed), memory.NewMem(), "log", "index"
+	if err := x.o.IndexFS.MkdirAll(x.o.Dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	x.open()
+	return x
+}
+
 func newSimulation(t *testing.T, seed uint64) *simulation {
 	l := limits.Default()
 	l.SegmentBytes, l.EntryBytes, l.CommitBytes, l.CommitEvents = 16<<10, 4<<10, 4<<10, 16
 	l.HeadsCacheBytes, l.BlockCacheBytes = 1<<20, 1<<20
 	l.IDWindow, l.IDWindowEvents = 3*time.Hour, 50
-	w := &simulation{fixture: newClosedFixture(t, l), Rand: rand.New(rand.NewPCG(seed, 1)), heads: map[stream]simEvent{}, warned: map[string]bool{}}
-	// much faster than real files
-	w.o.FS, w.o.IndexFS, w.o.Dir, w.o.IndexDir = crashfs.New(seed), memory.NewMem(), "log", "index"
-	if err := w.o.IndexFS.MkdirAll(w.o.Dir, 0o755); err != nil {
-		t.Fatal(err)
-	}
-	w.open()
+	w := &simulation{fixture: newMemoryFixture(t, l, seed), Rand: rand.New(rand.NewPCG(seed, 1)), heads: map[stream]simEvent{}, warned: map[string]bool{}}
+	w.compacted = map[string]bool{}
 	w.topics = []string{"a", "b", "c"}[:1+w.IntN(3)]
 	w.rig()
 	for _, topic := range w.topics {
 		w.declare(topic)
 	}
+	if seed%2 == 0 { // no segment can be trimmed
+		w.topics = append(w.topics, forever)
+		w.fill(forever, 1)
+	}
 	w.reload()
 	return w
 }
+
+// forever is a topic that never has a policy.
+const forever = "forever"
 
 // rig connects a worker as the server would.
 func (w *simulation) rig() {
@@ -209,6 +224,9 @@ func (w *simulation) cut(segments int) {
 
 // declare changes a topic's policy, effective now or in an hour.
 func (w *simulation) declare(topic string) {
+	if topic == forever {
+		return
+	}
 	before, ruled := w.w.Rules[topic]
 	r := Rule{Spares: 1}
 	if w.IntN(2) == 0 {
@@ -266,4 +284,5 @@ func (w *simulation) pass(d time.Duration) {
 	w.round(d)
 	w.reload()
 	w.checkRemovals(was)
+	w.checkResume(was)
 }

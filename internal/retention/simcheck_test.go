@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -173,16 +174,8 @@ func (w *simulation) end() {
 		}
 	}
 	w.checkCompacted(sealed)
-	for i := range portions {
-		first, last := portions[i].FirstOffset, portions[i].LastOffset
-		in := slices.DeleteFunc(slices.Clone(w.kept), func(f simEvent) bool { return f.offset < first || f.offset > last })
-		if len(in) == 0 {
-			continue
-		}
-		if portions[i].Sealed && !slices.ContainsFunc(in, w.limitKeeps) {
-			w.t.Fatalf("the first segment was not trimmed, although all its events have expired: %v", in)
-		}
-		break
+	for _, topic := range w.topics {
+		w.checkExpired(topic)
 	}
 	for _, topic := range w.topics {
 		for _, key := range []string{"", "1", "2", "3", "4"} {
@@ -192,6 +185,48 @@ func (w *simulation) end() {
 	last := w.last
 	if w.reload(); w.last < last+uint64(5*len(w.topics)) {
 		w.t.Fatalf("the newest offset is %d, after %d", w.last, last)
+	}
+}
+
+// checkExpired checks that the first segment with events of a topic is open, or has one that the policy keeps.
+func (w *simulation) checkExpired(topic string) {
+	for _, p := range w.portions {
+		in := slices.DeleteFunc(slices.Clone(w.kept), func(f simEvent) bool {
+			return f.topic != topic || f.offset < p.FirstOffset || f.offset > p.LastOffset
+		})
+		if len(in) == 0 {
+			continue
+		}
+		if p.Sealed && !slices.ContainsFunc(in, w.limitKeeps) {
+			w.t.Fatalf("all events of %s in its first segment have expired, but remain: %v", topic, in)
+		}
+		return
+	}
+}
+
+// checkResume checks that a topic read from the position before a deleted event fails, unless compaction deleted it.
+// It also checks each topic's event count, which includes superseded events until their files are rewritten.
+func (w *simulation) checkResume(was []simEvent) {
+	w.t.Helper()
+	for _, topic := range w.topics {
+		of := func(all []simEvent) []simEvent {
+			return slices.DeleteFunc(slices.Clone(all), func(f simEvent) bool { return f.topic != topic })
+		}
+		before, kept := of(was), of(w.kept)
+		w.compacted[topic] = w.compacted[topic] || w.w.Rules[topic].Newest
+		if n, err := w.s.TopicEvents([]byte(topic)); err != nil || n < uint64(len(kept)) || n > uint64(len(kept)) && !w.compacted[topic] {
+			w.t.Fatalf("%s has %d events, but %d are counted: %v", topic, len(kept), n, err)
+		}
+		gone := len(before) - len(kept)
+		if gone == 0 || w.w.Rules[topic].Newest {
+			continue
+		}
+		if !slices.Equal(before[gone:], kept) {
+			w.t.Fatalf("the deleted events of %s were not its oldest", topic)
+		}
+		if _, err := w.readAfter(event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)}, before[gone-1].offset-1); errs.CodeOf(err) != errs.Trimmed {
+			w.t.Fatalf("a read that misses %v returned %v", before[gone-1], err)
+		}
 	}
 }
 

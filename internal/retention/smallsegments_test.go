@@ -1,10 +1,12 @@
 package retention
 
 import (
+	"context"
 	"fmt"
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/internal/testkit"
@@ -82,6 +84,35 @@ func TestErasuresShareSegments(t *testing.T) {
 	}
 }
 
+// TestDeletionDoesNotDelayErasure deletes a stream right after an erasure from the same segment, as a derived topic
+// does. The file must be rewritten while the clock stands still.
+func TestDeletionDoesNotDelayErasure(t *testing.T) {
+	x := newMemoryFixture(t, smallLimits(), 1)
+	x.put("people", "ann", "1", 100, nil)
+	x.put("copies", "ann", "1", 100, nil)
+	x.remove(eraseRequest{Topic: "people", Key: "ann", Erase: true, Now: true})
+	x.w.Log = &deletingLog{Log: x.w.Log, delete: func() { x.remove(eraseRequest{Topic: "copies", Key: "ann"}) }}
+	testkit.Eventually(t, "the erasure is complete", func() bool {
+		x.round(0)
+		_, erases := x.s.RemovalOpen()
+		return !erases
+	})
+}
+
+// deletingLog calls delete before its first append, which records the progress of an erasure.
+type deletingLog struct {
+	Log
+	delete func()
+}
+
+func (l *deletingLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, error) {
+	if once := l.delete; once != nil {
+		l.delete = nil
+		once()
+	}
+	return l.Log.Append(ctx, c)
+}
+
 // TestTrimsShareSegments checks that, once there are many segments, a trim frees more of them than it creates.
 func TestTrimsShareSegments(t *testing.T) {
 	r := newRig(t)
@@ -89,7 +120,7 @@ func TestTrimsShareSegments(t *testing.T) {
 		all, gone int
 		worth     bool
 	}{{maxRolls, 1, true}, {2 * maxRolls, 1, false}, {2 * maxRolls, 2, true}} {
-		p := &logState{now: noon}
+		p := &logState{now: noon, size: int64(100 * x.all), portions: make([]shard.Portion, x.all)}
 		for range x.all {
 			p.segments = append(p.segments, segmentInfo{Portion: shard.Portion{Sealed: true, Bytes: 100}, topics: map[string]usage{"beats": {events: 1}}})
 		}

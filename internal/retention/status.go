@@ -9,7 +9,7 @@ import (
 // Status describes a shard as of the last retention round.
 type Status struct {
 	Shard uint32 `json:"shard"`
-	// Trimmed is when segments were last deleted, or zero if unknown.
+	// Trimmed is when expired events were last deleted, or zero if unknown.
 	Trimmed time.Time `json:"trimmed,omitzero"`
 	// Oldest is the recorded time of the oldest retained event.
 	Oldest time.Time `json:"oldest,omitzero"`
@@ -20,7 +20,7 @@ type Status struct {
 	// until the time in Trusted, or until an operator confirms the clock.
 	Doubt   time.Time `json:"doubt,omitzero"`
 	Trusted time.Time `json:"trusted,omitzero"`
-	// Holders lists the topics and readers that block deletion.
+	// Holders lists the readers that block deletion.
 	Holders []Blocker `json:"holders,omitempty"`
 	// Topics holds, for each topic, the reason why no more is deleted.
 	Topics map[string]string `json:"topics,omitempty"`
@@ -35,7 +35,10 @@ func (f *trimmer) report(p *logState, c trimPlan) {
 		delete(r.status, f.Number)
 		return
 	}
-	s := &Status{Shard: f.Number, Trimmed: f.tracker.Trimmed, Bytes: p.bytes(0, len(p.segments)), Due: p.bytes(0, c.segments), Holders: c.holders, Topics: c.reasons}
+	s := &Status{Shard: f.Number, Trimmed: f.tracker.Trimmed, Bytes: p.size, Due: p.bytes(0, c.segments), Holders: c.holders, Topics: c.reasons}
+	for _, topic := range p.expiring(&c) {
+		s.Due += p.topicBytes(topic, c.segments, c.released[topic])
+	}
 	if p.safeNow.Before(p.now) {
 		s.Doubt, s.Trusted = f.tracker.Doubt, f.tracker.trustedAt()
 	}
@@ -85,7 +88,9 @@ func (r *Retention) Status() (all []Status) {
 // mergeLanes merges the entries for the lanes of a subscription into one, that of the lane that has waited the longest.
 func mergeLanes(all []Blocker) (some []Blocker) {
 	for _, k := range all {
-		same := func(o Blocker) bool { return o.Kind == k.Kind && o.Name == k.Name && o.Replaced == k.Replaced }
+		same := func(o Blocker) bool {
+			return o.Kind == k.Kind && o.Name == k.Name && o.Topic == k.Topic && o.Replaced == k.Replaced
+		}
 		i := slices.IndexFunc(some, same)
 		if i < 0 {
 			some = append(some, k)
@@ -105,13 +110,15 @@ func mergeLanes(all []Blocker) (some []Blocker) {
 func (r *Retention) Held() (bytes int64, used float64) {
 	now := r.o.Clock.Now()
 	for _, s := range r.Status() {
-		largest := int64(0)
+		largest := map[string]int64{} // by topic
 		for _, k := range s.Holders {
-			if largest = max(largest, k.Bytes); !k.Until.IsZero() {
+			if largest[k.Topic] = max(largest[k.Topic], k.Bytes); !k.Until.IsZero() {
 				used = max(used, float64(now.Sub(k.Since))/float64(k.Until.Sub(k.Since)))
 			}
 		}
-		bytes += largest
+		for _, n := range largest {
+			bytes += n
+		}
 	}
 	return bytes, used
 }

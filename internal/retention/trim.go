@@ -1,8 +1,8 @@
 package retention
 
 import (
+	"cmp"
 	"context"
-	"maps"
 	"math"
 	"slices"
 	"time"
@@ -11,11 +11,14 @@ import (
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// trimmer is the job that deletes whole segments from the start of the log once all their events may be deleted.
+// trimmer is the job that enforces age, size and count limits. It deletes whole segments from the start of the log once
+// all their events may be deleted. Expired events that share the log with older retained ones are deleted by topic; see
+// expire.go.
 type trimmer struct {
 	*Worker
 	usages   map[string]map[uint64]*cachedUsage // by topic and segment
 	trimmed  time.Time                          // when this worker last trimmed
+	settled  settledSegments
 	warnings warnState
 	last     uint64 // the last offset in the previous round
 }
@@ -27,7 +30,7 @@ type cachedUsage struct {
 	whole             bool   // the segment is sealed and has been measured to its end
 }
 
-// newTrimJob returns the job that deletes whole segments from the start of the log.
+// newTrimJob returns the job that enforces age, size and count limits.
 func newTrimJob(w *Worker) func(context.Context) error {
 	f := &trimmer{Worker: w, usages: map[string]map[uint64]*cachedUsage{}}
 	return f.round
@@ -47,8 +50,8 @@ const (
 	minRollEvents = 1000
 )
 
-// round trims the segments that may be deleted or, if that is not worthwhile, considers sealing the open segment. It
-// also updates the shard's status.
+// round trims the segments that may be deleted, or else deletes other expired events, or else considers sealing the
+// open segment. It also updates the shard's status.
 func (f *trimmer) round(ctx context.Context) error {
 	limited, compacts := false, false
 	for _, r := range f.Rules {
@@ -67,21 +70,22 @@ func (f *trimmer) round(ctx context.Context) error {
 	}
 	c := p.plan(nil)
 	// The status also reports which readers block deletion, and how many bytes.
-	if f.worthTrimming(p, c.segments) || limited && c.segments > 0 {
-		held, err := f.findBlockers(ctx, p, c.segments)
+	if f.worthTrimming(p, c.segments) || limited && p.affected(&c) > 0 {
+		held, err := f.findBlockers(ctx, p, &c)
 		if err != nil {
 			return err
 		}
 		c = p.plan(held)
 	}
-	if !limited {
-		c.holders = nil // only empty segments are trimmed
-	}
-	f.report(p, c)
-	if f.worthTrimming(p, c.segments) {
+	expiring := p.expiring(&c)
+	refused := f.allowExpiry(ctx, expiring, &c)
+	switch f.report(p, c); {
+	case f.worthTrimming(p, c.segments):
 		return f.trim(ctx, p, c.segments)
+	case len(expiring) > 0 && refused == nil:
+		return f.expire(ctx, p, &c, expiring)
 	}
-	return f.roll(ctx, p, c.forever)
+	return cmp.Or(f.roll(ctx, p, c.forever), refused)
 }
 
 // updateClock checks the clock for jumps and writes a checkpoint to the log if one is due.
@@ -106,8 +110,11 @@ func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
 		return nil, err
 	}
 	p := &logState{now: f.tracker.Time, rules: f.Rules, window: f.Shard.Window(), safeNow: f.safeNow(), portions: portions}
-	limited := slices.ContainsFunc(slices.Collect(maps.Values(f.Rules)), func(r Rule) bool { return r.limited() })
+	limited := f.settled.begin(f.Rules)
 	for _, e := range portions {
+		if p.size += e.Bytes; f.settled.has(e.Segment) {
+			continue
+		}
 		s := segmentInfo{Portion: e, topics: map[string]usage{}}
 		if e.Sealed {
 			err = f.topicsIn(&e, func(topic string, events uint64) {
@@ -127,7 +134,9 @@ func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
 			return nil, err
 		}
 		p.segments = append(p.segments, s)
+		f.settled.observe(&s)
 	}
+	f.settled.end()
 	return p, f.measureBytes(ctx, p)
 }
 
@@ -135,6 +144,10 @@ func (f *trimmer) inspect(ctx context.Context) (*logState, error) {
 // nor count toward a limit.
 func (f *trimmer) excludeHidden(ctx context.Context, s *segmentInfo) error {
 	for topic := range s.topics {
+		if f.Shard.Expired(topic) >= s.FirstOffset { // an expiry covers all of a topic's events in a segment
+			delete(s.topics, topic)
+			continue
+		}
 		measure := f.usageOfFirst
 		if rule := f.Rules[topic]; rule.hasSizeLimit() || rule.Before != nil && rule.Before.hasSizeLimit() {
 			measure = f.usageOf
@@ -208,7 +221,7 @@ func (f *trimmer) measureBytes(ctx context.Context, p *logState) error {
 	}
 	for _, by := range f.usages {
 		for segment := range by {
-			if segment < p.segments[0].Segment {
+			if segment < p.segments[0].Segment || f.settled.has(segment) {
 				delete(by, segment)
 			}
 		}
@@ -284,8 +297,8 @@ func (f *trimmer) worthTrimming(p *logState, n int) bool {
 	if !some && n < maxRolls {
 		return false
 	}
-	fewer := n > 1 || len(p.segments) <= maxRolls // Otherwise each trim would just create a segment for a later trim.
-	return p.bytes(0, n) >= p.bytes(0, len(p.segments))/minTrimDivisor || fewer && p.now.Sub(f.trimmed) >= smallTrimDelay || f.Shard.Status().Refusal != nil
+	fewer := n > 1 || len(p.portions) <= maxRolls // Otherwise each trim would just create a segment for a later trim.
+	return p.bytes(0, n) >= p.size/minTrimDivisor || fewer && p.now.Sub(f.trimmed) >= smallTrimDelay || f.Shard.Status().Refusal != nil
 }
 
 // trim deletes the first n segments.
@@ -321,27 +334,32 @@ func (f *trimmer) trim(ctx context.Context, p *logState, n int) error {
 // forever is set if some topic on the shard keeps all events.
 func (f *trimmer) roll(ctx context.Context, p *logState, forever bool) error {
 	open := &p.segments[len(p.segments)-1]
-	if open.Sealed || open.others > 0 || forever {
-		return nil // the segment could not be deleted anyway
+	if open.Sealed {
+		return nil
 	}
-	age, every := time.Duration(0), true
+	var shortest, longest time.Duration
+	shared, every := forever || open.others > 0, true
 	full, grows := false, open.LastOffset > f.last
 	f.last = open.LastOffset
 	for topic, has := range open.topics {
 		rule := f.Rules[topic]
-		if !rule.limited() {
-			return nil
+		shared, every = shared || !rule.limited(), every && rule.Age > 0
+		if rule.Age > 0 {
+			shortest, longest = min(cmp.Or(shortest, rule.Age), rule.Age), max(longest, rule.Age)
 		}
-		age, every = max(age, rule.Age), every && rule.Age > 0
 		full = full || rule.Bytes > 0 && has.bytes >= rule.Bytes/4 || rule.Events > 0 && has.events >= max(rule.Events/4, minRollEvents)
-		if grows && (rule.Bytes > 0 || rule.Events > 0) {
+		if grows && rule.hasSizeLimit() {
 			f.Again(fastRoundInterval)
 		}
 	}
-	old := every && p.now.Sub(time.Unix(0, open.Begins)) >= max(age/10, minAge)
-	full = full && open.Bytes >= p.bytes(0, len(p.segments))/maxRolls
-	if len(open.topics) == 0 || !old && !full {
+	old := func(age time.Duration) bool {
+		return age > 0 && p.now.Sub(time.Unix(0, open.Begins)) >= max(age/10, minAge)
+	}
+	forTrim := !shared && (every && old(longest) || full && open.Bytes >= p.size/maxRolls)
+	forExpiry := (old(shortest) || shared && full) && f.mayAddSegment(p)
+	if !forTrim && !forExpiry {
 		return nil
 	}
+	f.Again(fastRoundInterval) // the segment's events may have expired already
 	return f.Shard.Remove(ctx, emptyRemoval)
 }

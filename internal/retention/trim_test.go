@@ -165,7 +165,7 @@ func TestReadersBlockTrimming(t *testing.T) {
 		t.Fatalf("%d events are left: %+v", r.events("beats"), s)
 	}
 	r.readers[0].Reads = func(string) bool { return false }
-	r.readers[0].Position, r.readers[0].Held = 2000, []Held{{Offset: 1, Recorded: r.clock.Now().UnixNano()}}
+	r.readers[0].Position, r.readers[0].Held = 2000, []Held{{Offset: 1, Recorded: r.clock.Now().UnixNano(), Topic: "beats", Key: "0"}}
 	if r.round(); r.events("beats") != 2000 {
 		t.Fatalf("%d events are left with one parked event", r.events("beats"))
 	}
@@ -200,20 +200,23 @@ func TestReadersBlockTrimmingWithEmptySegments(t *testing.T) {
 	}
 }
 
-// TestReadersAreNotQueriedWhenTrimIsBlocked puts a topic without a policy before all expired events.
-func TestReadersAreNotQueriedWhenTrimIsBlocked(t *testing.T) {
+// TestReadersAreNotQueriedWhenNothingIsDue checks that readers are left alone once the expired events are deleted, even
+// though their segments remain.
+func TestReadersAreNotQueriedWhenNothingIsDue(t *testing.T) {
 	r := newRig(t)
 	r.append("orders", 50)
 	r.append("beats", 2000)
 	r.settle()
 	r.clock.Advance(2 * time.Minute)
 	r.rules["beats"] = Rule{Events: 100}
+	r.round()
+	r.settle()
 	r.f.Readers = func(context.Context, uint32, Log, uint64) ([]Waiting, error) {
 		t.Error("readers were queried")
 		return nil, nil
 	}
-	if s := r.round(); len(s.Holders) != 1 || s.Holders[0].Name != "orders" || s.Topics["beats"] != "held back by topic orders" {
-		t.Errorf("%+v", s)
+	if s := r.round(); len(s.Holders) != 0 || r.events("beats") > 1000 || r.events("orders") != 50 {
+		t.Errorf("%d events are left: %+v", r.events("beats"), s)
 	}
 }
 

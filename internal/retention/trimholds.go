@@ -2,6 +2,7 @@ package retention
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"time"
 
@@ -60,10 +61,11 @@ func (w *Worker) nextHeld(h Held, portions []shard.Portion, expired func(recorde
 	return h, true, nil
 }
 
-// blocker is a reader that blocks trimming. from is the first offset that it needs. Its hold runs from since to until,
-// after which the event is deleted with its segment.
+// blocker is a reader that blocks the deletion of a topic's events. from is the first offset that it needs. Its hold
+// runs from since to until, after which the topic's events in that segment are deleted.
 type blocker struct {
 	Waiting
+	topic string
 	from  uint64
 	since time.Time
 	until time.Time
@@ -75,34 +77,38 @@ type warnState struct {
 	last map[string]string // the last warning for each lagging reader
 }
 
-// findBlockers returns the readers that still need events in the first n segments.
-func (f *trimmer) findBlockers(ctx context.Context, p *logState, n int) (all []blocker, err error) {
-	upTo := p.segments[n-1].LastOffset
-	found, err := f.Readers(ctx, f.Number, f.Log, upTo)
+// findBlockers returns the readers that still need events that the plan would delete, once for each topic.
+func (f *trimmer) findBlockers(ctx context.Context, p *logState, c *trimPlan) (all []blocker, err error) {
+	found, err := f.Readers(ctx, f.Number, f.Log, p.segments[p.affected(c)-1].LastOffset)
 	if err != nil {
 		return nil, err
 	}
 	logged := map[string]string{}
-	for i := range found {
-		r := blocker{Waiting: found[i]}
-		if err := f.findFirstNeeded(p, n, &r); err != nil {
-			return nil, err
-		}
-		if r.late {
-			f.warnOfLoss(&r, logged)
-		}
-		if r.from == 0 {
+	for _, topic := range slices.Sorted(maps.Keys(c.expired)) {
+		n := c.expired[topic]
+		if !p.hasEvents(topic, 0, n) {
 			continue
 		}
-		all = append(all, r)
-		f.warn(p.now, &r, logged)
+		for i := range found {
+			r := blocker{Waiting: found[i], topic: topic}
+			if err := f.findFirstNeeded(p, n, &r); err != nil {
+				return nil, err
+			}
+			if r.late {
+				f.warnOfLoss(&r, logged)
+			}
+			if r.from > 0 {
+				all = append(all, r)
+				f.warn(p.now, &r, logged)
+			}
+		}
 	}
 	f.warnings.last = logged
 	return all, nil
 }
 
-// findFirstNeeded finds the oldest event in the first n segments that a reader needs and whose hold has not expired,
-// and stores it in r. A segment is held as long as its newest event is.
+// findFirstNeeded finds the oldest event of r's topic in the first n segments that the reader needs and whose hold has
+// not expired, and stores it in r. A segment is held as long as its newest event is.
 func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
 	expired := func(recorded int64) bool { return p.safeNow.Sub(r.Waiting.holdStart(recorded)) >= r.Hold }
 	take := func(offset uint64, recorded, last int64) {
@@ -112,7 +118,7 @@ func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
 	}
 	for _, h := range r.Held {
 		switch {
-		case h.Offset > p.segments[n-1].LastOffset:
+		case h.Topic != r.topic || h.Offset > p.segments[n-1].LastOffset:
 		case expired(h.Recorded):
 			r.late = true
 			next, some, err := f.nextHeld(h, p.portions, expired)
@@ -126,25 +132,23 @@ func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
 			take(h.Offset, h.Recorded, h.Recorded)
 		}
 	}
+	if !r.Reads(r.topic) {
+		return nil
+	}
 	for i := range p.segments[:n] {
 		s := &p.segments[i]
-		if s.LastOffset <= r.Position || r.from > 0 && r.from < s.FirstOffset {
+		if _, has := s.topics[r.topic]; !has || s.LastOffset <= r.Position || r.from > 0 && r.from < s.FirstOffset {
 			continue
 		}
-		for topic := range s.topics {
-			if !r.Reads(topic) {
-				continue
-			}
-			offset, recorded, err := f.Shard.FirstFrom([]byte(topic), max(s.FirstOffset, r.Position+1))
-			switch {
-			case err != nil:
-				return err
-			case offset == 0 || offset > s.LastOffset:
-			case expired(s.Ends):
-				r.late = true
-			default:
-				take(offset, max(recorded, s.Begins), s.Ends)
-			}
+		offset, recorded, err := f.Shard.FirstFrom([]byte(r.topic), max(s.FirstOffset, r.Position+1))
+		switch {
+		case err != nil:
+			return err
+		case offset == 0 || offset > s.LastOffset:
+		case expired(s.Ends):
+			r.late = true
+		default:
+			take(offset, max(recorded, s.Begins), s.Ends)
 		}
 	}
 	return nil
@@ -152,7 +156,6 @@ func (f *trimmer) findFirstNeeded(p *logState, n int, r *blocker) error {
 
 // Warning levels for a reader that blocks deletion.
 const (
-	levelWaiting     = "waits"
 	levelHalfExpired = "half"
 	levelLosing      = "loses"
 )
@@ -161,7 +164,7 @@ const (
 // their streams.
 func (f *trimmer) warnOfLoss(r *blocker, logged map[string]string) {
 	who := r.Kind + " " + r.Name
-	if f.warnings.last[who+levelLosing] == "" {
+	if f.warnings.last[who+levelLosing] == "" && logged[who+levelLosing] == "" {
 		f.Logger.Warn("deleting undelivered events: a reader has lagged or kept them parked for longer than its retention hold", "reader", who, "hold", r.Hold.String())
 	}
 	logged[who+levelLosing] = levelLosing
@@ -170,7 +173,7 @@ func (f *trimmer) warnOfLoss(r *blocker, logged map[string]string) {
 // warn warns once when half of a reader's retention hold has elapsed.
 func (f *trimmer) warn(now time.Time, r *blocker, logged map[string]string) {
 	who := r.Kind + " " + r.Name
-	if logged[who] = levelWaiting; now.Sub(r.since) < r.until.Sub(r.since)/2 {
+	if logged[who] == levelHalfExpired || now.Sub(r.since) < r.until.Sub(r.since)/2 {
 		return
 	}
 	if logged[who] = levelHalfExpired; f.warnings.last[who] != levelHalfExpired {
