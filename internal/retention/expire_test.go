@@ -144,7 +144,7 @@ func TestSmallExpiryRewritesNothing(t *testing.T) {
 	x := newSharedFixture(t, 20, 3000, 10)
 	x.put("beats", "a", "snapshot", 10, &event.State{Version: 1, Payload: event.Payload{Type: "pump", Data: []byte("old")}})
 	x.expire()
-	// Segments are considered in order, so the rewrite of a later one shows that the first was passed over.
+	// Segments are considered in order, so the rewrite of a later one shows that the first was skipped.
 	for i := range 30 {
 		x.put("beats", "b", fmt.Sprint(i), 3000, nil)
 	}

@@ -85,7 +85,7 @@ func TestErasuresShareSegments(t *testing.T) {
 }
 
 // TestDeletionDoesNotDelayErasure deletes a stream right after an erasure from the same segment, as a derived topic
-// does. The file must be rewritten while the clock stands still.
+// does. The file must be rewritten although the clock is stopped.
 func TestDeletionDoesNotDelayErasure(t *testing.T) {
 	x := newMemoryFixture(t, smallLimits(), 1)
 	x.put("people", "ann", "1", 100, nil)

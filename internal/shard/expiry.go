@@ -17,7 +17,7 @@ import (
 // SelectExpired adds to a selection all events that the given topics have in a sealed segment. Their events in earlier
 // segments must be removed or selected already.
 func (s *Shard) SelectExpired(ctx context.Context, x *Selection, segment uint64, topics []string) error {
-	floors, err := s.floorsIn(segment, topics)
+	revisions, err := s.finalRevisions(segment, topics)
 	if err != nil {
 		return s.reportCorruption(err)
 	}
@@ -30,36 +30,36 @@ func (s *Shard) SelectExpired(ctx context.Context, x *Selection, segment uint64,
 			if x.expired == nil {
 				x.expired = map[uint64][]event.Loss{}
 			}
-			x.expired[segment] = append(x.expired[segment], event.Loss{Topic: topic, Offset: newest, Floor: floors[topic], Expired: newest})
+			x.expired[segment] = append(x.expired[segment], event.Loss{Topic: topic, Offset: newest, Floor: revisions[topic], Expired: newest})
 		}
 	}
 	return ctx.Err()
 }
 
-// floorsIn returns, for each of the topics, the highest revision of the streams that end in a segment.
-func (s *store) floorsIn(segment uint64, topics []string) (floors map[string]uint64, err error) {
+// finalRevisions returns, for each of the topics, the highest revision of the streams that end in a segment.
+func (s *store) finalRevisions(segment uint64, topics []string) (revisions map[string]uint64, err error) {
 	if err := s.acquire(); err != nil {
 		return nil, err
 	}
 	defer s.release()
-	floors = map[string]uint64{}
+	revisions = map[string]uint64{}
 	for _, topic := range topics {
-		floors[topic] = 0
+		revisions[topic] = 0
 	}
 	failed := s.ix.EachStream(segment, func(topic, key []byte, inSegment index.Head) bool {
-		if floor, wanted := floors[string(topic)]; !wanted || inSegment.Revision <= floor {
+		if floor, wanted := revisions[string(topic)]; !wanted || inSegment.Revision <= floor {
 			return true
 		}
 		var head index.Head
 		if head, err = s.removed.load().head(s.ix, topic, key); err == nil && head.Offset == inSegment.Offset {
-			floors[string(topic)] = head.Revision
+			revisions[string(topic)] = head.Revision
 		}
 		return err == nil
 	})
 	if err == nil {
 		err = failed
 	}
-	return floors, err
+	return revisions, err
 }
 
 // selectTopicIn selects a topic's retained events in a sealed segment. It returns the offset of the newest, or 0 if
