@@ -50,6 +50,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureMirrors, "a SQL sink with split"
 	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, postsCommits):
 		return FeatureMirrors, "a webhook with per_commit"
+	case c.Declare != nil && c.Declare.ExtendsAccess():
+		return FeatureMirrors, "a limited operate permission, shared cursors or an issuer's audience expression"
 	case c.Declare != nil && c.Declare.Removes():
 		return FeatureRemovals, "a retention policy"
 	case c.DropTopic != nil, c.CloseTopic != nil:
