@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/node"
 )
@@ -26,7 +25,7 @@ func (a *app) setCredentials(o *client.Options, file string) error {
 	}
 	if file := a.getenv("GESTA_TOKEN_FILE", ""); file != "" {
 		if err := useTokenFile(o, file); err != nil {
-			return errs.New(errs.CodeOf(err), "GESTA_TOKEN_FILE: %s", authz.RedactSecrets(errs.As(err).Message))
+			return errs.New(errs.CodeOf(err), "GESTA_TOKEN_FILE: %s", errs.As(err).Message)
 		}
 		return nil
 	}
