@@ -5,6 +5,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
@@ -65,5 +66,18 @@ func TestBootstrapInEnforcedMode(t *testing.T) {
 	defer m.Close()
 	if m.Access().Closed {
 		t.Error("access control was disabled, but is enforced again")
+	}
+}
+
+func TestLimitedOperateRequiresFeatureLevel(t *testing.T) {
+	for spec, want := range map[string]uint32{
+		`{"actions":["operate","read"],"topics":["a"]}`: FeatureResources,
+		`{"actions":["operate"],"sources":["a"]}`:       FeatureMirrors,
+	} {
+		item := resource.Item{Kind: resource.KindAccess, Name: "a", Spec: []byte(spec)}
+		apply := command{Declare: &resource.Application{Items: []resource.Item{item}}}
+		if got, _ := apply.requiredLevel(); got != want {
+			t.Errorf("%s: got level %d, want %d", spec, got, want)
+		}
 	}
 }
