@@ -32,8 +32,8 @@ func Compile(ctx context.Context, name string, files map[string]string) (_ []byt
 	}
 	if err != nil {
 		hint := ""
-		if strings.Contains(err.Error(), "edition") && strings.Contains(err.Error(), `"2024"`) {
-			hint = "; for this edition, " + useDescriptors
+		if found := protoEdition.FindStringSubmatch(withoutComments(files[name])); found != nil && found[1] > "2023" {
+			hint = "; for editions after 2023, " + useDescriptors
 		}
 		return nil, errs.New(errs.Invalid, "cannot be compiled: %w%s", err, hint)
 	}

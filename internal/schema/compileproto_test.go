@@ -98,6 +98,7 @@ func TestMissingImports(t *testing.T) {
 		proto3 + `import "money.proto"; message M { Money b = 1; }`:                                                       `cannot import "money.proto"`,
 		proto3 + `import "typo.proto"; message M { string b = 1; }`:                                                       `cannot import "typo.proto"`,
 		validate + `import "google/protobuf/typo.proto"; message M { string b = 1 [(buf.validate.field).required = 1]; }`: `cannot import "google/protobuf/typo.proto"`,
+		`edition = "2024"; import option "b.proto";`:                                                                      "use descriptors",
 		`edition = "2024"; message M {}`:                                                                                  "use descriptors",
 	} {
 		files := map[string]string{"a.proto": source}
@@ -121,6 +122,8 @@ func TestImportSearch(t *testing.T) {
 		{".", "a.proto", `package shop.v1; import "common/b.proto";`, []string{"../../common/b.proto"}},
 		{"/repo", "api/events/a.proto", `package com.example; import public 'types/b.proto' ;`, []string{"/repo/api/types/b.proto"}},
 		{".", "v1/a.proto", `import "b.proto";`, []string{"b.proto", "v1/b.proto"}},
+		{".", "a.proto", "// old line endings\rimport 'b.proto';\r", []string{"b.proto"}},
+		{".", "a.proto", "\xff\xfe" + strings.Join(strings.Split("import 'b.proto';", ""), "\x00") + "\x00", []string{"b.proto"}},
 		{".", "v1/a.proto", "\ufeff/* import \"c.proto\"; */ import /**/ \"b.proto\"; // package v1;", []string{"v1/b.proto", "c.proto"}},
 	} {
 		read := func(file string) ([]byte, bool) {

@@ -1,6 +1,7 @@
 package schema
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -234,7 +235,7 @@ const maxUnprunedBytes = 8 << 10
 func (s *Set) Only(name string) ([]byte, error) {
 	m, ok := s.message(name)
 	if !ok {
-		return nil, fmt.Errorf("has no message %.80q; available messages: %s", name, strings.Join(s.messages(), ", "))
+		return nil, fmt.Errorf("has no message %.80q; available messages: %s", name, cmp.Or(strings.Join(s.messages(), ", "), "none"))
 	}
 	whole, err := describe(m.Descriptor().ParentFile())
 	if err != nil || len(whole) <= maxUnprunedBytes {

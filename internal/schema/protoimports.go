@@ -28,10 +28,7 @@ func ProtoSources(dir, name string, read func(path string) ([]byte, bool)) map[s
 		searched[name] = true
 		for _, dir := range dirs {
 			if text, ok := read(path.Join(dir, name)); ok {
-				if plain, err := jsondata.Text(text); err == nil { // otherwise, the compiler decides
-					text = plain
-				}
-				sources[name] = ProtoSource{path.Join(dir, name), string(text)}
+				sources[name] = ProtoSource{path.Join(dir, name), sourceText(text)}
 				return true
 			}
 		}
@@ -51,6 +48,18 @@ func ProtoSources(dir, name string, read func(path string) ([]byte, bool)) map[s
 		}
 	}
 	return sources
+}
+
+// sourceText converts a file from UTF-16 and from CR line endings, which the compiler does not support.
+func sourceText(data []byte) string {
+	if plain, err := jsondata.Text(data); err == nil { // comments may be in any 8-bit encoding
+		data = plain
+	}
+	text := string(data)
+	if !strings.Contains(text, "\n") {
+		return strings.ReplaceAll(text, "\r", "\n")
+	}
+	return text
 }
 
 // maxParents limits the number of parent directories in which imports are searched for.
@@ -74,6 +83,7 @@ func searchPath(dir, name string, file ProtoSource) (before, after []string) {
 
 var (
 	protoImport  = regexp.MustCompile(`\bimport\s*(?:public|weak)?\s*["']([^"'\n]+)["']\s*;`)
+	protoEdition = regexp.MustCompile(`^\s*edition\s*=\s*["'](\d+)`)
 	protoPackage = regexp.MustCompile(`\bpackage\s+([\w.]+)\s*;`)
 )
 
