@@ -15,7 +15,7 @@ type View struct {
 	// EndsCommit is Recorded.EndsCommit. It is never set in a stored event.
 	EndsCommit bool
 	// JSON optionally converts the event's data to JSON, and returns nil if no conversion applies. An empty, non-nil
-	// result means that the data is too large to convert. ViewRecorded leaves JSON nil.
+	// result means that the data is too large or invalid. ViewRecorded leaves JSON nil.
 	JSON func(*View) []byte
 }
 

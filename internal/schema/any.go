@@ -2,13 +2,15 @@ package schema
 
 import (
 	"strings"
+	"sync"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+	"google.golang.org/protobuf/types/descriptorpb"
 	"google.golang.org/protobuf/types/dynamicpb"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
 const anyMessage = "google.protobuf.Any"
@@ -33,18 +35,33 @@ func (t anyTypes) FindMessageByURL(url string) (protoreflect.MessageType, error)
 	return found, err
 }
 
-// opaqueTypes is like anyTypes, but resolves unknown types to BytesValue. It is for messages that wrapUnknown has changed.
+// opaqueTypes is like anyTypes, but resolves unknown types to opaqueType. It is for messages that wrapUnknown has changed.
 type opaqueTypes struct{ anyTypes }
 
-// FindMessageByURL returns the message type that an Any's type URL names, or BytesValue.
+// FindMessageByURL returns the message type that an Any's type URL names, or opaqueType.
 func (t opaqueTypes) FindMessageByURL(url string) (protoreflect.MessageType, error) {
 	if found, err := t.anyTypes.FindMessageByURL(url); err == nil {
 		return found, nil
 	}
-	return (*wrapperspb.BytesValue)(nil).ProtoReflect().Type(), nil
+	return opaqueType()
 }
 
-// wrapUnknown wraps the contents of every Any of an unknown type in a BytesValue, and reports whether there was one.
+// opaqueType returns a message type with a single bytes field. Its JSON name, "@value", cannot be mistaken for a field of
+// the unknown type.
+var opaqueType = sync.OnceValues(func() (protoreflect.MessageType, error) {
+	file, err := protodesc.NewFile(&descriptorpb.FileDescriptorProto{
+		Name: new("opaque.proto"),
+		MessageType: []*descriptorpb.DescriptorProto{{Name: new("Opaque"), Field: []*descriptorpb.FieldDescriptorProto{{
+			Name: new("value"), JsonName: new("@value"), Number: new(int32(1)), Type: descriptorpb.FieldDescriptorProto_TYPE_BYTES.Enum(),
+		}}}},
+	}, nil)
+	if err != nil {
+		return nil, err
+	}
+	return dynamicpb.NewMessageType(file.Messages().Get(0)), nil
+})
+
+// wrapUnknown wraps the contents of every Any of an unknown type in an opaqueType, and reports whether there was one.
 func (t anyTypes) wrapUnknown(m protoreflect.Message) (found bool) {
 	if m.Descriptor().FullName() == anyMessage {
 		return t.wrapContents(m)

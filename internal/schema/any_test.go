@@ -18,10 +18,10 @@ func TestAnyToJSON(t *testing.T) {
 		message M0 { google.protobuf.Any one = 1; List list = 2; Map map = 3; optional int64 n = 4; }
 		message List { repeated google.protobuf.Any all = 1; }
 		message Map { map<string, google.protobuf.Any> all = 1; }`)
-	unknown, opaque := anyOfType("Other", "\x08\x01"), `{"@type":"x/Other","value":"CAE="}`
+	unknown, opaque := anyOfType("Other", "\x08\x01"), `{"@type":"x/Other","@value":"CAE="}`
 	for data, want := range map[string]string{
 		bytesField(1, unknown) + "\x20\x05":                                     `{"one":` + opaque + `,"n":"5"}`,
-		bytesField(1, anyOfType("Other", "")):                                   `{"one":{"@type":"x/Other","value":""}}`,
+		bytesField(1, anyOfType("Other", "")):                                   `{"one":{"@type":"x/Other","@value":""}}`,
 		bytesField(2, bytesField(1, unknown)+bytesField(1, "")):                 `{"list":{"all":[` + opaque + `,{}]}}`,
 		bytesField(3, bytesField(1, bytesField(1, "k")+bytesField(2, unknown))): `{"map":{"all":{"k":` + opaque + `}}}`,
 		bytesField(1, anyOfType("M0", bytesField(1, unknown))):                  `{"one":{"@type":"x/M0","one":` + opaque + `}}`,
@@ -39,7 +39,7 @@ func TestNumbersInsideAny(t *testing.T) {
 	for data, want := range map[string]string{
 		anyOfType("M0", "\x10\x05"):                         `{"@type":"x/M0","n":5}`,
 		anyOfType("google.protobuf.Int64Value", "\x08\x05"): `{"@type":"x/google.protobuf.Int64Value","value":5}`,
-		anyOfType("Other", "\xd7\x6d\xf8"):                  `{"@type":"x/Other","value":"1234"}`,
+		anyOfType("Other", "\xd7\x6d\xf8"):                  `{"@type":"x/Other","@value":"1234"}`,
 	} {
 		if got, ok := m.JSON([]byte(bytesField(1, data)), true); !ok || string(got) != `{"one":`+want+`}` {
 			t.Errorf("%q: got %s, want %s", data, got, want)

@@ -12,7 +12,7 @@ import (
 
 // JSON converts an encoded message to compact JSON, including fields with default values. ok is false if data is not a
 // valid message or has no JSON form. ProtoJSON encodes 64-bit integers as strings; if numbers is true, they are written
-// as numbers instead. An Any of an unknown type is written as {"@type": URL, "value": BASE64}. Unlike Set.Decode, JSON
+// as numbers instead. An Any of an unknown type is written as {"@type": URL, "@value": BASE64}. Unlike Set.Decode, JSON
 // does not recover from a panic, which must reach the expression that reads the data.
 func (m *Message) JSON(data []byte, numbers bool) (text []byte, ok bool) {
 	decoded, ok := m.set.unmarshal(m.name, data)

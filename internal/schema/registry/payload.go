@@ -7,6 +7,7 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/schema"
 )
 
@@ -27,7 +28,7 @@ func (e *snapshot) message(topic, typ []byte, version uint32) *schema.Message {
 }
 
 // Data returns an event's Protobuf payload as JSON for expressions. It returns nil if the payload is not Protobuf or
-// has no schema. The result is empty but not nil if the message is too large to convert.
+// has no schema. The result is empty but not nil if the message cannot be converted; see eventwire.View.JSON.
 func (b *Registry) Data(v *eventwire.View) []byte { return b.current().text(v, true) }
 
 func (e *snapshot) text(v *eventwire.View, numbers bool) []byte {
@@ -44,10 +45,15 @@ func (e *snapshot) text(v *eventwire.View, numbers bool) []byte {
 		return nil
 	}
 	text, ok := m.JSON(data, numbers)
-	if !ok && m.TooLarge(data) {
-		return []byte{} // see eventwire.View.JSON
+	switch {
+	case ok:
+		return text
+	case format == "" && jsondata.Value(data) != nil: // JSON without a content type
+		return nil
+	case m.TooLarge(data):
+		return []byte{}
 	}
-	return text
+	return filter.Unconvertible(m.WhyNoJSON(data))
 }
 
 // AsJSON returns a recorded event with its Protobuf payload converted to JSON. An event without a Protobuf schema is
