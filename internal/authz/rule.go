@@ -49,25 +49,6 @@ func (r *Rule) allows(a Action, target []byte, workers map[string][]string) bool
 	return true
 }
 
-// ReadersOf returns the subjects that may read a topic but not all of the topics that its events are derived from.
-func ReadersOf(rules []Rule, topic string, from []string) (all []string) {
-	reads := func(subject, target string) bool {
-		return slices.ContainsFunc(rules, func(r Rule) bool {
-			return slices.Contains(r.Subjects, subject) && r.allows(Read, []byte(target), nil)
-		})
-	}
-	for _, r := range rules {
-		for _, subject := range r.Subjects {
-			hidden := slices.ContainsFunc(from, func(one string) bool { return !reads(subject, one) })
-			if hidden && reads(subject, topic) && !slices.Contains(all, subject) {
-				all = append(all, subject)
-			}
-		}
-	}
-	slices.Sort(all)
-	return all
-}
-
 // covers reports whether any pattern matches the name. For an empty name, it reports whether one matches all names.
 func covers(patterns []string, name []byte) bool {
 	if len(name) == 0 {
