@@ -51,10 +51,10 @@ func compileWithoutOptions(ctx context.Context, name string, files map[string]st
 	defer c.mu.Unlock()
 	const remedy = "; copy missing imports to the module's root directory, or " + useDescriptors
 	switch _, exists := files[name]; {
-	case !exists, err == nil && !c.usesOptions:
+	case !exists, len(c.missing) == 0, err == nil && !c.usesOptions:
 		return nil, fmt.Errorf("%w%s", notFound, remedy)
 	case err != nil:
-		return nil, fmt.Errorf("%w (also, %w)%s", err, notFound, remedy)
+		return nil, fmt.Errorf("%w (imports not found: %.1000s)%s", err, strings.Join(slices.Sorted(slices.Values(c.missing)), ", "), remedy)
 	}
 	return file, nil
 }
@@ -67,8 +67,8 @@ type compilation struct {
 
 	mu          sync.Mutex
 	complexity  sourceComplexity
-	missing     int  // the number of imports that were replaced
-	usesOptions bool // a missing import may be one that defines options
+	missing     []string // the imports that were replaced
+	usesOptions bool     // a missing import may be one that defines options
 }
 
 // maxMissingImports limits the number of imports that are replaced with empty files.
@@ -89,10 +89,10 @@ func (c *compilation) FindFileByPath(path string) (found protocompile.SearchResu
 	defer c.mu.Unlock()
 	text, ok := c.files[path]
 	if !ok {
-		if !c.ignoreOptions || strings.HasPrefix(path, wellKnown) || c.missing == maxMissingImports {
+		if !c.ignoreOptions || strings.HasPrefix(path, wellKnown) || len(c.missing) == maxMissingImports {
 			return found, fmt.Errorf("cannot import %.200q: %w", path, os.ErrNotExist)
 		}
-		c.missing++
+		c.missing = append(c.missing, path)
 		c.usesOptions = c.usesOptions || strings.HasPrefix(path, "buf/validate/")
 	}
 	if err := c.complexity.add(text); err != nil {

@@ -95,7 +95,7 @@ func TestMissingImports(t *testing.T) {
 		validate + `message M { string b = 1; }`:                                                                          "",
 		proto3 + `import "gogo.proto"; option (gogo.all) = true; message M { string b = 1; }`:                             "",
 		validate + `message M { strng b = 1; }`:                                                                           "a.proto:1:70: field M.b: unknown type strng",
-		proto3 + `import "money.proto"; message M { Money b = 1; }`:                                                       `cannot import "money.proto"`,
+		proto3 + `import "money.proto"; message M { Money b = 1; }`:                                                       "imports not found: money.proto",
 		proto3 + `import "typo.proto"; message M { string b = 1; }`:                                                       `cannot import "typo.proto"`,
 		validate + `import "google/protobuf/typo.proto"; message M { string b = 1 [(buf.validate.field).required = 1]; }`: `cannot import "google/protobuf/typo.proto"`,
 		`edition = "2024"; import option "b.proto";`:                                                                      "use descriptors",
