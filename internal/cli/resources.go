@@ -2,13 +2,10 @@ package cli
 
 import (
 	"bytes"
-	"encoding/json"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
-
-	"go.yaml.in/yaml/v3"
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/errs"
@@ -37,13 +34,6 @@ Examples:
 
     gesta apply orders.yaml
     gesta apply --dry-run resources/`
-}
-
-type getCmd struct {
-	remote `embed:""`
-	output `embed:""`
-	Kind   string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it to list all resources."`
-	Name   string `arg:"" name:"name" optional:"" help:"Name of a resource to print as YAML, in the format that gesta apply accepts."`
 }
 
 type historyCmd struct {
@@ -242,64 +232,6 @@ func differenceText(d client.Difference) string {
 		return "~ " + d.Field + ": " + string(d.Now) + " (password changed)"
 	}
 	return "~ " + d.Field + ": " + string(d.Was) + " → " + string(d.Now)
-}
-
-func (c *getCmd) Run(a *app) error {
-	server, err := a.connect(c.remote)
-	if err != nil {
-		return err
-	}
-	defer server.Close()
-	if c.Name != "" {
-		r, err := server.Resource(a.ctx, c.Kind, c.Name)
-		if err != nil {
-			return err
-		}
-		if c.json() {
-			return a.printJSON(r)
-		}
-		return a.printResource(r.Kind, r.Name, r.Spec)
-	}
-	all, _, err := server.Resources(a.ctx, c.Kind)
-	if err != nil {
-		return err
-	}
-	l := newListing(a, c.output, 0, "resources", column{title: "kind"}, column{title: "name", min: 12}, column{title: "version", right: true},
-		column{title: "applied"}, column{title: "by"}, column{title: "state"})
-	for _, r := range all {
-		state := ""
-		if r.Paused {
-			state = "paused"
-		}
-		if more, err := l.add(r, r.Kind, r.Name, number(r.Change), timeText(r.Time), r.Actor, state); !more || err != nil {
-			return err
-		}
-	}
-	return l.end("", "no resources found; create them with \"gesta apply FILE\"")
-}
-
-// printResource prints a resource as YAML that gesta apply accepts.
-func (a *app) printResource(kind, name string, spec json.RawMessage) error {
-	var fields yaml.Node
-	if err := yaml.Unmarshal(spec, &fields); err != nil {
-		return err
-	}
-	body := fields.Content[0]
-	plainStyle(body)
-	head := []*yaml.Node{{Kind: yaml.ScalarNode, Value: "kind"}, {Kind: yaml.ScalarNode, Value: kind}, {Kind: yaml.ScalarNode, Value: "name"}, {Kind: yaml.ScalarNode, Tag: "!!str", Value: name}}
-	body.Content = append(head, body.Content...)
-	e := yaml.NewEncoder(a.Out)
-	e.SetIndent(2)
-	defer e.Close()
-	return e.Encode(body)
-}
-
-// plainStyle clears the styles of YAML nodes parsed from JSON, so that they are encoded in block style.
-func plainStyle(n *yaml.Node) {
-	n.Style = 0
-	for _, child := range n.Content {
-		plainStyle(child)
-	}
 }
 
 func (c *historyCmd) Run(a *app) error {

@@ -1,0 +1,110 @@
+package cli
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+type getCmd struct {
+	remote `embed:""`
+	Output string `name:"output" short:"o" enum:"auto,table,json,yaml" default:"auto" placeholder:"table|json|yaml" help:"Output format: table, json for one object per line, or yaml for definitions that gesta apply accepts. The default is a table for a list, and yaml for a single resource."`
+	Kind   string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it to list all resources."`
+	Name   string `arg:"" name:"name" optional:"" help:"Name of a resource to print as YAML, in the format that gesta apply accepts."`
+}
+
+// Help returns the detailed help for gesta get.
+func (getCmd) Help() string {
+	return `With -o yaml, the output can be applied to this or another cluster. References to secrets remain references. A password that was written
+inline is printed as ***, which only a cluster that already stores that password accepts.
+
+Examples:
+
+    gesta get subscription
+    gesta get -o yaml > resources.yaml`
+}
+
+func (c *getCmd) Run(a *app) error {
+	server, err := a.connect(c.remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	format := output{c.Output}
+	if c.Name != "" {
+		r, err := server.Resource(a.ctx, c.Kind, c.Name)
+		if err != nil {
+			return err
+		}
+		if format.json() {
+			return a.printJSON(r)
+		}
+		return a.printResource(r)
+	}
+	all, _, err := server.Resources(a.ctx, c.Kind)
+	if err != nil {
+		return err
+	}
+	if c.Output == "yaml" {
+		return a.exportResources(all)
+	}
+	l := newListing(a, format, 0, "resources", column{title: "kind"}, column{title: "name", min: 12}, column{title: "version", right: true},
+		column{title: "applied"}, column{title: "by"}, column{title: "state"})
+	for _, r := range all {
+		state := ""
+		if r.Paused {
+			state = "paused"
+		}
+		if more, err := l.add(r, r.Kind, r.Name, number(r.Change), timeText(r.Time), r.Actor, state); !more || err != nil {
+			return err
+		}
+	}
+	return l.end("", "no resources found; create them with \"gesta apply FILE\"")
+}
+
+// exportResources prints resources as YAML documents, ordered by kind and name. It notes what the documents omit.
+func (a *app) exportResources(all []client.Resource) error {
+	kinds := resource.Kinds()
+	slices.SortFunc(all, func(x, y client.Resource) int {
+		return cmp.Or(slices.Index(kinds, x.Kind)-slices.Index(kinds, y.Kind), cmp.Compare(x.Name, y.Name))
+	})
+	for i, r := range all {
+		if i > 0 {
+			if _, err := a.Out.Write([]byte("---\n")); err != nil {
+				return err
+			}
+		}
+		if err := a.printResource(r); err != nil {
+			return err
+		}
+		if d, err := resource.FromSpec(r.Kind, r.Name, r.Spec); err == nil {
+			if _, redacted := d.Reveal(nil); len(redacted) > 0 {
+				a.note("%s %s: %s is redacted; replace %s before you apply it to another cluster",
+					r.Kind, r.Name, redacted[0].Field, resource.Hidden)
+			}
+		}
+		if r.Paused {
+			a.note("%s %s: it is paused, which is not part of its definition", r.Kind, r.Name)
+		}
+	}
+	return nil
+}
+
+// printResource prints a resource as YAML that gesta apply accepts.
+func (a *app) printResource(r client.Resource) error {
+	spec := json.NewDecoder(bytes.NewReader(r.Spec))
+	spec.UseNumber()
+	body, err := yamlFromJSON(spec)
+	if err != nil {
+		return err
+	}
+	head := []*yaml.Node{yamlString("kind"), yamlString(r.Kind), yamlString("name"), yamlString(r.Name)}
+	body.Content = append(head, body.Content...)
+	return writeYAML(a.Out, body)
+}
