@@ -109,7 +109,7 @@ func (c *accessStatusCmd) Run(a *app) error {
 		return err
 	}
 	for _, w := range s.Warnings {
-		if _, err := fmt.Fprintf(a.Out, "warning: %s\n  remedy: %s\n", w.Message, w.Remedy); err != nil {
+		if _, err := fmt.Fprintf(a.Out, "warning: %s\n  remedy: %s\n", visible(w.Message), visible(w.Remedy)); err != nil {
 			return err
 		}
 	}

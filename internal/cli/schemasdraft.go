@@ -315,15 +315,17 @@ func (d *typeDraft) write(out io.Writer, name, topic, typ string, was declaredSc
 		}
 	}
 	was.mergeInto(versions, d.satisfied)
-	e := yaml.NewEncoder(out)
-	e.SetIndent(2)
-	defer e.Close()
-	return e.Encode(struct {
+	var document yaml.Node
+	err := document.Encode(struct {
 		Kind, Name, Topic, Type string
 		Versions                map[uint32]map[string]any
 		schemaSettings          `yaml:",inline"`
 	}{"schema", name, topic, typ, versions, was.schemaSettings})
+	if err != nil {
+		return err
+	}
+	return writeYAML(out, &document)
 }
 
-// oneLine collapses whitespace so that text fits in a single-line comment.
-func oneLine(text string) string { return strings.Join(strings.Fields(text), " ") }
+// oneLine collapses whitespace and escapes control characters, so that text fits in a single-line comment.
+func oneLine(text string) string { return visible(strings.Join(strings.Fields(text), " ")) }

@@ -26,3 +26,12 @@ func TestDraftOfMessages(t *testing.T) {
 		t.Errorf("%s", out.String())
 	}
 }
+
+func TestDraftEscapesInvisibleCharacters(t *testing.T) {
+	d := &typeDraft{versions: map[uint32]*schema.Draft{}, shapes: map[string]*shape{}, messages: map[uint32]uint64{}}
+	d.add(&client.Recorded{Event: eventwire.Event{Type: "A\u202e", Data: []byte(`{"a\u001b[2J\u202e": 1}`)}})
+	var out strings.Builder
+	if err := d.write(&out, "a", "orders", "A\u202e", declaredSchema{}); err != nil || strings.ContainsAny(out.String(), "\x1b\u202e") {
+		t.Errorf("got %q, %v", out.String(), err)
+	}
+}
