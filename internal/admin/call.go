@@ -109,9 +109,9 @@ func (c *Call) assignFields(query []string, fixed map[string]bool) {
 		case i < len(parameters):
 			c.InPath = append(c.InPath, f)
 		case fixed[name]:
-		case c.File && len(c.InBody) > 0: // a raw body provides only one field
 		case inQuery || named[name]:
 			c.InQuery = append(c.InQuery, f)
+		case c.File && len(c.InBody) > 0: // a raw body provides only one field
 		default:
 			c.InBody = append(c.InBody, f)
 		}

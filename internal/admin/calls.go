@@ -56,7 +56,7 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Cluster_ReplicateShard_FullMethodName, needs: authz.Operate, http: "POST /v1/shards/{shard}/replicate"},
 	{rpc: gestav1.Node_Status_FullMethodName, needs: authz.Greet, http: "GET /v1/status"},
 
-	{rpc: gestav1.Resources_ApplyResources_FullMethodName, needs: authz.Admin, http: "POST /v1/resources?dry_run&expect&force", file: true},
+	{rpc: gestav1.Resources_ApplyResources_FullMethodName, needs: authz.Admin, http: "POST /v1/resources?dry_run&expect&force&now", file: true},
 	{rpc: gestav1.Resources_ListResources_FullMethodName, needs: authz.Admin, http: "GET /v1/resources"},
 	{rpc: gestav1.Resources_GetResourceSchema_FullMethodName, needs: authz.Find, http: "GET /v1/resources/schema"},
 	{rpc: gestav1.Resources_GetResource_FullMethodName, needs: authz.Admin, http: "GET /v1/resources/{kind}/{name}"},

@@ -456,6 +456,7 @@ paths:
           content: {application/json: {schema: {$ref: '#/components/schemas/Executed'}}}
         '400': {$ref: '#/components/responses/Problem'}
         '404': {$ref: '#/components/responses/Problem'}
+        '409': {$ref: '#/components/responses/Conflict'}
         '412': {$ref: '#/components/responses/Conflict'}
         default: {$ref: '#/components/responses/Problem'}
   /v1/cursors:
