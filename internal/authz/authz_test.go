@@ -94,6 +94,15 @@ func TestDenialsNameTheCaller(t *testing.T) {
 	}
 }
 
+func TestUnblockCommandQuotesTheSubject(t *testing.T) {
+	const subject = "login:ann; ls"
+	var j Enforcer
+	j.Set(NewPolicy(PolicySpec{Closed: true, Blocked: []string{subject}}))
+	if err := j.Allow(known(subject), Append, []byte("orders")); !strings.Contains(err.Error(), "unblock '"+subject+"'") {
+		t.Error(err)
+	}
+}
+
 // A subject may be able to read a derived topic without being able to read its inputs.
 func TestReadersOf(t *testing.T) {
 	for _, c := range []struct {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 // PolicySpec holds the inputs of a Policy.
@@ -177,7 +178,8 @@ func (p *Policy) override(identity *Identity) *Decision {
 	}
 	for _, subject := range identity.subjects() {
 		if p.blocked[subject] {
-			return &Decision{By: "the subject is blocked", err: errs.New(errs.Forbidden, "%s is blocked; an admin can unblock it with `gesta access unblock %[1]s`", subject).
+			return &Decision{By: "the subject is blocked", err: errs.New(errs.Forbidden, "%s is blocked; an admin can unblock it with `gesta access unblock %s`",
+				subject, usertext.ShellWord(subject)).
 				With("reason", "blocked")}
 		}
 	}

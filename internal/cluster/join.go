@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 // joinRequest asks to join a cluster. The reply is a joinResponse.
@@ -131,7 +132,7 @@ func (b *bootstrapper) checkJoin(m *meta.Meta, j *joinRequest) error {
 	case occupant != "" && occupant != o.Node:
 		return errs.New(errs.Exists, "address %s is already used by node %s; start node %s with a different --peer-advertise, or remove the existing node first (gesta cluster remove %s)", o.Peer, occupant, o.Node, occupant).With("node", occupant)
 	case j.Wait && !expected:
-		return errs.New(errs.Unavailable, "node %s is waiting to be added; run: gesta cluster add %s=%s", o.Node, o.Node, o.Peer).With("node", o.Node)
+		return errs.New(errs.Unavailable, "node %s is waiting to be added; run: gesta cluster add %s", o.Node, usertext.ShellWord(o.Node+"="+o.Peer)).With("node", o.Node)
 	}
 	return nil
 }
