@@ -115,10 +115,14 @@ func secondsOf(f protoreflect.FieldDescriptor, v float64) (proto.Message, error)
 	return durationpb.New(time.Duration(v * float64(time.Second))), nil
 }
 
-// SetText sets a request field from a path or query parameter.
+// SetText sets a request field from a path or query parameter. It appends to a repeated field.
 func SetText(request proto.Message, f protoreflect.FieldDescriptor, text string) error {
 	v, err := parseText(f, text)
-	if err == nil {
+	switch {
+	case err != nil:
+	case f.IsList():
+		request.ProtoReflect().Mutable(f).List().Append(v)
+	default:
 		request.ProtoReflect().Set(f, v)
 	}
 	return err

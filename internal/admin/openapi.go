@@ -139,6 +139,9 @@ func queryParameters(c *Call) (list []any) {
 
 func parameter(name, in string, f protoreflect.FieldDescriptor) object {
 	p := object{"name": name, "in": in, "schema": valueOf(f, false)}
+	if f.IsList() {
+		p["schema"] = object{"type": "array", "items": p["schema"]}
+	}
 	if in == "path" {
 		p["required"] = true
 	}

@@ -135,8 +135,8 @@ func readQuery(c *call, a *admin.Call, request proto.Message) error {
 				return err
 			}
 		}
-		if q.has(names[i]) {
-			if err := admin.SetText(request, f, q.text(names[i])); err != nil {
+		for _, text := range q[names[i]] {
+			if err := admin.SetText(request, f, text); err != nil {
 				return err
 			}
 		}

@@ -18,7 +18,7 @@ import (
 type query url.Values
 
 // isRepeatable reports whether a parameter may appear more than once.
-func isRepeatable(name string) bool { return name == "type" || name == "tag" }
+func isRepeatable(name string) bool { return name == "type" || name == "tag" || name == "keys" }
 
 // parseQuery parses the query of r. It rejects parameters that are not listed in allowed, and duplicates.
 func parseQuery(r *http.Request, allowed ...string) (query, error) {
