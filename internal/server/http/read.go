@@ -44,7 +44,7 @@ func (srv *Server) readTopic(w http.ResponseWriter, c *call) error {
 	}
 	spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(c.path[0])}
 	return srv.read(w, c, readParams{spec: spec}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
-		"order", "commit_ends")
+		"commit_ends", "order")
 }
 
 // readShard serves a read of all topics in a shard.
@@ -54,7 +54,7 @@ func (srv *Server) readShard(w http.ResponseWriter, c *call) error {
 		return invalidField("shard", "invalid shard number %.80q", c.path[0])
 	}
 	return srv.read(w, c, readParams{spec: event.ReadSpec{Scope: event.ScopeAll}, shard: uint32(n)}, "from", "direction", "type", "tag", "where", "key_prefix", "limit", "follow", "stale", "envelope", "schema",
-		"order", "commit_ends")
+		"commit_ends", "order")
 }
 
 // checkStream validates the topic and key in the path.
