@@ -18,7 +18,7 @@ func checkExpressions(ctx context.Context, all []*resource.Declaration) error {
 		check := func(field, text string) error { return nil } // a source's expressions are checked when it is opened
 		switch of := d.Body.(type) {
 		case *resource.Subscription:
-			check = func(field, text string) error { return c.check(field, text, of.WithState) }
+			check = func(field, text string) error { return c.check(field, text, of) }
 		case *resource.Issuer:
 			check = c.claims
 		}
@@ -45,16 +45,21 @@ func quoteHint(x resource.Expression) string {
 // expressions caches the expression languages, which are expensive to create.
 type expressions struct {
 	conditions *filter.Language
-	values     map[bool]*filter.Language // keyed by whether state is available
+	values     map[variables]*filter.Language
 	tokens     *filter.Language
 }
 
-// check compiles the expression in a field of a subscription. withState makes the entity's state available to it.
-func (c *expressions) check(field, text string, withState bool) error {
+// variables selects the optional variables of value expressions.
+type variables struct{ state, item bool }
+
+// check compiles the expression in a field of a subscription.
+func (c *expressions) check(field, text string, s *resource.Subscription) error {
 	if field == "where" {
-		return c.where(text, withState)
+		return c.where(text, s.WithState)
 	}
-	l := c.valuesOf(withState)
+	splits := s.To != nil && s.To.Rows() != nil && s.To.Rows().Split != ""
+	isList := strings.HasSuffix(field, ".split") && strings.Count(field, ".") == 2
+	l := c.valuesOf(variables{state: s.WithState, item: splits && !isList})
 	if strings.HasSuffix(field, ".delete") && strings.Count(field, ".") == 2 {
 		_, err := l.Condition(text, field)
 		return err
@@ -72,15 +77,19 @@ func (c *expressions) claims(field, text string) error {
 	return err
 }
 
-// valuesOf returns the language of value expressions, with or without the entity's state.
-func (c *expressions) valuesOf(withState bool) *filter.Language {
+// valuesOf returns the language of value expressions that has the given variables.
+func (c *expressions) valuesOf(v variables) *filter.Language {
 	if c.values == nil {
-		c.values = map[bool]*filter.Language{}
+		c.values = map[variables]*filter.Language{}
 	}
-	if c.values[withState] == nil {
-		c.values[withState] = filter.NewValues(withState)
+	switch {
+	case c.values[v] != nil:
+	case v.item:
+		c.values[v] = filter.NewRowValues(v.state)
+	default:
+		c.values[v] = filter.NewValues(v.state)
 	}
-	return c.values[withState]
+	return c.values[v]
 }
 
 // where compiles an event filter, in the language that all readers use.
@@ -92,7 +101,7 @@ func (c *expressions) where(text string, withState bool) error {
 	if err == nil || !withState {
 		return err
 	}
-	if _, other := c.valuesOf(true).Condition(text, "where"); other == nil {
+	if _, other := c.valuesOf(variables{state: true}).Condition(text, "where"); other == nil {
 		return errors.New("state is not available in where, because it is loaded only for matching events; " +
 			"filter on state in the sink instead, for example in a table sink's delete condition")
 	}

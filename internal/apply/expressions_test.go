@@ -78,3 +78,20 @@ func TestStateInWhere(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestItemRequiresSplit(t *testing.T) {
+	for mapping, valid := range map[string]bool{
+		`split: data, upsert: {id: key, n: index}, columns: {split: item.a}, delete: item.b == 0`: true,
+		`split: item.parts, upsert: {id: key, n: index}`:                                          false,
+		`upsert: {id: key}, columns: {a: item.a}`:                                                 false,
+	} {
+		text := "{kind: subscription, name: s, topic: a, to: {sqlite: {file: a.db, table: t, " + mapping + "}}}"
+		all, err := resource.Read(resource.File{Text: []byte(text)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := checkExpressions(t.Context(), all); (err == nil) != valid {
+			t.Errorf("%s: got %v", mapping, err)
+		}
+	}
+}

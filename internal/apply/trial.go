@@ -63,7 +63,7 @@ func (s *Server) runTrial(ctx context.Context, d *resource.Declaration, spec *re
 	}
 	d.Expressions(func(field string, x resource.Expression) {
 		switch v, err := language.Value(string(x), field); {
-		case err != nil, field == "where": // invalid expressions were rejected earlier
+		case err != nil, field == "where": // an error here means that the expression uses the item of a list
 		case !spec.WithState: // expressions that may use the state cannot be tested
 			t.values = append(t.values, &exprResult{Value: v, kind: statementOf(field)})
 		}
