@@ -1,9 +1,11 @@
 package postgres
 
 import (
+	"cmp"
 	"encoding/hex"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -135,7 +137,7 @@ func (c *column) checkNumber(of class, v filter.Result) error {
 	case err != nil && nonFinite.MatchString(v.Text):
 		return nil
 	case of == money && err != nil && strings.ContainsFunc(v.Text, isCurrency):
-		return nil // formatted for a locale, such as $1,000.00 or 5,00 zł
+		return c.checkFormattedMoney(v.Text)
 	case err != nil:
 	case of == money:
 		err = n.CheckScale(c.modifier)
@@ -152,6 +154,26 @@ func (c *column) checkNumber(of class, v filter.Result) error {
 
 func isCurrency(r rune) bool {
 	return unicode.Is(unicode.Sc, r) || unicode.IsLetter(r) && r != 'e' && r != 'E'
+}
+
+// separatedDigits matches a period or comma, and the digits after it. A period after a letter is part of a currency
+// symbol.
+var separatedDigits = regexp.MustCompile(`(?:^|\PL)([.,])(\d+)\D*$`)
+
+var errShortGroup = errors.New("the amount has a decimal separator that the server's lc_monetary would ignore; pass a number")
+
+// checkFormattedMoney rejects an amount such as $1,000.005 or 5,001 zł if the server would round it, and one such as
+// $5,00 if the server would take its decimal separator for a group separator.
+func (c *column) checkFormattedMoney(s string) error {
+	if m := separatedDigits.FindStringSubmatch(s); m != nil && m[1] == c.groupSeparator && len(m[2]) < 3 {
+		return errShortGroup
+	}
+	m := separatedDigits.FindStringSubmatch(strings.ReplaceAll(s, c.groupSeparator, ""))
+	if m == nil {
+		return nil
+	}
+	fraction, err := sqlsink.ReadNumber(filter.Result{Kind: filter.Number, Text: "0." + m[2]})
+	return cmp.Or(err, fraction.CheckScale(c.modifier))
 }
 
 // precision returns the number of fractional digits of a time or timestamp column.
@@ -199,10 +221,14 @@ var escapeElement = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // arrayLiteral converts a JSON list to the literal for an array type that is nested the given number of times. A nested
 // list is another dimension, unless the element type can hold a list itself and the declared dimensions are used up.
-// Any other value is passed unchanged.
+// Any other value is a literal already.
 func (c *column) arrayLiteral(v filter.Result, arrays, dimensions int) (string, error) {
 	if v.Kind != filter.JSON || v.IsObject() {
-		return c.scalar(plain, v)
+		s, err := c.scalar(plain, v)
+		if err != nil {
+			return "", err
+		}
+		return c.encodeElements(s, arrays)
 	}
 	var parts []string
 	for _, element := range v.Members() {
@@ -229,4 +255,50 @@ func (c *column) arrayLiteral(v filter.Result, arrays, dimensions int) (string, 
 		parts = append(parts, s)
 	}
 	return "{" + strings.Join(parts, c.delimiter) + "}", nil
+}
+
+// literalElement matches a quoted or an unquoted element of an array literal whose delimiter is a comma.
+var literalElement = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"|(?:[[:space:]]*(?:\\.|[^{},"\\[:space:]]))+`)
+
+// literalEscape matches an escaped character in an array literal.
+var literalEscape = regexp.MustCompile(`(?s)\\(.)`)
+
+// encodeElements applies the rules for scalars to the elements of an array literal, if the server could round or
+// truncate them. It leaves the bounds and the syntax to the server.
+func (c *column) encodeElements(literal string, arrays int) (_ string, err error) {
+	start := strings.IndexByte(literal, '{')
+	if start < 0 || slices.Contains([]class{plain, integer, document, bytea, uuid}, c.element) {
+		return literal, nil
+	}
+	elements := literalElement.ReplaceAllStringFunc(literal[start:], func(token string) string {
+		text := strings.TrimLeft(token, " \t\n\v\f\r")
+		if err != nil || strings.EqualFold(text, "NULL") {
+			return token
+		}
+		if text[0] == '"' {
+			text = text[1 : len(text)-1]
+		}
+		text = literalEscape.ReplaceAllString(text, "$1")
+		var encoded string
+		if arrays > 1 {
+			encoded, err = c.encodeElements(text, arrays-1)
+		} else {
+			encoded, err = c.encodeElement(text)
+		}
+		if encoded == text {
+			return token
+		}
+		return `"` + escapeElement.Replace(encoded) + `"`
+	})
+	return literal[:start] + elements, err
+}
+
+// encodeElement encodes an innermost element of an array literal. One in an unknown notation cannot be checked, and is
+// rejected only if the element type has a scale, a precision or a length.
+func (c *column) encodeElement(text string) (string, error) {
+	s, err := c.scalar(c.element, filter.Result{Kind: filter.Text, Text: text})
+	if c.modifier < 0 && sqlsink.IsUnknownNotation(err) {
+		return text, nil
+	}
+	return s, err
 }

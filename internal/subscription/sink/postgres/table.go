@@ -35,6 +35,8 @@ type column struct {
 	class          class
 	// modifier is the length, precision or scale of the base type in the catalog's encoding, or -1.
 	modifier int
+	// groupSeparator separates the thousands of a money value in the server's locale.
+	groupSeparator string
 	// element is the class of an array's innermost elements. arrays exceeds 1 for an array of a domain over an array.
 	element   class
 	arrays    int
@@ -161,10 +163,11 @@ const joinBaseType = `
 // typeColumns selects the values that parseType reads. The type for casts omits domains and lengths, because a cast to
 // varchar(3) would truncate a string that an assignment rejects. The modifier of money is the scale of its currency.
 const typeColumns = `format_type(base.outer_type, -1), format_type(base.oid, -1), base.arrays, t.typdelim,
-	case when base.oid = 'money'::regtype then scale(0::money::numeric) else base.modifier end`
+	case when base.oid = 'money'::regtype then scale(0::money::numeric) else base.modifier end,
+	case when base.oid = 'money'::regtype then substring(1000000::money::text from '[0-9]([^0-9]+)[0-9]') end`
 
 func parseType(row [][]byte) column {
-	c := column{cast: string(row[0]), class: classes[string(row[1])], delimiter: string(row[3])}
+	c := column{cast: string(row[0]), class: classes[string(row[1])], delimiter: string(row[3]), groupSeparator: string(row[5])}
 	c.modifier, _ = strconv.Atoi(string(row[4]))
 	if c.arrays, _ = strconv.Atoi(string(row[2])); c.arrays > 0 {
 		c.class, c.element = array, c.class

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 )
@@ -94,5 +95,67 @@ func TestDatabaseEncoding(t *testing.T) {
 	sqlsinktest.WantFailure(t, s.Try(event{"", "a", `{"s": "中"}`}), subscription.FaultEvent, "22P05")
 	if got := connect(t, u.String()).rows("select length(s) as n from t"); got != `[{"n":6}]` {
 		t.Error(got)
+	}
+}
+
+// wantStored checks the value that a new column of the given type stores for a string. An empty want means that the
+// event must be rejected.
+func wantStored(t *testing.T, db *sqlsinktest.Database, table, typ, value, want string) {
+	t.Helper()
+	db.Exec("create table " + table + " (id text primary key, v " + typ + ")")
+	w := db.Worker(`{"table": "`+table+`", "upsert": {"id": "key"}, "columns": "data"}`, table)
+	err := w.Try(event{"", "a", fmt.Sprintf(`{"v": %q}`, value)})
+	switch {
+	case (err != nil) != (want == ""):
+		t.Errorf("%s, %s: got error %v, want the value %q", typ, value, err, want)
+	case err != nil:
+		sqlsinktest.WantFailure(t, err, subscription.FaultEvent, "")
+	default:
+		db.Expect("select v::text from "+table, want)
+	}
+}
+
+func TestFormattedValuesAreExact(t *testing.T) {
+	db := suiteDatabase(t)
+	db.Exec(`do $$ begin execute format('alter database %I set lc_monetary = "C"', current_database()); end $$`,
+		`set lc_monetary = "C"`, "create domain prices as numeric(8,2)[]")
+	for i, c := range []struct{ typ, value, want string }{
+		{"money", "$1,000.005", ""},
+		{"money", "$5,00", ""},
+		{"money", "($1,000.500)", "-$1,000.50"},
+		{"money", "$1,005", "$1,005.00"},
+		{"money[]", `{"$1,000.005"}`, ""},
+		{"numeric(8,2)[]", `[2:4]={ 1.5 , null,"2.250"}`, "[2:4]={1.50,NULL,2.25}"},
+		{"numeric(8,2)[]", `{{1},{1.005}}`, ""},
+		{"numeric(8,2)[]", `{1.00\5}`, ""},
+		{"numeric(8,2)[]", `{.005}`, ""},
+		{"numeric[]", `{.005}`, "{0.005}"},
+		{"prices[]", `{"{1.5}","{1,1.005}"}`, ""},
+		{"prices[]", `{ "{1.5}", NULL }`, `{"{1.50}",NULL}`},
+		{"real[]", `{16777217}`, ""},
+		{"varchar(3)[]", `{"abc  "}`, ""},
+		{"varchar(4)[]", `{ a b  , "\",}" ,"","NULL"}`, `{"a b","\",}","","NULL"}`},
+		{`"char"[]`, `{ab}`, ""},
+		{"timestamp(0)[]", `{2026-03-01 01:59:59.9+02}`, `{"2026-02-28 23:59:59"}`},
+		{"time[]", `{12:00:00+02}`, ""},
+	} {
+		wantStored(t, db, fmt.Sprint("t", i), c.typ, c.value, c.want)
+	}
+}
+
+func TestFormattedMoneyInOtherLocales(t *testing.T) {
+	for _, c := range []struct {
+		separator, amount string
+		scale             int
+		exact             bool
+	}{
+		{".", "1.005 €", 2, true}, {".", "1.000,50 €", 2, true}, {".", "1.000,505 €", 2, false}, {".", "kr.50", 2, true},
+		{"\u202f", "1\u202f000,005 €", 2, false}, {",", "￥1,005", 0, true}, {",", "￥1,005.5", 0, false},
+		{",", "Rs.1005", 2, true}, {",", "KD 1.005", 3, true},
+	} {
+		to := column{modifier: c.scale, groupSeparator: c.separator}
+		if _, err := to.scalar(money, filter.Result{Kind: filter.Text, Text: c.amount}); (err == nil) != c.exact {
+			t.Errorf("%s: got %v, want exact = %t", c.amount, err, c.exact)
+		}
 	}
 }

@@ -62,6 +62,11 @@ func ReadNumber(v filter.Result) (Decimal, error) {
 	return d, nil
 }
 
+// IsUnknownNotation reports whether err means that a number, timestamp or time of day could not be parsed.
+func IsUnknownNotation(err error) bool {
+	return errors.Is(err, errNoNumber) || errors.Is(err, errNoTimestamp) || errors.Is(err, errNoClock)
+}
+
 // String returns the number in exponent notation.
 func (d Decimal) String() string { return d.signed() + "e" + strconv.Itoa(d.exponent) }
 
