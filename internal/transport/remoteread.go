@@ -26,8 +26,8 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 		return nil, err
 	}
 	s, err := t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
-	if (q.Commits || len(q.NeededTopics) > 0) && errs.CodeOf(err) == errs.Unsupported { // an older version, which lacks both
-		q.Commits, q.NeededTopics, q.UnneededTopics = false, nil, nil
+	if (q.Commits || q.Removals || len(q.NeededTopics) > 0) && errs.CodeOf(err) == errs.Unsupported { // an older version lacks these
+		q.Commits, q.Removals, q.NeededTopics, q.UnneededTopics = false, false, nil, nil
 		s, err = t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
 	}
 	if err != nil {
@@ -43,7 +43,7 @@ func readRequest(shard uint32, spec *event.ReadSpec) (*peerv1.ReadRequest, error
 	q := &peerv1.ReadRequest{
 		Shard: shard, Scope: peerv1.ReadScope(spec.Scope), Topic: spec.Topic, Key: spec.Key, From: spec.From.String(), Backwards: spec.Backwards,
 		Follow: spec.Follow, Limit: spec.Limit, Stale: spec.Stale, TellEnd: spec.ReportEnd, Types: spec.Types, KeyPrefix: spec.KeyPrefix, Tags: spec.Tags,
-		Latest: spec.Latest != nil, Commits: spec.Commits,
+		Latest: spec.Latest != nil, Commits: spec.Commits, Removals: spec.Removals,
 		NeededTopics: spec.Needs.Topics, UnneededTopics: spec.Needs.Except, AcceptedExpiry: spec.Needs.Accepted,
 	}
 	if spec.Where != nil {
@@ -64,7 +64,7 @@ func (t *Transport) readSpec(q *peerv1.ReadRequest) (spec event.ReadSpec, err er
 	}
 	spec = event.ReadSpec{
 		Scope: event.Scope(q.GetScope()), Topic: q.GetTopic(), Key: q.GetKey(), Backwards: q.GetBackwards(), Follow: q.GetFollow(), Limit: q.GetLimit(), Stale: q.GetStale(), ReportEnd: q.GetTellEnd(),
-		Types: q.GetTypes(), KeyPrefix: q.GetKeyPrefix(), Tags: q.GetTags(), Commits: q.GetCommits(),
+		Types: q.GetTypes(), KeyPrefix: q.GetKeyPrefix(), Tags: q.GetTags(), Commits: q.GetCommits(), Removals: q.GetRemovals(),
 		Needs: event.Needs{Topics: q.GetNeededTopics(), Except: q.GetUnneededTopics(), Accepted: q.GetAcceptedExpiry()},
 	}
 	if s := q.GetScope(); s < peerv1.ReadScope_READ_SCOPE_STREAM || s > peerv1.ReadScope_READ_SCOPE_ALL {

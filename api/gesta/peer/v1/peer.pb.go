@@ -1570,8 +1570,10 @@ type ReadRequest struct {
 	UnneededTopics []string `protobuf:"bytes,19,rep,name=unneeded_topics,json=unneededTopics,proto3" json:"unneeded_topics,omitempty"`
 	// The number of the newest expiry whose events the read skips without failing.
 	AcceptedExpiry uint64 `protobuf:"varint,20,opt,name=accepted_expiry,json=acceptedExpiry,proto3" json:"accepted_expiry,omitempty"`
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// Include the tombstones that erase a stream's history, regardless of types and tags.
+	Removals      bool `protobuf:"varint,21,opt,name=removals,proto3" json:"removals,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ReadRequest) Reset() {
@@ -1742,6 +1744,13 @@ func (x *ReadRequest) GetAcceptedExpiry() uint64 {
 		return x.AcceptedExpiry
 	}
 	return 0
+}
+
+func (x *ReadRequest) GetRemovals() bool {
+	if x != nil {
+		return x.Removals
+	}
+	return false
 }
 
 // ReadResponse is a batch of events.
@@ -2865,7 +2874,7 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\adetails\x18\x03 \x03(\v2#.gesta.peer.v1.Failure.DetailsEntryR\adetails\x1a:\n" +
 	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xac\x04\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc8\x04\n" +
 	"\vReadRequest\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12.\n" +
 	"\x05scope\x18\x02 \x01(\x0e2\x18.gesta.peer.v1.ReadScopeR\x05scope\x12\x14\n" +
@@ -2888,7 +2897,8 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\acommits\x18\x11 \x01(\bR\acommits\x12#\n" +
 	"\rneeded_topics\x18\x12 \x03(\tR\fneededTopics\x12'\n" +
 	"\x0funneeded_topics\x18\x13 \x03(\tR\x0eunneededTopics\x12'\n" +
-	"\x0faccepted_expiry\x18\x14 \x01(\x04R\x0eacceptedExpiry\"\xf4\x01\n" +
+	"\x0faccepted_expiry\x18\x14 \x01(\x04R\x0eacceptedExpiry\x12\x1a\n" +
+	"\bremovals\x18\x15 \x01(\bR\bremovals\"\xf4\x01\n" +
 	"\fReadResponse\x12\x16\n" +
 	"\x06events\x18\x01 \x03(\fR\x06events\x12*\n" +
 	"\x05place\x18\x02 \x01(\v2\x14.gesta.peer.v1.PlaceR\x05place\x12\x12\n" +

@@ -1,0 +1,26 @@
+package transport
+
+import (
+	"reflect"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// TestReadRequestCarriesFlags checks that each flag of a read that affects its events reaches the other node.
+func TestReadRequestCarriesFlags(t *testing.T) {
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[event.ReadSpec]()) {
+		if field.Type.Kind() != reflect.Bool || field.Name == "Quiet" { // Quiet only omits progress reports
+			continue
+		}
+		spec := event.ReadSpec{Scope: event.ScopeAll}
+		reflect.ValueOf(&spec).Elem().FieldByIndex(field.Index).SetBool(true)
+		q, err := readRequest(1, &spec)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := new(Transport).readSpec(q); err != nil || !reflect.ValueOf(got).FieldByIndex(field.Index).Bool() {
+			t.Errorf("%s is lost: %v", field.Name, err)
+		}
+	}
+}
