@@ -9,6 +9,7 @@
 //     fractional digits, so that they sort as text.
 //   - A locked, full or missing file is never attributed to an event.
 //   - The write-ahead log is truncated when the file is idle, and returns to its size limit once readers finish.
+//   - After a stream has been deleted or a table rebuilt, the file is purged of the deleted rows' contents (purge.go).
 //
 // Code in the same process must read a file through Files.Reader. File locks belong to the process, so closing a handle
 // of a second SQLite library would release the locks of this one.
@@ -26,6 +27,7 @@
 //	gesta_deleted   keys and versions of deleted rows, for tables with a version column
 //	gesta_tables    one row per mirrored table
 //	gesta_columns   every column ever created in a managed table, so that a dropped one is not recreated
+//	gesta_purge     exists while a purge is pending
 //
 // A managed table (one that this package created) has a comment with a random mark in its definition. This
 // distinguishes it from a table that was dropped and recreated under the same name.

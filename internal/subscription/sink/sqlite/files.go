@@ -16,9 +16,12 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
+// busyTimeout is the pragma that sets how long a connection waits for a lock.
+const busyTimeout = "busy_timeout(10000)"
+
 // settings applies to each connection. The write-ahead log is truncated to 64 MiB after it has been checkpointed.
 var settings = url.Values{"_txlock": {"immediate"}, "_pragma": {
-	"busy_timeout(10000)", "journal_mode(wal)", "journal_size_limit(67108864)", "synchronous(full)",
+	busyTimeout, "journal_mode(wal)", "journal_size_limit(67108864)", "synchronous(full)",
 }}
 
 // Files manages the SQLite files in a directory. Each file is opened once and shared by all its writers.
@@ -34,6 +37,7 @@ type file struct {
 	*sql.DB
 	name, path string
 	idle       *time.Timer
+	purger     *purger
 	opened     os.FileInfo // the file that the connection has open; guarded by holding the connection
 	// held maps each blocked subscription to a channel that is closed when it may write again.
 	held sync.Map
@@ -87,6 +91,7 @@ func (f *Files) openFile(name string) (*file, error) {
 	}
 	of.SetMaxOpenConns(1)
 	of.idle = time.AfterFunc(idleAfter, of.truncateWAL)
+	of.purger = startPurger(of)
 	return of, nil
 }
 
@@ -133,13 +138,14 @@ func (f *file) connect(ctx context.Context) (*sql.Conn, error) {
 func (f *Files) release(of *file) {
 	if f.open.Release(of.name) {
 		of.idle.Stop()
+		of.purger.stop()
 		_ = of.Close() // everything is committed
 	}
 }
 
 // Reader opens a file read-only, for a program that embeds the node. Close it before closing the node.
 func (f *Files) Reader(name string) (*sql.DB, error) {
-	return sql.Open("sqlite", dataSourceName(filepath.Join(f.Dir, name), url.Values{"mode": {"ro"}, "_pragma": {"busy_timeout(10000)"}}))
+	return sql.Open("sqlite", dataSourceName(filepath.Join(f.Dir, name), url.Values{"mode": {"ro"}, "_pragma": {busyTimeout}}))
 }
 
 // Size returns the disk usage of the open files, including their write-ahead logs.

@@ -100,6 +100,7 @@ func (d *dialect) BlockLive(_ context.Context, s *session, r *subscription.Repla
 
 // Switch copies the shadow table's rows and checkpoints, drops it and commits.
 func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replacement) (done bool, err error) {
+	ctx = erasing(ctx) // a rebuild is the remedy for rows that a tombstone cannot identify
 	if d.plan.Custom() {
 		if err := d.transferCheckpoints(ctx, s.tx, r, sql.NullString{}); err != nil {
 			return false, err

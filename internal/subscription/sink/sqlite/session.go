@@ -46,6 +46,11 @@ func (s *session) Commit(ctx context.Context) error {
 	if err := s.restoreTriggers(ctx); err != nil {
 		return err
 	}
+	if ctx.Value(erasingKey{}) != nil {
+		if err := s.file.purger.request(ctx, s.tx); err != nil {
+			return err
+		}
+	}
 	s.file.idle.Reset(idleAfter)
 	return commitFailure(s.tx.Commit())
 }
