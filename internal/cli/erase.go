@@ -17,7 +17,7 @@ type eraseCmd struct {
 	Event  []string `name:"event" sep:"none" placeholder:"ID" help:"Erase only the event with this ID. Repeatable. The latest event of a stream cannot be erased this way, because it records the stream's revision; append another event first."`
 	Now    bool     `name:"now" help:"Rewrite the log files immediately, without waiting for the deduplication window to pass. If a producer then retries the append of an erased event, the event is written again, so make sure that no producer is still retrying."`
 	Yes    bool     `name:"yes" help:"Confirm the deletion. Without this flag, the command only reports what would be deleted."`
-	Stream []string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY, for example customers/ann."`
+	Stream []string `arg:"" name:"stream" optional:"" help:"Stream as TOPIC/KEY, for example customers/ann. With --event, TOPIC selects the events without a key."`
 }
 
 // Help returns the detailed help for gesta erase.
@@ -28,14 +28,15 @@ the deduplication window or after one day, whichever comes first. Until then, th
 is recognized as a duplicate and does not write an erased event again.
 Use "gesta erasures" to track progress and to see where copies may remain.
 
-Stream names are not erased, and neither are copies in other systems. You can append to an erased stream again; the new events follow
-a tombstone event of type gesta.deleted.
+The erasure is passed on to subscriptions and derived topics, even if the events have already expired. Stream names are not erased.
+You can append to an erased stream again; the new events follow a tombstone event of type gesta.deleted.
 
 Examples:
 
     gesta erase customers/ann --yes
     gesta erase -f leaving.txt --yes
-    gesta erase orders/42 --event 5f3c --yes`
+    gesta erase orders/42 --event 5f3c --yes
+    gesta erase journal --event 9b1e --yes`
 }
 
 type erasuresCmd struct {
@@ -122,8 +123,9 @@ func (c *eraseCmd) Run(a *app) error {
 	if err := a.printErasures(c.output, all); err != nil {
 		return err
 	}
+	a.noteHolders(all)
 	a.noteMissing(all)
-	some := slices.DeleteFunc(all, func(e client.Erasure) bool { return e.Events == 0 })
+	some := slices.DeleteFunc(all, isMissing)
 	if len(some) == 0 {
 		return nil
 	}
@@ -150,6 +152,10 @@ func (c *eraseCmd) printSummary(a *app, all []client.Erasure) error {
 			due = e.Due
 		}
 	}
+	if expired := slices.DeleteFunc(slices.Clone(all), func(e client.Erasure) bool { return e.Events > 0 }); len(expired) > 0 {
+		a.note("%s had no events left, for example %s; they may have expired, so the erasure applies to their copies in subscriptions and derived topics",
+			count(uint64(len(expired)), "stream"), visible(expired[0].Topic+"/"+expired[0].Key))
+	}
 	if !c.Yes {
 		return errs.New(errs.Invalid, "%s in %s would be permanently erased from every disk; add --yes to confirm", count(n, "event"), count(streamCount(all), "stream"))
 	}
@@ -172,9 +178,12 @@ func streamCount(all []client.Erasure) uint64 {
 	return uint64(len(all))
 }
 
+// isMissing reports whether a stream had nothing to erase. A stream whose events may have expired has a deadline.
+func isMissing(e client.Erasure) bool { return e.Events == 0 && e.Due.IsZero() }
+
 // noteMissing warns about streams that had nothing to erase, because their names may be misspelled.
 func (a *app) noteMissing(all []client.Erasure) {
-	missing := slices.DeleteFunc(slices.Clone(all), func(e client.Erasure) bool { return e.Events > 0 })
+	missing := slices.DeleteFunc(slices.Clone(all), func(e client.Erasure) bool { return !isMissing(e) })
 	if len(missing) > 0 {
 		a.note("%s of %d had nothing to erase, for example %s; check the stream names", count(uint64(len(missing)), "stream"), len(all), visible(missing[0].Topic+"/"+missing[0].Key))
 	}
@@ -184,8 +193,8 @@ func (a *app) noteMissing(all []client.Erasure) {
 func (c *eraseCmd) streams(a *app) (all []target, err error) {
 	for _, name := range c.Stream {
 		t, err := parseTarget(name)
-		if err == nil && !t.stream {
-			err = errs.New(errs.Invalid, "%s is a topic, not a stream; use TOPIC/KEY, or delete the topic with gesta topics delete --with-events", t)
+		if err == nil && !t.stream && len(c.Event) == 0 {
+			err = errs.New(errs.Invalid, "%s is a topic, not a stream; use TOPIC/KEY, add --event for events without a key, or delete the topic with gesta topics delete --with-events", t)
 		}
 		if err != nil {
 			return nil, err
@@ -316,6 +325,12 @@ func (c *erasuresCmd) print(a *app, all []client.Erasure) error {
 	if err := a.printErasures(c.output, all); err != nil || c.json() {
 		return err
 	}
+	a.noteHolders(all)
+	return nil
+}
+
+// noteHolders prints each place where a copy of the erased data may remain.
+func (a *app) noteHolders(all []client.Erasure) {
 	printed := map[client.ErasureHolder]bool{}
 	for _, e := range all {
 		for _, h := range e.Holders {
@@ -325,5 +340,4 @@ func (c *erasuresCmd) print(a *app, all []client.Erasure) error {
 			}
 		}
 	}
-	return nil
 }

@@ -63,5 +63,5 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 	taken := func() node.SinkUsage {
 		return node.SinkUsage{Connections: postgresPools.Connections(), MySQLConnections: mysqlPools.Connections(), FileBytes: files.Size()}
 	}
-	return []node.Option{node.WithSinks(factories), node.WithSinkUsage(taken)}
+	return []node.Option{node.WithSinks(factories), node.WithSinkUsage(taken), node.WithSinkResidue(files.Residue)}
 }

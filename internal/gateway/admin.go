@@ -44,7 +44,7 @@ func (g *Gateway) Call(ctx context.Context, caller Caller, c *admin.Call, reques
 	if err != nil && grant.Err() != nil {
 		return nil, grant.Err()
 	}
-	return response, err
+	return response, g.disclose(ctx, caller, response, err)
 }
 
 // Identify authenticates the credentials that a caller presented to a server.
@@ -64,11 +64,6 @@ func (g *Gateway) Allow(caller Caller, action Action, topic []byte) error {
 // a response.
 func (g *Gateway) Sees(caller Caller, action Action, topic []byte) bool {
 	return g.auth.Sees(caller, action, topic)
-}
-
-// CallerSees is like Sees, for the caller of the admin API call that ctx belongs to.
-func (g *Gateway) CallerSees(ctx context.Context, action Action, topic []byte) bool {
-	return g.Sees(admin.CallerOf(ctx), action, topic)
 }
 
 // Grant authorizes a long-lived call. The call must end when the grant is revoked, and must release the grant.

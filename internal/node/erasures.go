@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"maps"
 	"math"
 	"slices"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/derived"
 )
 
 // serveErasures registers the erasure API.
@@ -18,7 +20,7 @@ func (n *Node) serveErasures(work *retention.Retention) {
 	group := n.engine.host.Meta()
 	server := retention.NewErasures(work, retention.ErasureOptions{
 		Topic: n.topicPlacement, Removed: group.Removed, Replicas: n.replicas, Self: n.ID(), ErasedUpTo: n.erasedUpTo, Readers: n.erasureReaders, Limits: &n.config.Limits,
-		TopicEvents: n.topicEvents, UsersOf: group.UsersOf, DropTopic: n.dropTopic,
+		TopicEvents: n.topicEvents, UsersOf: group.UsersOf, DropTopic: n.dropTopic, Lineage: n.lineage(), Files: n.sinkFiles,
 		Allow: func(ctx context.Context) error {
 			return group.Require(ctx, meta.FeatureRemovals, "deleting events")
 		},
@@ -34,6 +36,22 @@ func (n *Node) serveErasures(work *retention.Retention) {
 	gestav1.RegisterErasuresServer(n.gate.Admin(), server)
 	if n.engine.peers != nil {
 		n.engine.peers.erasures.Store(server)
+	}
+}
+
+// lineage returns the view of the cluster from which erasures find derived topics.
+func (n *Node) lineage() retention.Lineage {
+	group := n.engine.host.Meta()
+	return retention.Lineage{
+		Read: n.engine.router.Read, InputOf: derived.InputOf,
+		Sources: func() []resource.Resource {
+			all, _, _ := group.Declared(resource.KindSource)
+			return all
+		},
+		Topics: func() []string {
+			all, _ := group.TopicShards()
+			return slices.Collect(maps.Keys(all))
+		},
 	}
 }
 
@@ -141,6 +159,10 @@ func (n *Node) erasureReaders(ctx context.Context, shards []uint32) (all []reten
 				return slices.ContainsFunc(l.GetHeld(), func(h *gestav1.HeldStream) bool { return !h.GetAlone() && h.GetTopic() == topic && h.GetKey() == key })
 			},
 		})
+	}
+	subscriptions, _, _ := n.engine.host.Meta().Declared(resource.KindSubscription)
+	for i := range subscriptions {
+		all = append(all, formerSinks(&subscriptions[i], shards)...)
 	}
 	declared, _, _ := n.engine.host.Meta().Declared(resource.KindSource)
 	for i := range declared {

@@ -55,8 +55,9 @@ type Node struct {
 	subscriptions *subscription.Subscriptions
 	sources       *source.Sources
 	retention     atomic.Pointer[retention.Server]
-	sourceServer  *source.Server       // set before requests are served
-	verifier      *verify.Server       // set before requests are served
+	sourceServer  *source.Server // set before requests are served
+	verifier      *verify.Server // set before requests are served
+	sinkResidue   SinkResidue
 	consumers     *subscription.Server // set before requests are served
 
 	stopBackground context.CancelFunc

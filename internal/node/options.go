@@ -39,8 +39,9 @@ type options struct {
 	workers      []Workers
 	checks       []func() gateway.Check
 	// sinks holds the sink connectors for subscriptions.
-	sinks     map[string]subscription.Factory
-	sinkUsage func() SinkUsage
+	sinks       map[string]subscription.Factory
+	sinkUsage   func() SinkUsage
+	sinkResidue SinkResidue
 	// sources holds the source connectors.
 	sources map[string]source.Factory
 	// backedWriter and backedReader write to and read from the Kafka topics behind Kafka-backed topics.

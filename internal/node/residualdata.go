@@ -40,15 +40,17 @@ func residualRows(name string, s *resource.Subscription, t *resource.Table) stri
 		}
 		return "it has no statement for events of type " + event.Tombstone + "; delete the rows manually"
 	}
+	byStream, byData := len(t.Upsert) == 0, false
 	for _, c := range t.Upsert {
-		if identifiesStream(s, c.Value) {
-			return ""
-		}
+		byStream, byData = byStream || identifiesStream(s, c.Value), byData || c.Value != "" && needsData(s, c.Value)
 	}
-	if len(t.Upsert) == 0 {
-		return ""
+	switch {
+	case !byStream:
+		return fmt.Sprintf("the rows of table %s are keyed by event data; run \"gesta subscriptions rebuild %s\" to delete rows whose events no longer exist", t.Table, name)
+	case byData && t.Version != "":
+		return fmt.Sprintf("the keys of the deleted rows of table %s contain event data and may remain in gesta_deleted; run \"gesta subscriptions rebuild %s\" to delete them", t.Table, name)
 	}
-	return fmt.Sprintf("the rows of table %s are keyed by event data; run \"gesta subscriptions rebuild %s\" to delete rows whose events no longer exist", t.Table, name)
+	return ""
 }
 
 // recordsKeyedByStream reports whether the Kafka topic and key of a stream's records can be computed from a tombstone.

@@ -58,9 +58,9 @@ func (n *Node) startSubscriptions(o *options) {
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.sinkUsageMetrics(o.sinkUsage)
 	server := subscription.NewServer(n.subscriptions, n.engine.host.Meta(), n.callOthers)
-	n.consumers = server
+	n.consumers, n.sinkResidue = server, o.sinkResidue
 	n.verifier = n.newVerifier(o)
-	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), subscriptionsAPI{server, n.verifier, n.gate})
+	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), subscriptionsAPI{server, n.verifier})
 	if n.engine.peers != nil {
 		n.engine.peers.subscriptions.Store(server)
 		n.engine.peers.verifier.Store(n.verifier)

@@ -5,7 +5,6 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -17,7 +16,6 @@ import (
 type subscriptionsAPI struct {
 	*subscription.Server
 	verifier *verify.Server
-	gate     *gateway.Gateway
 }
 
 // VerifySubscription starts, polls or cancels the comparison of a mirror with its sources.

@@ -24,6 +24,8 @@ type eraseRequest struct {
 	// Erase requires the files to be rewritten: immediately if Now is set, and otherwise once the event IDs have left
 	// the deduplication window.
 	Erase, Now bool `json:",omitempty"`
+	// Expedite only advances the deadline of a stream that is already deleted. It removes no further events.
+	Expedite bool `json:",omitempty"`
 	// Dry only reports the events that would be removed.
 	Dry bool `json:",omitempty"`
 	// Reads lists the states from which the topic's handlers can load an entity, or is nil if no handler is known.
@@ -62,13 +64,25 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 		}
 	}
 	newest, err := w.newest(ctx, q.Topic, q.Key)
-	if err != nil || newest == nil {
+	if err != nil {
 		return e, 0, err
 	}
 	var commit *event.Commit
-	if newest.Type == event.Tombstone && newest.Metadata[event.RemovesHistoryName] == "true" {
+	switch {
+	case removesHistory(newest):
 		e.End, e.Offset = newest.Revision, newest.Offset
-	} else {
+	case q.Expedite:
+		return e, 0, nil
+	case newest == nil:
+		// The events may have expired, in which case sinks and derived topics still need the tombstone. The log records
+		// only whether any stream of the topic has.
+		floor := w.Shard.Floor([]byte(q.Topic))
+		if floor == 0 || !q.Erase {
+			return e, 0, nil
+		}
+		e.End = floor + 1
+		commit = event.NewRemoval(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.None}, w.Clock.Now())
+	default:
 		e.End = newest.Revision + 1
 		commit = event.NewRemoval(q.Topic, q.Key, cmp.Or(q.ID, newID()), event.Expect{Kind: event.Exact, Revision: newest.Revision}, w.Clock.Now())
 	}
@@ -88,6 +102,11 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 		last = e.Requested // an earlier request removed the events at that time
 	}
 	return w.writeErasure(ctx, q, e, last, commit)
+}
+
+// removesHistory reports whether r is a tombstone that removes the earlier events of its stream. r may be nil.
+func removesHistory(r *eventwire.Recorded) bool {
+	return r != nil && r.Type == event.Tombstone && r.Metadata[event.RemovesHistoryName] == "true"
 }
 
 // findDuplicate reports whether the same request has already deleted the stream, in which case newer events are kept.
@@ -158,6 +177,9 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 	if err != nil {
 		return e, 0, err
 	}
+	if all.To >= newest.Revision && q.Key == "" {
+		return e, 0, errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s without a key and records their revision; append another event without a key first", q.Event, q.Topic)
+	}
 	if all.To >= newest.Revision {
 		return e, 0, errs.New(errs.Conflict, "cannot erase event %s: it is the last event of %s/%s and records the stream's revision; append another event first, or erase the stream", q.Event, q.Topic, q.Key)
 	}
@@ -174,6 +196,9 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 // checkNotNeeded returns an error if an entity needs the event at the given revision to load. The event must be covered
 // by a later tombstone, or by a later snapshot that the handlers can read. last is the stream's newest event.
 func (w *Worker) checkNotNeeded(q *eraseRequest, revision uint64, last *eventwire.Recorded) error {
+	if q.Key == "" { // every entity has a key
+		return nil
+	}
 	reads, known := event.States{}, q.Reads != nil
 	if known {
 		reads = *q.Reads

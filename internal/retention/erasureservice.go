@@ -27,8 +27,7 @@ type Place struct {
 	Reads *event.States
 }
 
-// Holder is a party that may still have a copy of erased events: a node, a removed node, a subscription, or the source
-// of a derived topic.
+// Holder is a party that may still have a copy of erased events.
 type Holder struct{ Kind, Name, Reason string }
 
 // Values of Holder.Kind.
@@ -37,11 +36,14 @@ const (
 	HolderRemovedNode  = "removed_node"
 	HolderSubscription = "subscription"
 	HolderSource       = "source"
+	HolderTopic        = "topic" // a derived topic to which no source propagates erasures
+	HolderSink         = "sink"  // an earlier destination of a subscription
+	HolderFile         = "file"  // a SQLite file
 )
 
 // Reader describes the progress of a subscription, or of the source of a derived topic, in one shard.
 type Reader struct {
-	// Kind is HolderSubscription or HolderSource.
+	// Kind is HolderSubscription, HolderSink or HolderSource.
 	Kind, Name string
 	Shard      uint32
 	Offset     uint64
@@ -73,6 +75,10 @@ type ErasureOptions struct {
 	Self     string
 	// ErasedUpTo returns, for each shard, the last removal applied to the local files.
 	ErasedUpTo func() map[uint32]uint64
+	// Files returns the sinks' files on this node that may contain erased events.
+	Files func(ctx context.Context) []Holder
+	// Lineage finds the copies in derived topics.
+	Lineage Lineage
 	// Removed returns the nodes that were removed from the cluster.
 	Removed func() []string
 	// Readers returns the readers of the given shards.
@@ -137,13 +143,17 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
+	copies := s.o.Lineage.findCopies(ctx, requests)
 	all, err := s.execute(ctx, requests)
 	if err != nil {
 		return nil, err
 	}
+	if err := s.eraseCopies(ctx, requests[0], copies); err != nil {
+		return nil, err
+	}
 	a := &gestav1.EraseResponse{}
 	for i := range all {
-		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", nil))
+		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", erasedWith(copies, all[i].Key)))
 	}
 	return a, nil
 }
@@ -151,6 +161,9 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 // parseEraseRequest validates an API request and splits it into one request per stream or event ID.
 func parseEraseRequest(q *gestav1.EraseRequest) (all []eraseRequest, err error) {
 	keys, ids := q.GetKeys(), q.GetEventIds()
+	if len(keys) == 0 && len(ids) > 0 {
+		keys = []string{""}
+	}
 	switch {
 	case len(keys) == 0:
 		return nil, errs.New(errs.Invalid, "at least one key is required to identify the streams to erase").With("field", "keys")
@@ -185,8 +198,8 @@ func (s *Erasures) execute(ctx context.Context, requests []eraseRequest) ([]eras
 		return nil, err
 	}
 	for i := range requests {
-		if requests[i].Reads = place.Reads; requests[i].Key == "" {
-			return nil, errs.New(errs.Invalid, "key is required: events without a key cannot be deleted as a stream; delete the topic, or set a retention policy").With("field", "key")
+		if requests[i].Reads = place.Reads; requests[i].Key == "" && requests[i].Event == "" {
+			return nil, errs.New(errs.Invalid, "key is required: events without a key cannot be deleted as a stream; erase them by ID, or delete the topic").With("field", "key")
 		}
 		if err := cmp.Or(event.CheckKey(requests[i].Key, s.o.Limits), event.CheckID(requests[i].ID, s.o.Limits)); err != nil {
 			return nil, err
@@ -327,7 +340,7 @@ func (s *Erasures) AnswerPeer(ctx context.Context, method string, body []byte) (
 	case methodList:
 		answer, err = reply(ctx, body, s.handleList)
 	case methodFiles:
-		answer, err = json.Marshal(fileProgress{Node: s.o.Self, UpTo: s.o.ErasedUpTo()})
+		answer, err = json.Marshal(s.localProgress(ctx))
 	default:
 		return nil, false, nil
 	}
@@ -377,6 +390,9 @@ func erasureMessage(f *eraseResult, state string, holders []Holder) *gestav1.Era
 		Topic: f.Topic, Key: f.Key, EventId: f.Event, State: state, Events: f.Events, Since: timeMessage(f.Since),
 		Due: timeMessage(f.Due), Before: f.Before,
 	}
+	for _, h := range holders {
+		m.Holders = append(m.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
+	}
 	if f.Before {
 		m.Requested = timeMessage(f.Requested)
 	}
@@ -391,9 +407,6 @@ func erasureMessage(f *eraseResult, state string, holders []Holder) *gestav1.Era
 		if m.State = StateRequested; f.Removed {
 			m.State = StateRemoved
 		}
-	}
-	for _, h := range holders {
-		m.Holders = append(m.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
 	}
 	return m
 }

@@ -12,12 +12,21 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/usertext"
 )
 
-// fileProgress is a node's report of the last removal applied to its files, by shard.
+// fileProgress is a node's report on its files.
 type fileProgress struct {
 	Node string
+	// UpTo is the last removal applied to the files, by shard.
 	UpTo map[uint32]uint64
+	// Sinks lists the sinks' files that may contain erased events.
+	Sinks []Holder `json:",omitempty"`
+}
+
+// localProgress returns this node's report.
+func (s *Erasures) localProgress(ctx context.Context) fileProgress {
+	return fileProgress{Node: s.o.Self, UpTo: s.o.ErasedUpTo(), Sinks: s.o.Files(ctx)}
 }
 
 // listRequest asks for one page of a topic's erasures.
@@ -53,9 +62,10 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 		list.Next = all[p.Limit-1].Name()
 	}
 	now := s.collectClusterState(ctx, all)
+	topics := s.o.Lineage.holders(ctx, q.GetTopic(), all)
 	for i := range all {
 		state, holders := now.receipt(&all[i])
-		list.Erasures = append(list.Erasures, erasureMessage(&all[i], state, holders))
+		list.Erasures = append(list.Erasures, erasureMessage(&all[i], state, append(holders, topics[i]...)))
 	}
 	return list, nil
 }
@@ -133,7 +143,7 @@ func (w *Worker) listFrom(ctx context.Context, q *listRequest, prefix string, al
 
 // collectFileProgress asks every node for its fileProgress.
 func (s *Erasures) collectFileProgress(ctx context.Context) map[string]fileProgress {
-	all := map[string]fileProgress{s.o.Self: {Node: s.o.Self, UpTo: s.o.ErasedUpTo()}}
+	all := map[string]fileProgress{s.o.Self: s.localProgress(ctx)}
 	for _, a := range s.o.Others(ctx, methodFiles, nil) {
 		var f fileProgress
 		if a.Err == nil && json.Unmarshal(a.Body, &f) == nil {
@@ -157,7 +167,9 @@ func (s *Erasures) collectClusterState(ctx context.Context, all []eraseResult) *
 	for i := range all {
 		shards[all[i].Shard] = true
 	}
-	return &clusterState{files: s.collectFileProgress(ctx), replicas: s.o.Replicas(), removed: s.o.Removed(), readers: s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))}
+	// Readers come first, so that the report on a file is at least as new as the progress of its subscription.
+	readers := s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))
+	return &clusterState{files: s.collectFileProgress(ctx), replicas: s.o.Replicas(), removed: s.o.Removed(), readers: readers}
 }
 
 // receipt returns the state of an erasure and the parties that may still have its events.
@@ -185,6 +197,9 @@ func (o *clusterState) receipt(f *eraseResult) (state string, holders []Holder) 
 			holders = append(holders, Holder{r.Kind, r.Name, why})
 		}
 	}
+	for _, node := range slices.Sorted(maps.Keys(o.files)) {
+		holders = append(holders, o.files[node].Sinks...)
+	}
 	return state, holders
 }
 
@@ -198,7 +213,8 @@ func (f *eraseResult) readerCopyReason(r *Reader) string {
 	case f.Event != "":
 		return "may have received the event and is not notified of its erasure; clean up its output manually"
 	case r.Holds != nil && r.Holds(f.Topic, f.Key):
-		return fmt.Sprintf("the stream is parked after a failed event; run \"gesta subscriptions replay %s %s\" to deliver the deletion", r.Name, f.Topic+"/"+f.Key)
+		return fmt.Sprintf("the stream is parked after a failed event; run \"gesta subscriptions replay %s %s\" to deliver the deletion", r.Name,
+			usertext.ShellWord(f.Topic+"/"+f.Key))
 	case !had:
 		return "has not reached the deletion yet; its sink keeps the data until then"
 	}

@@ -17,6 +17,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/sensitive"
 )
 
 // simConsumers simulates the consumers of both workers. They disconnect while holding events, and respond late or after
@@ -199,7 +200,7 @@ func TestParkInStrictOrder(t *testing.T) {
 			log.append("orders", "bad", "Paid", 1)
 			log.append("orders", "good", "Paid", 1)
 			<-time.After(time.Second)
-			if s := one(t, m); s.State != want || want == Stopped && !strings.Contains(s.Reason, "revision 1 of orders/bad failed permanently (no such customer)") {
+			if s := one(t, m); s.State != want || want == Stopped && !strings.Contains(sensitive.Reveal(s.Reason), "revision 1 of orders/bad failed permanently (no such customer)") {
 				t.Errorf("%s: %+v", onError, s)
 			}
 			if err := m.Skip(t.Context(), "mails", HoldKey{Topic: "orders", Key: "bad"}, 1); err != nil && want == Stopped {

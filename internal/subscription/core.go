@@ -420,7 +420,7 @@ func (c *Core) settle(d *Delivery, err error) {
 		}
 	}
 	if err != nil {
-		c.failed(d, asFailure(err))
+		c.failed(d, asFailure(err).of(d))
 		c.advancePosition() // the position can move past a stream that now has a hold
 		return
 	}

@@ -59,6 +59,8 @@ type Hold struct {
 	Next int64 `json:"next,omitempty"`
 	// Reason is the part of the failure that is safe to store.
 	Reason string `json:"reason,omitempty"`
+	// Sealed is the reason that a consumer gave for parking the event, encrypted with the event as the key.
+	Sealed string `json:"sealed,omitempty"`
 	// Newest is set only for a deferred stream. It is the stream's newest revision up to the checkpoint position.
 	Newest uint64 `json:"newest,omitempty"`
 	// Refused marks a change that its source could not capture, so that there is nothing to replay. If Unlisted is set,
@@ -83,7 +85,7 @@ const (
 
 // size estimates the number of bytes that a hold adds to the encoded checkpoint.
 func (p HoldKey) size(h Hold) int {
-	return len(p.Topic) + len(p.Key) + len(h.Reason) + len(h.Source) + 100
+	return len(p.Topic) + len(p.Key) + len(h.Reason) + len(h.Sealed) + len(h.Source) + 100
 }
 
 // clone returns a copy whose holds can be modified independently.

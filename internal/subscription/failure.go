@@ -2,9 +2,12 @@ package subscription
 
 import (
 	"errors"
+	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/sensitive"
 )
 
 // Errors that TxSink.Commit may return in addition to a *Failure.
@@ -38,15 +41,63 @@ func (f *Failure) causedBy(err error) *Failure {
 // Unwrap returns the recovered panic that caused the failure, or nil.
 func (f *Failure) Unwrap() error { return f.panicked }
 
-// Error returns the failure including the sink's own message, which may quote user data.
+// Error returns the failure including the sink's own message. If that may quote events, the result is marked by package
+// sensitive.
 func (f *Failure) Error() string {
+	text := f.StoredReason() + ": " + f.Message
 	switch {
 	case f.Message == "":
 		return f.StoredReason()
 	case f.Code+f.Table+f.Column == "":
-		return f.Message
+		text = f.Message
 	}
-	return f.StoredReason() + ": " + f.Message
+	if f.quotes == nil {
+		return text
+	}
+	return sensitive.Mark(*f.quotes, f.summary(), text)
+}
+
+// summary describes the failure without the sink's message.
+func (f *Failure) summary() string {
+	if f.Reason+f.Code+f.Table+f.Column == "" {
+		return "delivery failed"
+	}
+	return f.StoredReason()
+}
+
+// parkedByConsumer is the stored reason of an event that a consumer has parked.
+const parkedByConsumer = "parked by a consumer"
+
+// of returns the failure of delivery d, with the events that its message may quote.
+func (f *Failure) of(d *Delivery) *Failure {
+	// Gesta's own messages and connection errors have no code, table or column.
+	outage := f.Fault == FaultSink || f.Fault == FaultTransient || f.Fault == FaultSize
+	if len(d.items) == 0 || f.Lost || outage && f.Code+f.Table+f.Column == "" || f.Fault == FaultStop && f.Code == "" {
+		return f
+	}
+	about := subjectOf(&d.items[0].event.View)
+	if len(d.items) > 1 || d.items[0].event.isDefinition() {
+		about = sensitive.Subject{Read: d.at}
+		for _, it := range d.items {
+			topic := string(it.event.View.Topic)
+			if it.event.isDefinition() {
+				topic = it.event.Table.Topic
+			}
+			if !slices.Contains(about.Topics, topic) {
+				about.Topics = append(about.Topics, topic)
+			}
+		}
+	}
+	marked := *f
+	if marked.quotes = &about; f.Fault == FaultPark && f.Reason != "" {
+		marked.Reason, marked.Message = parkedByConsumer, f.Reason
+	}
+	return &marked
+}
+
+// subjectOf returns the subject of a message about one event.
+func subjectOf(v *eventwire.View) sensitive.Subject {
+	return sensitive.Event(string(v.Topic), string(v.Key), v.Revision)
 }
 
 // StoredReason returns the part of the failure that is safe to store: Reason, or else the code, table and column.

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/sensitive"
 )
 
 // narrowSink accepts batches up to a limit. It records the batch sizes and the number of concurrent requests.
@@ -168,7 +169,7 @@ func TestChangedWhileParked(t *testing.T) {
 		}
 		d.set(hook("mails", 2, false, strings.Replace(mails, "{", `{"concurrency":2,`, 1)))
 		<-time.After(time.Minute)
-		if s := one(t, m); len(s.Held) != 1 || !s.Held[0].Parked() || s.Held[0].Revision != 1 || s.Held[0].Reason != "no such customer" {
+		if s := one(t, m); len(s.Held) != 1 || !s.Held[0].Parked() || s.Held[0].Revision != 1 || sensitive.Reveal(s.Held[0].Reason) != "no such customer" {
 			t.Errorf("%+v", s)
 		}
 	})

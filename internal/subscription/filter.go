@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/sensitive"
 )
 
 // Condition is a compiled filter expression. Answer returns an error if the expression cannot be evaluated for an
@@ -110,7 +111,8 @@ func (c *condition) recordError(v *eventwire.View, why error) {
 	}
 	u.Count++
 	u.offset = v.Offset
-	u.Last = fmt.Sprintf("revision %d of %s/%s: %s", v.Revision, v.Topic, v.Key, truncateReason(why.Error()))
+	u.Last = fmt.Sprintf("revision %d of %s/%s: %s", v.Revision, v.Topic, v.Key,
+		sensitive.Mark(subjectOf(v), "the filter could not be evaluated", truncateReason(why.Error())))
 	if t := string(v.Type); len(u.Types) < maxErrorTypes && !slices.Contains(u.Types, t) {
 		u.Types = append(u.Types, t)
 	}

@@ -215,9 +215,9 @@ func (c *Core) holdAt(p HoldKey, it *item, f *Failure) bool {
 	if h.Tries++; h.Tries == 1 {
 		h.Since = c.now.UnixMilli()
 	}
-	h.Reason, h.Newest = truncateReason(f.StoredReason()), 0
-	c.retries.keepMessage(p.event(h.Revision), f.Message)
+	h.Newest = 0
 	c.cursor.Holds[p] = h
+	c.explainHold(p, it.event, f)
 	if c.writes.changed(c.now); p.Alone == 0 {
 		it.stream.held = true
 	}

@@ -1,60 +1,75 @@
 package subscription
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
+	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/sensitive"
 )
 
-// maxDeletedChecks is the maximum number of holds per lane that annotateDeleted checks. Each check costs a read.
-const maxDeletedChecks = 100
+// maxAnnotated is the number of holds per lane that annotateHolds checks, in addition to those with a sealed reason. Each
+// check costs a read.
+const maxAnnotated = 100
 
-// annotateDeleted extends the reason of each hold whose event is no longer in the log, because it was deleted or
-// outlasted the retention hold.
-func annotateDeleted(ctx context.Context, log Log, all []Held) {
-	for i := range all[:min(len(all), maxDeletedChecks)] {
+// annotateHolds completes the reasons of a lane's holds with the consumer's reason. If detailed is set, it also adds the
+// sink's message, or that the event was deleted or outlasted the retention hold.
+func annotateHolds(ctx context.Context, r *laneRunner, all []Held, detailed bool) {
+	var messages map[HoldKey]string
+	if detailed && len(all) > 0 {
+		messages = r.holdMessages()
+	}
+	for i := range all {
 		h := &all[i]
-		if h.Refused {
+		if h.Refused || h.Sealed == "" && (!detailed || i >= maxAnnotated) {
 			continue
 		}
-		next, err := firstRevisionFrom(ctx, log, h)
+		next, stored, err := firstEventFrom(ctx, r.log, h)
+		about, message := sensitive.Event(h.Topic, h.Key, h.Revision), messages[h.event(h.Revision)]
 		switch {
-		case err != nil || next == h.Revision:
+		case err != nil:
 		case next == 0:
 			h.Reason = "the event has been deleted and there is nothing to replay; original error: " + h.Reason
-		default:
+		case next != h.Revision:
 			h.Reason = fmt.Sprintf("the event has been deleted, so a replay starts at revision %d; original error: %s", next, h.Reason)
+		case h.Sealed != "":
+			h.Reason = sensitive.Mark(about, h.Reason, cmp.Or(unseal(stored, h.Sealed), h.Reason))
+		case !strings.Contains(h.Reason, message):
+			h.Reason = sensitive.Mark(about, h.Reason, h.Reason+": "+message)
 		}
 	}
 }
 
-// firstRevisionFrom returns the stream's first remaining revision at or after the held one, or 0 if there is none.
-func firstRevisionFrom(ctx context.Context, log Log, h *Held) (uint64, error) {
+// firstEventFrom returns the revision and encoding of the stream's first remaining event at or after the held one. The
+// revision is 0 if there is none.
+func firstEventFrom(ctx context.Context, log Log, h *Held) (revision uint64, stored []byte, err error) {
 	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(h.Topic), Key: []byte(h.Key),
 		From: event.Point{Kind: event.Number, Number: h.Revision}, Limit: 1, Stale: true})
 	if code := errs.CodeOf(err); code == errs.NotFound {
-		return 0, nil
+		return 0, nil, nil
 	} else if err != nil {
-		return 0, err
+		return 0, nil, err
 	}
 	defer r.Close()
 	for {
 		b, err := r.Next(ctx)
 		if errors.Is(err, io.EOF) {
-			return 0, nil
+			return 0, nil, nil
 		}
 		if err != nil {
-			return 0, err
+			return 0, nil, err
 		}
 		if len(b.Events) > 0 {
 			var v eventwire.View
 			err := eventwire.ViewRecorded(b.Events[0], &v)
-			return v.Revision, err
+			return v.Revision, slices.Clone(v.Event), err
 		}
 	}
 }

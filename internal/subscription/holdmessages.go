@@ -1,30 +1,21 @@
 package subscription
 
 import (
-	"context"
-	"encoding/json"
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/sha256"
+	"encoding/base64"
 	"maps"
 	"slices"
 	"strings"
-
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
 
-// The sink's message about a failed event may quote the event. It is therefore kept only in the worker's memory, and is
-// shown only while the event exists, to callers who may read it.
+// The sink's message about a failed event may quote the event, and an erasure does not rewrite checkpoints. The message
+// is therefore kept only in the worker's memory. A consumer's reason for parking an event must survive a restart, so it
+// is stored, but encrypted with a key that is derived from the event. Erasing the event destroys the key.
 
-const (
-	// methodHoldMessages is the peer method that returns the messages of a subscription's lanes.
-	methodHoldMessages = "subscriptions.messages"
-	// maxHoldMessage is the maximum length of a message, in bytes.
-	maxHoldMessage = 500
-)
-
-// holdMessage is the sink's message about the event that Event identifies.
-type holdMessage struct {
-	Event   HoldKey `json:"event"`
-	Message string  `json:"message"`
-}
+// maxHoldMessage is the maximum length of a message, in bytes.
+const maxHoldMessage = 500
 
 // event returns the key of the stream's event at a revision.
 func (p HoldKey) event(revision uint64) HoldKey {
@@ -42,51 +33,53 @@ func (q *retries) keepMessage(event HoldKey, message string) {
 	q.messages[event] = strings.ToValidUTF8(message, "")
 }
 
-// holdMessages returns the messages of the subscription's lanes on this node.
-func (m *Subscriptions) holdMessages(ctx context.Context, name string) (all []holdMessage) {
-	for _, r := range m.localLanes(name, nil) {
-		w, _ := r.state()
-		got := make(chan map[HoldKey]string, 1)
-		if w == nil || !w.post(func() { got <- maps.Clone(w.core.retries.messages) }) {
-			continue
+// explainHold records the failure of an event in its hold, which must already be stored under p.
+func (c *Core) explainHold(p HoldKey, e *Event, f *Failure) {
+	h := c.cursor.Holds[p]
+	h.Reason, h.Sealed = truncateReason(f.StoredReason()), ""
+	if f.Reason == parkedByConsumer {
+		stored := e.stored
+		if stored == nil {
+			stored = e.View.Event
 		}
-		messages := <-got
-		events := slices.SortedFunc(maps.Keys(messages), compareHoldKeys)
-		for _, p := range events[:min(len(events), maxDeletedChecks)] {
-			if next, err := firstRevisionFrom(ctx, r.log, &Held{p, Hold{Revision: p.Alone}}); err == nil && next == p.Alone {
-				all = append(all, holdMessage{p, messages[p]})
-			}
-		}
+		h.Sealed = seal(stored, truncateReason(f.Message))
 	}
-	return all
+	c.cursor.Holds[p] = h
+	c.retries.keepMessage(p.event(h.Revision), f.Message)
 }
 
-// AddMessages appends the sink's own messages to the reasons of the holds in a subscription's status, for the topics
-// that mayRead accepts. It omits the messages of nodes that do not respond.
-func (s *Server) AddMessages(ctx context.Context, name string, lanes []*gestav1.SubscriptionLane, mayRead func(topic string) bool) {
-	visible := map[HoldKey]*gestav1.HeldStream{}
-	for _, l := range lanes {
-		for _, h := range l.GetHeld() {
-			if mayRead(h.GetTopic()) {
-				visible[HoldKey{Topic: h.GetTopic(), Key: h.GetKey(), Alone: h.GetRevision()}] = h
-			}
-		}
+// holdMessages returns the sink's messages about the lane's held events.
+func (r *laneRunner) holdMessages() map[HoldKey]string {
+	w, _ := r.state()
+	got := make(chan map[HoldKey]string, 1)
+	if w == nil || !w.post(func() { got <- maps.Clone(w.core.retries.messages) }) {
+		return nil
 	}
-	if len(visible) == 0 {
-		return
+	return <-got
+}
+
+// cipherOf returns the cipher whose key is derived from an encoded event.
+func cipherOf(event []byte) cipher.AEAD {
+	key := sha256.Sum256(event)
+	block, _ := aes.NewCipher(key[:]) // neither call can fail for this key size
+	gcm, _ := cipher.NewGCM(block)
+	return gcm
+}
+
+// seal encrypts text with an event as the key. The nonce is derived from both, so that the core stays deterministic.
+func seal(event []byte, text string) string {
+	gcm, sum := cipherOf(event), sha256.Sum256(slices.Concat(event, []byte{0}, []byte(text)))
+	nonce := sum[:gcm.NonceSize()]
+	return base64.RawStdEncoding.EncodeToString(gcm.Seal(slices.Clone(nonce), nonce, []byte(text), nil))
+}
+
+// unseal is the inverse of seal. It returns "" if event is not the one that the text was sealed with.
+func unseal(event []byte, sealed string) string {
+	gcm := cipherOf(event)
+	b, err := base64.RawStdEncoding.DecodeString(sealed)
+	if err != nil || len(b) < gcm.NonceSize() {
+		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, statusWait)
-	defer cancel()
-	all := s.local.holdMessages(ctx, name)
-	for _, o := range s.others(ctx, methodHoldMessages, []byte(name)) {
-		var some []holdMessage
-		if o.Err == nil && json.Unmarshal(o.Body, &some) == nil {
-			all = append(all, some...)
-		}
-	}
-	for _, m := range all {
-		if h := visible[m.Event]; h != nil && !strings.Contains(h.GetReason(), m.Message) {
-			h.Reason += ": " + m.Message
-		}
-	}
+	text, _ := gcm.Open(nil, b[:gcm.NonceSize()], b[gcm.NonceSize():], nil)
+	return string(text)
 }

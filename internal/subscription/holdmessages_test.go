@@ -6,11 +6,11 @@ import (
 	"testing/synctest"
 	"time"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/sensitive"
 )
 
-// TestHoldMessages checks that every node shows the sink's message about a parked event, but only to callers who may
-// read the event, and only while it exists.
+// TestHoldMessages checks that every node reports the sink's message about a parked event as a sensitive detail, and
+// only while the event exists.
 func TestHoldMessages(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultPark, Code: "422", Message: "no customer Ada"}}
@@ -26,8 +26,7 @@ func TestHoldMessages(t *testing.T) {
 			if len(lane.GetHeld()) != 2 {
 				t.Fatal(lane)
 			}
-			s.AddMessages(t.Context(), "Mails", []*gestav1.SubscriptionLane{lane}, func(string) bool { return mayRead })
-			return lane.GetHeld()[0].GetReason()
+			return sensitive.Resolve(lane.GetHeld()[0].GetReason(), func(sensitive.Subject) bool { return mayRead })
 		}
 		for _, s := range []*Server{leader, follower} {
 			if shown, hidden := reason(s, true), reason(s, false); shown != "code 422: no customer Ada" || hidden != "code 422" {

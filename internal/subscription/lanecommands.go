@@ -149,6 +149,10 @@ func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64)
 		}
 		now := m.status(ctx, current)
 		done, err := now.handled(want)
+		if err != nil {
+			annotateHolds(ctx, current, now.Held, false)
+			_, err = now.handled(want)
+		}
 		if done && confirmed || err != nil {
 			return err
 		}

@@ -30,6 +30,7 @@ func (s *Source) take(recorded [][]byte, keep func(*eventwire.View) bool) (event
 	}
 	for i := range events {
 		e := &events[i]
+		e.stored = e.View.Event
 		e.Recorded, e.migrateErr = s.migrator.migrate(e.Recorded, &e.View)
 	}
 	return events, last, nil

@@ -3,6 +3,8 @@ package subscription
 import (
 	"fmt"
 	"slices"
+
+	"github.com/gesta-db/gesta/internal/sensitive"
 )
 
 // PostponedChange is a mirror's schema change that has failed without blocking any rows, such as a new constraint.
@@ -37,6 +39,8 @@ func postponedReason(changes []PostponedChange) string {
 	if len(changes) > 1 {
 		others = fmt.Sprintf(" (and %d more)", len(changes)-1)
 	}
-	return fmt.Sprintf("a schema change of table %s%s is incomplete: %v; fix the cause in the target database, then "+
-		"pause and resume the subscription or wait for its next batch", changes[0].Table, others, changes[0].Cause)
+	f := asFailure(changes[0].Cause) // a violated constraint quotes rows of any of the lane's topics
+	cause := sensitive.Mark(sensitive.Subject{}, f.summary(), changes[0].Cause.Error())
+	return fmt.Sprintf("a schema change of table %s%s is incomplete: %s; fix the cause in the target database, then "+
+		"pause and resume the subscription or wait for its next batch", changes[0].Table, others, cause)
 }

@@ -2,7 +2,6 @@ package subscription
 
 import (
 	"context"
-	"encoding/json"
 	"sync"
 	"time"
 
@@ -108,8 +107,6 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 		answer, err = handlePeer(ctx, s, body, s.wait)
 	case methodWaitApplied:
 		err = s.handleWaitApplied(ctx)
-	case methodHoldMessages:
-		answer, err = json.Marshal(s.local.holdMessages(ctx, string(body)))
 	case methodCheckpoint:
 		answer, err = s.local.handleCheckpoint(ctx, body)
 	case consumersMethod:

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/sensitive"
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
@@ -40,6 +41,7 @@ type Event struct {
 	// each stream's last event of a commit.
 	EndsCommit bool
 
+	stored     []byte    // the event as stored, if it may have been migrated
 	migrateErr error     // set if the event could not be migrated
 	readAt     time.Time // when the event was read from the log
 	joined     bool      // the event belongs to the same unit as the preceding one
@@ -151,6 +153,9 @@ type Failure struct {
 	Reason string
 	// RetryAfter is the delay that the sink requested, or 0. With FaultEvent, it applies only to the event.
 	RetryAfter time.Duration
+
+	// quotes is set if Message may quote events.
+	quotes *sensitive.Subject
 
 	panicked error   // the recovered panic that caused the failure, if any
 	event    HoldKey // the event of the batch that an operator can skip, if it is known

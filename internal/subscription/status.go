@@ -177,9 +177,7 @@ func (m *Subscriptions) Lanes(ctx context.Context, name string) ([]Status, error
 	led := m.localLanes(name, nil)
 	all := m.statuses(ctx, led)
 	for i := range all {
-		if name != "" {
-			annotateDeleted(ctx, led[i].log, all[i].Held)
-		}
+		annotateHolds(ctx, led[i], all[i].Held, name != "")
 	}
 	return all, ctx.Err()
 }

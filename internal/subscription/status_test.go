@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/sensitive"
 )
 
 // evenRevisions is a Condition that matches even revisions and fails on events of type Broken.
@@ -306,7 +307,7 @@ func TestFilterErrors(t *testing.T) {
 				if count += s.FilterErrors.Count; s.FilterErrors.Count > 0 && !slices.Equal(s.FilterErrors.Types, []string{"Broken"}) {
 					t.Errorf("%+v", s.FilterErrors)
 				}
-				last += s.FilterErrors.Last + "\n"
+				last += sensitive.Reveal(s.FilterErrors.Last) + "\n"
 			}
 			if count != 6 || !strings.Contains(last, "revision 3 of orders/k5: no such key: total\n") {
 				t.Errorf("%d filter errors, last: %s", count, last)

@@ -60,9 +60,9 @@ func (c *Core) parkSingle(it *item, f *Failure) bool {
 		since = c.health.since
 	}
 	c.cursor.Holds[at] = Hold{
-		Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Tries: tries, Since: since.UnixMilli(), Reason: truncateReason(f.StoredReason()),
+		Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Tries: tries, Since: since.UnixMilli(),
 	}
-	c.retries.keepMessage(at, f.Message)
+	c.explainHold(at, it.event, f)
 	c.counts.Parked++
 	c.writes.must = true // store the hold before delivering later events
 	c.passItem(it)
@@ -76,13 +76,13 @@ func (d *Delivery) isLate() bool { return d.replay != nil && d.replay.key.Alone 
 func (c *Core) parkFailedReplay(d *Delivery, f *Failure) {
 	p := d.replay.key
 	h := c.cursor.Holds[p]
-	h.Tries, h.Next, h.Reason = h.Tries+1, 0, truncateReason(f.StoredReason())
+	h.Tries, h.Next = h.Tries+1, 0
 	if h.Since == 0 {
 		h.Since = c.now.UnixMilli()
 	}
 	c.retries.endReplay(p)
-	c.retries.keepMessage(p, f.Message)
 	c.cursor.Holds[p] = h
+	c.explainHold(p, d.items[0].event, f)
 	c.writes.changed(c.now)
 }
 
@@ -97,7 +97,7 @@ func (c *Core) parkStrict(d *Delivery, f *Failure) {
 		c.giveUpStrict(it, f)
 	default:
 		c.health.stop(fmt.Sprintf("revision %d of %s failed permanently (%s) and blocks later events because the order is strict; "+
-			"skip it with %s", it.event.View.Revision, it.stream.key, f.StoredReason(), skipCommand(c.set.Name, it.stream.key, it.event.View.Revision)))
+			"skip it with %s", it.event.View.Revision, it.stream.key, f, skipCommand(c.set.Name, it.stream.key, it.event.View.Revision)))
 	}
 }
 

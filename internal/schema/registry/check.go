@@ -171,5 +171,5 @@ func (b *Registry) Validate(topic, typ string, version uint32, contentType strin
 	if f == nil || !f.Enforced {
 		return nil
 	}
-	return f.withCause(errs.New(f.Code(), "%s %s%s", f.Field, f.Rule, f.schemaSuffix()))
+	return f.withCause(errs.New(f.Code(), "%s %s%s", f.Field, f.Rule, f.schemaSuffix()).With("schema", f.Schema))
 }

@@ -1,8 +1,6 @@
 package registry
 
 import (
-	"strings"
-
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/errs"
@@ -116,7 +114,7 @@ func (c *Schema) migrate(e *eventwire.Event, v *eventwire.View, to uint32) error
 		if errs.AsPanic(err) != nil {
 			return err
 		} else if err != nil {
-			return errs.New(errs.CodeOf(err), "%s.migrate: %s", versionPath(c.steps[at].to), withoutValues(err))
+			return errs.New(errs.CodeOf(err), "%s.migrate: %s", versionPath(c.steps[at].to), filter.WithoutValues(err))
 		}
 		s.SetData(doc)
 		changed = true
@@ -148,19 +146,6 @@ func (c *Schema) encode(e *eventwire.Event, doc, unknown []byte) error {
 func isMessage(f Form) bool {
 	_, is := f.(messageForm)
 	return is
-}
-
-// withoutValues returns the message of an expression error without the CEL library's detail, which may quote values.
-func withoutValues(err error) string {
-	const fails = "expression evaluation failed"
-	before, after, cut := strings.Cut(err.Error(), fails)
-	switch {
-	case !cut:
-		return before
-	case strings.Contains(after, "type mismatch"):
-		return before + fails + ": type mismatch"
-	}
-	return before + fails
 }
 
 // failure wraps a migration error with the identity of the event.

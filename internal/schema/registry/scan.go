@@ -46,6 +46,7 @@ func (s *Server) CheckSchema(ctx context.Context, q *gestav1.CheckSchemaRequest)
 			Version: one.Version, Field: one.Field, Rule: one.Rule, Written: one.Count, FirstKey: one.Key, FirstRevision: one.Revision,
 		})
 	}
+	markFields(c, c.Spec.Topic, answer.GetMisfits())
 	return answer, err
 }
 

@@ -120,6 +120,10 @@ func (s *Server) ListSchemas(ctx context.Context, q *gestav1.ListSchemasRequest)
 			addTo(list, c)
 		}
 	}
+	for _, status := range list.GetSchemas() {
+		c, _ := s.registry.schemaByName(status.GetName()) // nil if it has been deleted
+		markFields(c, status.GetTopic(), status.GetMisfits())
+	}
 	return list, nil
 }
 

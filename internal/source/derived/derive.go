@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/sensitive"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -35,7 +36,7 @@ func (f *failures) add(more failures) {
 // failureCount counts the events that failed in one way.
 type failureCount struct {
 	events  uint64
-	lastErr string // the most recent error
+	lastErr string // the most recent error, marked by package sensitive
 }
 
 func (f *failureCount) add(more failureCount) {
@@ -254,6 +255,14 @@ func (w *derivation) refuseEvent(id string, err error) {
 	}
 }
 
+// summaryOf describes a failure without any part of the event. A schema violation can quote field names.
+func summaryOf(err error) string {
+	if name := errs.As(err).Details["schema"]; name != "" {
+		return "the result violates schema " + name
+	}
+	return filter.WithoutValues(err)
+}
+
 // maxReasonBytes limits the length of a stored error message.
 const maxReasonBytes = 400
 
@@ -263,8 +272,8 @@ func (w *derivation) refuse(id, key string, err error) {
 		w.panicked = err
 		return
 	}
-	why := err.Error()
-	w.refused.add(failureCount{1, why})
+	why := filter.WithoutValues(err) // the output has other readers than the input, and may outlive it
+	w.refused.add(failureCount{1, sensitive.Mark(sensitive.Event(w.input.Topic, w.input.Key, w.input.Revision), summaryOf(err), err.Error())})
 	data, _ := json.Marshal(struct {
 		Topic    string `json:"topic"`
 		Key      string `json:"key"`

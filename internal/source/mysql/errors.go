@@ -10,6 +10,7 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/gesta-db/gesta/internal/redact"
+	"github.com/gesta-db/gesta/internal/sensitive"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -25,7 +26,8 @@ func stop(format string, args ...any) error {
 
 // malformed stops the source at a binlog event that cannot be decoded, since a retry would fail in the same way.
 func malformed(err error) error {
-	return stop("cannot decode a binlog event: %v. Resync the source to continue after this event", err)
+	why := sensitive.Mark(sensitive.Subject{}, "it is malformed", err.Error()) // the decoder may quote rows of any table
+	return stop("cannot decode a binlog event: %s. Resync the source to continue after this event", why)
 }
 
 // errorNumber returns the server's error number for err, or 0.

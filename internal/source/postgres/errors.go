@@ -7,6 +7,7 @@ import (
 	"github.com/jackc/pgx/v5/pgconn"
 
 	"github.com/gesta-db/gesta/internal/redact"
+	"github.com/gesta-db/gesta/internal/sensitive"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -58,6 +59,8 @@ func classify(err error, secrets redact.Redactor) error {
 		text += ". " + secrets.Redact(pgErr.Hint)
 	}
 	switch class := pgErr.Code[:min(2, len(pgErr.Code))]; {
+	case class == "22", class == "P0": // data exceptions and errors raised by functions may quote rows
+		text = sensitive.Mark(sensitive.Subject{}, "the database cannot process a value", text)
 	case streaming && (walRemoved(pgErr) || pgErr.Code == "55000" || pgErr.Code == "42704"):
 		return gap("the database cannot resume from the source position: %s (%s)", text, pgErr.Code)
 	case connecting != nil && pgErr.Code == "08P01": // a connection option that every real server accepts was rejected

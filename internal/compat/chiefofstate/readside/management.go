@@ -202,7 +202,7 @@ func (m *management) skipAll(ctx context.Context, id string) (bool, error) {
 	failures := make([]error, len(list.GetLanes()))
 	var asked sync.WaitGroup
 	for i, l := range list.GetLanes() {
-		if !strings.Contains(l.GetLastError(), unreachablePrefix) {
+		if !strings.Contains(l.GetLastError(), unreachableReason) {
 			asked.Go(func() { _, failures[i] = m.skipIn(ctx, id, l.GetLane()) })
 		}
 	}

@@ -114,12 +114,12 @@ func eventFailure(code, message string) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultEvent, Code: code, Message: message}
 }
 
-// unreachablePrefix starts the message of every transient failure.
-const unreachablePrefix = "the handler cannot be reached: "
+// unreachableReason is part of every transient failure, even for a caller who may not see its message.
+const unreachableReason = "the handler cannot be reached"
 
 // transientFailure returns a failure to reach the handler, which is retried indefinitely.
 func transientFailure(code string, err error) *subscription.Failure {
-	return &subscription.Failure{Fault: subscription.FaultTransient, Code: code, Message: unreachablePrefix + err.Error()}
+	return &subscription.Failure{Fault: subscription.FaultTransient, Code: code, Reason: "code " + code + ": " + unreachableReason, Message: err.Error()}
 }
 
 // request builds the handler request for an event. Its metadata comes from the stored state.

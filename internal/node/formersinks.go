@@ -1,0 +1,86 @@
+package node
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"math"
+	"reflect"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retention"
+)
+
+// SinkResidue returns the sinks' files on this node that may contain erased data, each with the reason. exists reports
+// whether the subscription with an ID exists.
+type SinkResidue func(ctx context.Context, exists func(subscription string) bool) map[string]string
+
+// WithSinkResidue sets the function that supplies the files that erasure receipts list.
+func WithSinkResidue(residue SinkResidue) Option { return func(o *options) { o.sinkResidue = residue } }
+
+// sinkFiles returns the sinks' files on this node that may contain erased data.
+func (n *Node) sinkFiles(ctx context.Context) (all []retention.Holder) {
+	if n.sinkResidue == nil {
+		return nil
+	}
+	declared, _, _ := n.engine.host.Meta().Declared(resource.KindSubscription)
+	files := n.sinkResidue(ctx, func(id string) bool {
+		return slices.ContainsFunc(declared, func(r resource.Resource) bool { return r.ID == id })
+	})
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		all = append(all, retention.Holder{Kind: retention.HolderFile, Name: name, Reason: "on node " + n.ID() + ": " + files[name]})
+	}
+	return all
+}
+
+// formerSinks returns a reader for each retained earlier version of a subscription. It reads the topics whose
+// tombstones no longer reach that version's destination.
+func formerSinks(r *resource.Resource, shards []uint32) (all []retention.Reader) {
+	current, err := r.Subscription()
+	if err != nil {
+		return nil
+	}
+	for _, v := range r.Versions[:len(r.Versions)-1] {
+		body, _ := resource.Parse(resource.KindSubscription, v.Spec)
+		former, ok := body.(*resource.Subscription)
+		if !ok || former == nil {
+			continue
+		}
+		name, address := destination(former.To)
+		currentName, currentAddress := destination(current.To)
+		moved := name != currentName || !reflect.DeepEqual(address, currentAddress)
+		for _, shard := range shards {
+			all = append(all, retention.Reader{
+				Kind: retention.HolderSink, Name: fmt.Sprintf("%s (%s)", r.Name, name), Shard: shard, Offset: math.MaxUint64,
+				Reads:   func(topic string) bool { return former.Reads(topic) && (moved || !current.Reads(topic)) },
+				Remains: "an earlier version of the subscription delivered the topic there, and the deletion is not delivered; delete the data manually",
+			})
+		}
+	}
+	return all
+}
+
+// destination describes where a subscription delivers. The address distinguishes destinations with the same name. It
+// may contain secrets.
+func destination(to *resource.To) (name string, address any) {
+	tables := "tables"
+	if to != nil && to.Rows() != nil && to.Rows().Table != "" {
+		tables = "table " + to.Rows().Table
+	}
+	switch {
+	case to == nil || to.Kind() == "":
+		return "consumers", nil
+	case to.SQLite != nil:
+		return tables + " in " + to.SQLite.File, to.SQLite.NodeID
+	case to.Postgres != nil:
+		return "PostgreSQL " + tables, to.Postgres.URL
+	case to.MySQL != nil:
+		return "MySQL " + tables, to.MySQL.URL
+	case to.Kafka != nil:
+		return "Kafka topic " + to.Kafka.Topic, to.Kafka.Brokers
+	case to.HTTP != nil:
+		return "webhook", to.HTTP.URL
+	}
+	return to.Kind(), nil
+}

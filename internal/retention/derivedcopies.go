@@ -1,0 +1,160 @@
+package retention
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/usertext"
+)
+
+// A source propagates an erasure to its current output. The erasure itself reaches the topics that sources wrote
+// earlier, but erases a stream there only if all of its events are known to be copies. The receipt names the rest.
+
+const (
+	// lineageTimeout limits the search for derived copies, so that an unavailable shard does not block an erasure.
+	lineageTimeout = 10 * time.Second
+	// propagationWait is how long an immediate erasure waits for sources to propagate it. Files that receive the
+	// tombstone later are rewritten on the usual schedule.
+	propagationWait = 5 * time.Second
+)
+
+// derivedCopy identifies the streams of a derived topic that an erasure reaches.
+type derivedCopy struct {
+	output
+	keys []string
+}
+
+// findCopies returns the direct and indirect copies of the streams that the requests erase, each after its input. It
+// must be called before they are erased. It skips what it cannot read, which the receipt then reports.
+func (l *Lineage) findCopies(ctx context.Context, requests []eraseRequest) []derivedCopy {
+	if requests[0].Event != "" {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, lineageTimeout)
+	defer cancel()
+	all := []derivedCopy{{output: output{topic: requests[0].Topic}}}
+	for i := range requests {
+		all[0].keys = append(all[0].keys, requests[i].Key)
+	}
+	for i := 0; i < len(all); i++ {
+		input := all[i]
+		outputs, _ := l.outputs(ctx, input.topic)
+		for _, o := range outputs {
+			if !o.sameKeys || slices.ContainsFunc(all, func(c derivedCopy) bool { return c.topic == o.topic }) {
+				continue
+			}
+			keys := input.keys
+			if !o.followed {
+				keys = slices.DeleteFunc(slices.Clone(keys), func(key string) bool {
+					c, err := l.inspect(ctx, input.topic, &o, key)
+					return err != nil || !c.isCopy() && c != origins{erased: true}
+				})
+			}
+			if o.paused = o.paused || input.paused && o.followed; len(keys) > 0 {
+				all = append(all, derivedCopy{o, keys})
+			}
+		}
+	}
+	return all[1:]
+}
+
+// eraseCopies applies a request to the copies of its streams. If a source propagates the erasure, only the deadline
+// needs to be passed on.
+func (s *Erasures) eraseCopies(ctx context.Context, q eraseRequest, copies []derivedCopy) error {
+	if q.Dry {
+		return nil
+	}
+	waiting, cancel := context.WithTimeout(ctx, propagationWait)
+	defer cancel()
+	for _, c := range copies {
+		if c.followed && (!q.Now || c.paused) {
+			continue
+		}
+		requests := make([]eraseRequest, len(c.keys))
+		for i, key := range c.keys {
+			if c.followed {
+				s.o.Lineage.awaitTombstone(waiting, c.topic, key)
+			}
+			requests[i] = eraseRequest{Topic: c.topic, Key: key, Erase: true, Now: q.Now, Expedite: c.followed, ID: q.ID}
+		}
+		if _, err := s.execute(ctx, requests); err != nil && !c.followed {
+			return fmt.Errorf("the events of %s were erased, but not their copies in topic %s; repeat the request: %w", q.Topic, c.topic, err)
+		}
+	}
+	return nil
+}
+
+// awaitTombstone waits until a stream is empty or ends with the tombstone of an erasure, or ctx is done.
+func (l *Lineage) awaitTombstone(ctx context.Context, topic, key string) {
+	last := event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(topic), Key: []byte(key), From: event.Point{Kind: event.End}, Backwards: true, Limit: 1}
+	for {
+		pending := false
+		err := l.each(ctx, last, func(e *eventwire.Recorded) error {
+			pending = !removesHistory(e)
+			return nil
+		})
+		if err != nil || !pending || retry.Sleep(ctx, leaderRetryInterval) != nil {
+			return
+		}
+	}
+}
+
+// erasedWith returns the former derived topics in which a stream's copy is erased with it.
+func erasedWith(copies []derivedCopy, key string) (holders []Holder) {
+	for _, c := range copies {
+		if !c.followed && slices.Contains(c.keys, key) {
+			holders = append(holders, Holder{HolderTopic, c.topic, "the erasure includes the copy in this former derived topic"})
+		}
+	}
+	return holders
+}
+
+// holders returns, for each erasure of a topic, the former derived topics that have or had a copy of its events.
+func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseResult) [][]Holder {
+	all := make([][]Holder, len(erasures))
+	if len(erasures) == 0 {
+		return all
+	}
+	ctx, cancel := context.WithTimeout(ctx, lineageTimeout)
+	defer cancel()
+	outputs, err := l.outputs(ctx, input)
+	for i := range erasures {
+		if err != nil {
+			all[i] = append(all[i], Holder{HolderTopic, "*", "some topics could not be checked for derived events: " + err.Error()})
+		}
+		for _, o := range outputs {
+			if why := l.copyReason(ctx, &erasures[i].Erasure, &o); why != "" {
+				all[i] = append(all[i], Holder{HolderTopic, o.topic, why})
+			}
+		}
+	}
+	return all
+}
+
+// copyReason describes the copies of erased events in an output that no source accounts for. It returns "" if there are
+// none.
+func (l *Lineage) copyReason(ctx context.Context, e *event.Erasure, o *output) string {
+	if o.formerKeys {
+		return "it has events that were derived from topic " + e.Topic + " under different keys; erase those derived from this stream"
+	}
+	if o.followed || !o.sameKeys {
+		return ""
+	}
+	stream := usertext.ShellWord(o.topic + "/" + e.Key)
+	switch c, err := l.inspect(ctx, e.Topic, o, e.Key); {
+	case err != nil:
+		return "it could not be checked for derived events: " + err.Error()
+	case c.copied+c.unknown > 0:
+		return fmt.Sprintf("it has events that may have been derived from the erased ones; run \"gesta read %s\" and erase them", stream)
+	case c.erased:
+		return fmt.Sprintf("its copy of the stream is erased too; run \"gesta erasures %s\" to track progress", stream)
+	case o.untraced:
+		return "it has events that a deleted source derived from an unknown topic; if that was " + e.Topic + ", erase those derived from this stream"
+	}
+	return ""
+}

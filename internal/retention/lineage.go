@@ -1,0 +1,203 @@
+package retention
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// Lineage finds the topics that hold events derived from a topic, including those whose source has since been changed or
+// deleted. It uses the retained versions of the sources, and the IDs of derived events, which identify their inputs.
+type Lineage struct {
+	// Sources returns the source resources, and Topics the names of all topics.
+	Sources func() []resource.Resource
+	Topics  func() []string
+	// Read reads from any shard.
+	Read func(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
+	// InputOf returns the position of the input of the derived event with the given ID.
+	InputOf func(id string) (position.Position, bool)
+}
+
+// output is a topic with events derived from a given input topic.
+type output struct {
+	topic string
+	// followed is set if a source propagates the input's erasures to it, and paused if that source is paused.
+	followed, paused bool
+	// sameKeys is set if it may have events with the key of their input. formerKeys is set if it has events with other
+	// keys that no current source accounts for.
+	sameKeys, formerKeys bool
+	// untraced is set if it has derived events, but neither a source nor an existing input shows of which topic.
+	untraced bool
+	// exclusive is set if every known definition derives it from the input, with the same keys.
+	exclusive bool
+}
+
+// outputs returns the outputs of a topic, sorted by name. After an error, the list is incomplete.
+func (l *Lineage) outputs(ctx context.Context, input string) (all []output, err error) {
+	found, written := l.declaredOutputs(input)
+	for _, topic := range l.Topics() {
+		if topic == input || found[topic] != nil {
+			continue
+		}
+		o, failed := l.sampleOutput(ctx, input, topic, written[topic])
+		if o != nil {
+			found[topic] = o
+		}
+		if err == nil {
+			err = failed
+		}
+	}
+	for _, topic := range slices.Sorted(maps.Keys(found)) {
+		all = append(all, *found[topic])
+	}
+	return all, err
+}
+
+// declaredOutputs returns the outputs of a topic according to the retained versions of the sources. written holds the
+// output topics of all those versions, whatever their input.
+func (l *Lineage) declaredOutputs(input string) (found map[string]*output, written map[string]bool) {
+	found, written = map[string]*output{}, map[string]bool{}
+	shared, rekeying := map[string]bool{}, map[string]bool{}
+	for _, r := range l.Sources() {
+		for i, v := range r.Versions {
+			body, _ := resource.Parse(resource.KindSource, v.Spec)
+			s, ok := body.(*resource.Source)
+			if !ok || s == nil || s.Events == nil {
+				continue
+			}
+			current, reads, rekeyed := i == len(r.Versions)-1, s.Events.Reads(input), s.Events.Key != "" || s.Events.Split != ""
+			written[s.Topic], shared[s.Topic] = true, shared[s.Topic] || !reads || rekeyed
+			if !reads || s.Topic == input {
+				continue
+			}
+			if found[s.Topic] == nil {
+				found[s.Topic] = &output{topic: s.Topic}
+			}
+			o := found[s.Topic]
+			o.sameKeys, o.formerKeys = o.sameKeys || !rekeyed, o.formerKeys || rekeyed
+			rekeying[s.Topic] = rekeying[s.Topic] || current && rekeyed
+			if current && !rekeyed {
+				o.followed, o.paused = true, r.Paused
+			}
+		}
+	}
+	for topic, o := range found {
+		o.exclusive, o.formerKeys = !shared[topic], o.formerKeys && !rekeying[topic]
+	}
+	return found, written
+}
+
+// sampledEvents is the number of events that sampleOutput examines at each end of a topic.
+const sampledEvents = 8
+
+// sampleOutput examines the oldest and newest events of a topic, and returns nil unless they may be derived from input.
+// If explained is set, a known source accounts for the events whose inputs no longer exist.
+func (l *Lineage) sampleOutput(ctx context.Context, input, topic string, explained bool) (*output, error) {
+	o, traced := &output{topic: topic}, false
+	for _, from := range []event.Point{{Kind: event.Start}, {Kind: event.End}} {
+		spec := event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic), From: from, Backwards: from.Kind == event.End, Limit: sampledEvents, Stale: true}
+		err := l.each(ctx, spec, func(e *eventwire.Recorded) error {
+			in, derived, err := l.inputOf(ctx, e)
+			switch traced = traced || in != nil; {
+			case !derived || err != nil || e.Type == event.Tombstone:
+			case in == nil:
+				o.sameKeys = o.sameKeys || !explained
+			case in.Topic == input:
+				o.sameKeys, o.formerKeys = o.sameKeys || in.Key == e.Key, o.formerKeys || in.Key != e.Key
+			}
+			return err
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	if !o.sameKeys && !o.formerKeys {
+		return nil, nil
+	}
+	o.untraced = !traced
+	return o, nil
+}
+
+// inputOf reports whether e is a derived event, and returns its input, or nil if that no longer exists.
+func (l *Lineage) inputOf(ctx context.Context, e *eventwire.Recorded) (in *eventwire.Recorded, derived bool, err error) {
+	at, derived := l.InputOf(e.ID)
+	if !derived {
+		return nil, false, nil
+	}
+	spec := event.ReadSpec{Scope: event.ScopeAll, Shard: at.Shard, From: event.Point{Kind: event.Number, Number: at.Offset}, Limit: 1, Stale: true}
+	err = l.each(ctx, spec, func(r *eventwire.Recorded) error {
+		if cause := e.Metadata[event.CausationID]; r.Offset == at.Offset && (cause == "" || cause == r.ID) {
+			in = r
+		}
+		return nil
+	})
+	return in, true, err
+}
+
+// origins counts the events of a stream in an output by their relation to the input stream with the same key.
+type origins struct {
+	// copied events are derived from it, and foreign events are not. The inputs of unknown events no longer exist.
+	copied, unknown, foreign int
+	// erased is set if the stream has the tombstone of an erasure.
+	erased bool
+}
+
+// isCopy reports whether the stream has nothing but events derived from the input stream.
+func (c origins) isCopy() bool { return c.copied > 0 && c.unknown+c.foreign == 0 }
+
+// inspect classifies the events of an output's stream.
+func (l *Lineage) inspect(ctx context.Context, input string, o *output, key string) (c origins, err error) {
+	err = l.each(ctx, event.ReadSpec{Scope: event.ScopeStream, Topic: []byte(o.topic), Key: []byte(key)}, func(e *eventwire.Recorded) error {
+		if e.Type == event.Tombstone {
+			c.erased = c.erased || removesHistory(e)
+			return nil
+		}
+		in, derived, err := l.inputOf(ctx, e)
+		switch {
+		case !derived || in != nil && (in.Topic != input || in.Key != key):
+			c.foreign++
+		case in != nil || o.exclusive:
+			c.copied++
+		default:
+			c.unknown++
+		}
+		return err
+	})
+	return c, err
+}
+
+// each calls f for each event of a read. A topic that does not exist has no events.
+func (l *Lineage) each(ctx context.Context, spec event.ReadSpec, f func(*eventwire.Recorded) error) error {
+	r, err := l.Read(ctx, spec)
+	if code := errs.CodeOf(err); code == errs.NotFound || code == errs.Gone {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	defer r.Close()
+	for {
+		batch, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return nil
+		} else if err != nil {
+			return err
+		}
+		for _, b := range batch.Events {
+			e := &eventwire.Recorded{}
+			if err := eventwire.DecodeRecorded(b, e); err != nil {
+				return err
+			}
+			if err := f(e); err != nil {
+				return err
+			}
+		}
+	}
+}
