@@ -180,9 +180,15 @@ type SubscriptionRebuild struct {
 
 // RebuildSubscription rebuilds a subscription's table in a separate table, and then atomically publishes the result in
 // the live one. It returns once the rebuild has started. With dryRun, it only describes the rebuild. Errors:
-// CodeNotFound, CodeInvalid, CodeUnavailable.
+// CodeNotFound, CodeInvalid (also if events have expired), CodeUnavailable.
 func (c *Client) RebuildSubscription(ctx context.Context, name string, dryRun bool) (SubscriptionRebuild, error) {
 	return c.rebuild(ctx, &gestav1.RebuildSubscriptionRequest{Name: name, DryRun: dryRun})
+}
+
+// ForceRebuildSubscription is like [Client.RebuildSubscription], but rebuilds the table even if events have expired. The
+// data that those events produced is lost.
+func (c *Client) ForceRebuildSubscription(ctx context.Context, name string) (SubscriptionRebuild, error) {
+	return c.rebuild(ctx, &gestav1.RebuildSubscriptionRequest{Name: name, AcceptLoss: true})
 }
 
 // CancelRebuild cancels a rebuild and leaves the live table unchanged. Errors: CodeNotFound, CodeUnavailable.

@@ -72,6 +72,7 @@ type subscriptionsRestartCmd struct {
 type subscriptionsRebuildCmd struct {
 	DryRun            bool `name:"dry-run" xor:"how" help:"Check whether a rebuild is possible and report what it requires, without starting it."`
 	Cancel            bool `name:"cancel" xor:"how" help:"Cancel the rebuild in progress."`
+	Yes               bool `name:"yes" help:"Confirm the rebuild if events have expired. The data that they produced is then lost."`
 	namedSubscription `embed:""`
 }
 
@@ -260,7 +261,12 @@ func (c *subscriptionsRebuildCmd) Run(a *app) error {
 			a.note("%s can be rebuilt from up to %s", c.Name, count(takes.Events, "event"))
 			return nil
 		}
-		if takes, err = s.RebuildSubscription(a.ctx, c.Name, false); err != nil {
+		if c.Yes {
+			takes, err = s.ForceRebuildSubscription(a.ctx, c.Name)
+		} else {
+			takes, err = s.RebuildSubscription(a.ctx, c.Name, false)
+		}
+		if err != nil {
 			return err
 		}
 		a.note("rebuilding %s from up to %s; run \"gesta subscriptions describe %s\" to see the progress", c.Name, count(takes.Events, "event"), takes.Name)

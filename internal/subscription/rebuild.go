@@ -6,11 +6,13 @@ import (
 	"crypto/rand"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retry"
 )
@@ -112,6 +114,31 @@ func (m *Subscriptions) rebuildable(ctx context.Context, name string) (events ui
 		}
 	}
 	return events, notes, nil
+}
+
+// expiredTopics returns the topics of which retention has deleted events that a rebuild of the subscription's lanes on
+// this node would read.
+func (m *Subscriptions) expiredTopics(ctx context.Context, name string) (expired []string, err error) {
+	topics, _ := m.topics()
+	for _, r := range m.localLanes(name, nil) {
+		reads := r.sub.topics(r.lane)
+		for topic, shards := range topics {
+			if !reads(topic) || !slices.Contains(shards, r.lane.Shard) || slices.Contains(expired, topic) {
+				continue
+			}
+			_, at, err := r.log.Head(ctx, []byte(topic), nil)
+			if at.Offset = min(at.Offset, r.sub.start(r.lane).Offset); err == nil {
+				err = checkRetained(ctx, r.log, &event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)}, at)
+			}
+			if errs.CodeOf(err) == errs.Trimmed {
+				expired = append(expired, topic)
+			} else if err != nil {
+				return nil, err
+			}
+		}
+	}
+	slices.Sort(expired)
+	return expired, nil
 }
 
 // abandonRebuild drops a rebuild's shadow table.

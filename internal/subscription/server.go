@@ -2,6 +2,8 @@ package subscription
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -168,7 +170,8 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 	all, err := broadcast(ctx, s, gestav1.Subscriptions_RebuildSubscription_FullMethodName, q, s.rebuildable)
 	sum := &gestav1.RebuildSubscriptionResponse{Rebuild: live.Name + rebuildSuffix}
 	for _, a := range all {
-		sum.Events, sum.Notes = sum.Events+a.GetEvents(), a.GetNotes()
+		sum.Events += a.GetEvents()
+		sum.Notes = append(sum.Notes, slices.DeleteFunc(a.GetNotes(), func(note string) bool { return slices.Contains(sum.Notes, note) })...)
 	}
 	if err == nil && !q.GetDryRun() {
 		_, _, err = s.store.Declare(ctx, rebuildOf(&live))
@@ -196,6 +199,17 @@ func (s *Server) rebuildable(ctx context.Context, q *gestav1.RebuildSubscription
 		return &gestav1.RebuildSubscriptionResponse{}, s.local.abandonRebuild(ctx, q.GetName()+rebuildSuffix)
 	}
 	events, notes, err := s.local.rebuildable(ctx, q.GetName())
+	if err != nil {
+		return &gestav1.RebuildSubscriptionResponse{}, err
+	}
+	expired, err := s.local.expiredTopics(ctx, q.GetName())
+	if len(expired) > 0 {
+		loss := "events of " + strings.Join(expired, ", ") + " have expired; a rebuild permanently deletes the data that they produced"
+		if notes = append(notes, loss); !q.GetDryRun() && !q.GetAcceptLoss() {
+			err = errs.New(errs.Invalid, "subscription %s was not rebuilt, because events have expired and their data would be lost; "+
+				"add --yes (accept_loss in the API) to confirm", q.GetName()).With("field", "accept_loss")
+		}
+	}
 	return &gestav1.RebuildSubscriptionResponse{Events: events, Notes: notes}, err
 }
 
