@@ -1,0 +1,395 @@
+package integration
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// erasureFixture is a node whose SQLite files and log output are in its data directory. It runs in virtual time.
+type erasureFixture struct {
+	t      *testing.T
+	config node.Config
+	files  *sqlite.Files
+	n      *node.Node
+	db     *client.Client
+}
+
+func newErasureFixture(t *testing.T) *erasureFixture {
+	x := &erasureFixture{t: t, config: testConfig(t, t.TempDir())}
+	x.config.Limits.IDWindow = time.Second
+	x.files = &sqlite.Files{Dir: filepath.Join(x.config.Data, "sqlite")}
+	x.start()
+	return x
+}
+
+func (x *erasureFixture) start() {
+	output, err := os.Create(filepath.Join(x.t.TempDir(), "log"))
+	x.check(err)
+	x.t.Cleanup(func() {
+		_ = output.Close()
+		if text, _ := os.ReadFile(output.Name()); bytes.Contains(text, []byte(annabel)) {
+			x.t.Errorf("the node has logged the marker:\n%s", text)
+		}
+	})
+	x.n = start(x.t, x.config, sqliteSinks(x.files),
+		node.WithSinkResidue(x.files.Residue),
+		node.WithLogger(slog.New(slog.NewTextHandler(output, &slog.HandlerOptions{Level: slog.LevelDebug}))))
+	x.db = clientOf(x.t, x.n)
+}
+
+func (x *erasureFixture) check(err error) {
+	x.t.Helper()
+	if err != nil {
+		x.t.Fatal(err)
+	}
+}
+
+// settle lets all background work finish.
+func (x *erasureFixture) settle() { <-time.After(3 * time.Second) }
+
+// apply applies each resource in turn, and lets it process the existing events.
+func (x *erasureFixture) apply(resources ...string) {
+	x.t.Helper()
+	for _, text := range resources {
+		q := &gestav1.ApplyResourcesRequest{Files: []*gestav1.ResourceFile{{Text: []byte(text)}}, Now: true}
+		_, err := gestav1.NewResourcesClient(x.n.Gate().As(serverCaller)).ApplyResources(x.t.Context(), q)
+		x.check(err)
+		x.settle()
+	}
+}
+
+func (x *erasureFixture) remove(kind, name string) {
+	x.t.Helper()
+	x.check(x.db.DeleteResource(x.t.Context(), kind, name))
+}
+
+// put appends an event that has name both as a value and as a field name.
+func (x *erasureFixture) put(topic, key, id, name string) {
+	x.t.Helper()
+	e := client.Event{ID: id, Type: "Joined", Data: fmt.Appendf(nil, `{"name":%q,"seen":{%[1]q:true}}`, name)}
+	_, err := x.db.Append(x.t.Context(), client.Append{Topic: topic, Key: key, Events: []client.Event{e}})
+	x.check(err)
+}
+
+// erase erases the stream customers/c-1 immediately.
+func (x *erasureFixture) erase() {
+	x.t.Helper()
+	_, err := x.db.Erase(x.t.Context(), "customers", []string{"c-1"}, client.EraseOptions{Now: true})
+	x.check(err)
+	x.settle()
+}
+
+// awaitNoFile waits until no file contains the marker.
+func (x *erasureFixture) awaitNoFile() {
+	x.t.Helper()
+	var found []string
+	for range 12 {
+		if found = filesWith(x.t, x.config.Data, annabel); len(found) == 0 {
+			return
+		}
+		<-time.After(10 * time.Second)
+	}
+	x.t.Errorf("the marker is in %v", found)
+}
+
+// statuses returns the text of everything that the permission to observe gives access to.
+func (x *erasureFixture) statuses(caller gateway.Caller) string {
+	x.t.Helper()
+	var all strings.Builder
+	conn, ctx := x.n.Gate().As(caller), x.t.Context()
+	add := func(response any, err error) {
+		x.t.Helper()
+		x.check(err)
+		fmt.Fprintln(&all, response)
+	}
+	subscriptions, schemas := gestav1.NewSubscriptionsClient(conn), gestav1.NewSchemasClient(conn)
+	lanes, err := subscriptions.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{})
+	add(lanes, err)
+	for _, l := range lanes.GetLanes() {
+		add(subscriptions.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{Name: l.GetSubscription()}))
+		brief, cancel := context.WithTimeout(ctx, time.Second)
+		_, err := subscriptions.WaitForSubscription(brief, &gestav1.WaitForSubscriptionRequest{Name: l.GetSubscription()})
+		cancel()
+		fmt.Fprintln(&all, err)
+	}
+	add(gestav1.NewSourcesClient(conn).ListSources(ctx, &gestav1.ListSourcesRequest{}))
+	list, err := schemas.ListSchemas(ctx, &gestav1.ListSchemasRequest{})
+	add(list, err)
+	for _, s := range list.GetSchemas() {
+		add(schemas.CheckSchema(ctx, &gestav1.CheckSchemaRequest{Name: s.GetName()}))
+	}
+	add(gestav1.NewNodeClient(conn).Status(ctx, &gestav1.StatusRequest{}))
+	if text := all.String(); strings.Contains(text, "\x00") || strings.Contains(text, `\x00`) {
+		x.t.Errorf("a marked detail was not resolved:\n%s", text)
+	}
+	return all.String()
+}
+
+// observed returns the statuses for a caller that may observe, and read only the given topic.
+func (x *erasureFixture) observed(topic string) string {
+	x.t.Helper()
+	x.apply("{kind: access, name: watch, subjects: [anyone], actions: [observe]}\n---\n" +
+		"{kind: access, name: look, subjects: [anyone], actions: [read], topics: [" + topic + "]}")
+	access := gestav1.NewAccessClient(x.n.Gate().As(serverCaller))
+	_, err := access.CloseAccess(x.t.Context(), &gestav1.CloseAccessRequest{Force: true})
+	x.check(err)
+	text := x.statuses(gateway.Caller{})
+	_, err = access.OpenAccess(x.t.Context(), &gestav1.OpenAccessRequest{})
+	x.check(err)
+	return text
+}
+
+func derivedTopic(name, output, input, more string) string {
+	return fmt.Sprintf("{kind: source, name: %s, topic: %s, events: {topic: %s%s}}", name, output, input, more)
+}
+
+func sqliteTable(name, topic, options, table string) string {
+	return fmt.Sprintf("{kind: subscription, name: %s, topic: %s%s, to: {sqlite: {file: %[1]s.db, table: t%[4]s}}}", name, topic, options, table)
+}
+
+const (
+	copiesName   = ", upsert: {id: key}, columns: {name: data.name}"
+	parsesName   = ", upsert: {id: key}, columns: {born: timestamp(data.name)}"
+	givesUpEarly = ", retry: {attempts: 1, at_least: 1s}"
+)
+
+// copyingFeature is a feature that copies or quotes the events of the topic customers.
+type copyingFeature struct {
+	name string
+	// quotes is set if the feature shows the marker in a status.
+	quotes bool
+	use    func(x *erasureFixture)
+}
+
+var copyingFeatures = []copyingFeature{
+	{"table", false, func(x *erasureFixture) { x.apply(sqliteTable("latest", "customers", "", copiesName)) }},
+	{"event table", false, func(x *erasureFixture) { x.apply(sqliteTable("events", "customers", ", types: [Joined]", "")) }},
+	{"rebuilt table", false, func(x *erasureFixture) {
+		x.apply(sqliteTable("rebuilt", "customers", "", copiesName))
+		_, err := x.db.RebuildSubscription(x.t.Context(), "rebuilt", false)
+		x.check(err)
+	}},
+	{"parked stream", true, func(x *erasureFixture) { x.apply(sqliteTable("parked", "customers", givesUpEarly, parsesName)) }},
+	{"stopped lane", true, func(x *erasureFixture) {
+		x.apply(sqliteTable("stopped", "customers", givesUpEarly+", order: strict, on_error: stop", parsesName))
+	}},
+	{"failing filter", true, func(x *erasureFixture) {
+		x.apply(sqliteTable("filtered", "customers", ", where: 'timestamp(data.name) < recorded'", copiesName))
+	}},
+	{"parking consumer", true, func(x *erasureFixture) {
+		x.apply("{kind: subscription, name: mails, topic: customers, from: start}")
+		leave := subscribe(x.t, x.db, "mails", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
+			return client.Park("cannot handle " + string(d.Data))
+		})
+		x.settle()
+		leave()
+	}},
+	{"derived chain", false, func(x *erasureFixture) {
+		x.apply(derivedTopic("first", "first", "customers", ""), derivedTopic("second", "second", "first", ""), sqliteTable("third", "second", "", copiesName))
+	}},
+	{"former derived topic", false, func(x *erasureFixture) {
+		x.apply(derivedTopic("moved", "old", "customers", ""), sqliteTable("of-old", "old", "", copiesName), derivedTopic("moved", "new", "customers", ""))
+	}},
+	{"deleted source", false, func(x *erasureFixture) {
+		x.apply(derivedTopic("kept", "kept", "customers", ""), derivedTopic("gone", "orphan", "kept", ""))
+		x.remove("source", "gone")
+	}},
+	{"failing derived topic", true, func(x *erasureFixture) {
+		x.apply(derivedTopic("born", "born", "customers", `, key: '"all"', where: 'key == "c-1"', data: '{"on": timestamp(data.name)}'`),
+			sqliteTable("of-born", "born", "", ", upsert: {id: key}"))
+	}},
+	{"violated schema", true, func(x *erasureFixture) {
+		x.apply(`{kind: schema, name: joined, topic: customers, type: Joined, versions: {0: {json: {properties: {seen: {additionalProperties: {type: string}}}}}}}`)
+		x.put("customers", "c-1", "", annabel)
+	}},
+}
+
+// TestErasedMarker plants a marker in a stream, uses features that copy or quote it, and erases the stream. Before the
+// erasure, only a caller who may read the stream sees the marker. Afterwards, it is in no file and no output. It runs
+// each feature that quotes events alone, and seeded random combinations of all features.
+func TestErasedMarker(t *testing.T) {
+	for _, f := range copyingFeatures {
+		if f.quotes && !testing.Short() {
+			t.Run(f.name, func(t *testing.T) {
+				testkit.VirtualTime(t, func(t *testing.T) { testErasedMarker(t, []copyingFeature{f}, false) })
+			})
+		}
+	}
+	for seed := range uint64(testkit.Scale(3)) {
+		rng, features := rand.New(rand.NewPCG(seed, 0)), slices.Clone(copyingFeatures)
+		rng.Shuffle(len(features), func(i, j int) { features[i], features[j] = features[j], features[i] })
+		if seed != 1 { // one run has all features
+			features = features[:3+rng.IntN(4)]
+		}
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			testkit.VirtualTime(t, func(t *testing.T) { testErasedMarker(t, features, seed%2 == 0) })
+		})
+	}
+}
+
+func testErasedMarker(t *testing.T, features []copyingFeature, restart bool) {
+	x := newErasureFixture(t)
+	x.put("customers", "c-2", "", "2001-02-03T04:05:06Z")
+	x.put("customers", "c-1", "", annabel)
+	for _, f := range features {
+		t.Log(f.name)
+		f.use(x)
+	}
+	x.settle()
+	if text := x.observed("others"); strings.Contains(text, annabel) {
+		t.Errorf("a caller who may not read the topic sees the marker:\n%s", text)
+	}
+	if slices.ContainsFunc(features, func(f copyingFeature) bool { return f.quotes }) {
+		if text := x.observed("customers"); !strings.Contains(text, annabel) {
+			t.Errorf("a caller who may read the topic does not see the details:\n%s", text)
+		}
+	}
+	if restart {
+		closeNode(t, x.n)
+		x.start()
+		x.settle()
+	}
+	x.erase()
+	if text := x.statuses(serverCaller) + fmt.Sprint(receipt(t, x.db)); strings.Contains(text, annabel) {
+		t.Errorf("the erased marker is shown:\n%s", text)
+	}
+	x.awaitNoFile()
+	if len(filesWith(t, x.config.Data, "2001-02-03T04:05:06Z")) == 0 {
+		t.Error("another stream was erased too")
+	}
+}
+
+// TestConsumerReasonSurvivesRestart checks that the reason for parking an event is stored, although not as plain text.
+func TestConsumerReasonSurvivesRestart(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x := newErasureFixture(t)
+		x.put("customers", "c-1", "", "Ann")
+		x.apply("{kind: subscription, name: mails, topic: customers, from: start}")
+		leave := subscribe(t, x.db, "mails", client.SubscribeOptions{}, func(context.Context, *client.Delivery) error { return client.Park(annabel) })
+		x.settle()
+		leave()
+		closeNode(t, x.n)
+		x.start()
+		x.settle()
+		if lanes, err := x.db.SubscriptionLanes(t.Context(), ""); err != nil || len(lanes[0].Held) != 1 || lanes[0].Held[0].Reason != annabel {
+			t.Errorf("%+v, %v", lanes, err)
+		}
+		x.awaitNoFile()
+	})
+}
+
+// TestReceiptNamesOtherCopies checks that the receipt names the copies that an erasure does not reach, and that the
+// erasure spares a derived stream that also has other events.
+func TestReceiptNamesOtherCopies(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x := newErasureFixture(t)
+		x.put("customers", "c-1", "", annabel)
+		x.put("suppliers", "c-1", "", "Acme")
+		x.apply(
+			derivedTopic("by-name", "by-name", "customers", ", key: data.name"),
+			derivedTopic("rekeyed", "rekeyed", "customers", ", key: data.name"),
+			derivedTopic("mixed", "mixed", "customers", ""), derivedTopic("mixed", "mixed", "suppliers", ""),
+			derivedTopic("unrelated", "unrelated", "suppliers", ""),
+			sqliteTable("deleted", "customers", "", copiesName),
+			sqliteTable("moved", "customers", "", copiesName), sqliteTable("moved", "customers", "", "2"+copiesName),
+		)
+		x.remove("source", "rekeyed")
+		x.remove("source", "unrelated")
+		x.remove("subscription", "deleted")
+		x.erase()
+		var named []string
+		for _, h := range receipt(t, x.db).Holders {
+			if h.Kind != "node" && h.Kind != "subscription" {
+				named = append(named, h.Kind+" "+h.Name)
+			}
+		}
+		want := []string{"file deleted.db", "sink moved (table t in moved.db)", "source by-name", "topic mixed", "topic rekeyed"}
+		if slices.Sort(named); !slices.Equal(named, want) {
+			t.Errorf("the receipt names %q, want %q", named, want)
+		}
+		for topic, want := range map[string]uint64{"mixed": 2, "unrelated": 1} {
+			if got, err := x.db.Topic(t.Context(), topic); err != nil || got.Events != want {
+				t.Errorf("topic %s has %d events, want %d: %v", topic, got.Events, want, err)
+			}
+		}
+	})
+}
+
+// TestEraseEventWithoutKey erases one event of a plain log.
+func TestEraseEventWithoutKey(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x := newErasureFixture(t)
+		x.put("journal", "", "e1", annabel)
+		x.put("journal", "", "e2", "restock")
+		if _, err := x.db.Erase(t.Context(), "journal", []string{""}, client.EraseOptions{}); client.CodeOf(err) != client.CodeInvalid {
+			t.Errorf("erasing all events without a key: %v", err)
+		}
+		_, err := x.db.Erase(t.Context(), "journal", nil, client.EraseOptions{Events: []string{"e1"}, Now: true})
+		x.check(err)
+		x.awaitNoFile()
+		if len(filesWith(t, x.config.Data, "restock")) == 0 {
+			t.Error("the other event was erased too")
+		}
+	})
+}
+
+// TestAfterExpiry checks that a table and a derived topic outlive their events until the stream is erased or a rebuild
+// is confirmed.
+func TestAfterExpiry(t *testing.T) {
+	testkit.Slow(t, "waits for retention")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x := newErasureFixture(t)
+		_, err := gestav1.NewClusterClient(x.n.Gate().As(serverCaller)).AddShard(t.Context(), &gestav1.AddShardRequest{})
+		x.check(err)
+		x.apply("{kind: topic, name: customers, shards: [2], keep: {age: 1m}}", "{kind: topic, name: history, shards: [1]}",
+			sqliteTable("latest", "customers", "", copiesName),
+			derivedTopic("history", "history", "customers", ""))
+		x.put("customers", "c-1", "", annabel)
+		x.put("customers", "c-2", "", "Ben")
+		for i := 0; ; i++ {
+			<-time.After(time.Minute)
+			topic, err := x.db.Topic(t.Context(), "customers")
+			if x.check(err); topic.Events == 0 {
+				break
+			} else if i == 10 {
+				t.Fatal("the events have not expired")
+			}
+		}
+		x.erase()
+		x.awaitNoFile()
+
+		rows := func() (n int) {
+			x.settle()
+			db, err := x.files.Reader("latest.db")
+			x.check(err)
+			defer db.Close()
+			x.check(db.QueryRow("select count(*) from t").Scan(&n))
+			return n
+		}
+		if plan, err := x.db.RebuildSubscription(t.Context(), "latest", true); err != nil || !strings.Contains(fmt.Sprint(plan.Notes), "have expired") {
+			t.Errorf("dry run: %+v, %v", plan, err)
+		}
+		if _, err := x.db.RebuildSubscription(t.Context(), "latest", false); client.CodeOf(err) != client.CodeInvalid || rows() != 1 {
+			t.Errorf("unconfirmed rebuild: %v, %d rows", err, rows())
+		}
+		if _, err := x.db.ForceRebuildSubscription(t.Context(), "latest"); err != nil || rows() != 0 {
+			t.Errorf("confirmed rebuild: %v, %d rows", err, rows())
+		}
+	})
+}
