@@ -67,7 +67,10 @@ func startPurger(f *file) *purger {
 	if _, err := os.Stat(f.path); err == nil {
 		p.wake()
 	}
-	p.done.Go(func() { p.run(ctx) })
+	p.done.Go(func() {
+		defer errs.Contain(context.Background()) // the file belongs to no single subscription
+		p.run(ctx)
+	})
 	return p
 }
 
@@ -95,7 +98,6 @@ func (p *purger) wake() {
 // run purges the file whenever that is requested, until ctx is done. It retries after a failure, which erasure receipts
 // report as a pending purge.
 func (p *purger) run(ctx context.Context) {
-	defer errs.Contain(context.Background()) // the file belongs to no single subscription
 	for {
 		select {
 		case <-p.requested:
