@@ -24,6 +24,9 @@ func (m *Meta) Declare(ctx context.Context, a resource.Application) ([]resource.
 		if err != nil || !resource.Changes(effects) {
 			return effects, change, err
 		}
+		if err := m.enableReceipts(ctx, a.Items); err != nil {
+			return nil, 0, err
+		}
 		planned := a
 		before := change - 1
 		planned.Expect = &before // apply exactly what was planned

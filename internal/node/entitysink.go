@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/commands"
 )
@@ -41,10 +42,15 @@ func (n *Node) isStateOutdated(kind string, s *event.State) bool {
 	return newer(n.gate.Writes(kind)) || newer(n.engine.host.Writes(kind))
 }
 
-// openEntitySink opens the sink that delivers a subscription's events to entities as commands.
-func (n *Node) openEntitySink(id string, s *resource.Subscription) (subscription.Sink, error) {
-	return commands.Open(id, s, func(ctx context.Context, c *entity.Call) error {
-		_, err := n.gate.ExecuteOne(ctx, subscriptionCaller, c)
-		return err
+// openEntitySink opens the sink that delivers a subscription's events to entities as commands. Such a
+// subscription always runs on the leader of the shard that it reads.
+func (n *Node) openEntitySink(id string, s *resource.Subscription, log subscription.Log) (subscription.Sink, error) {
+	lead, _ := log.(router.Lead)
+	return commands.Open(id, s, commands.Options{
+		Execute: func(ctx context.Context, c *entity.Call) (entity.Outcome, error) {
+			return n.gate.ExecuteOne(ctx, subscriptionCaller, c)
+		},
+		Receipts: receiptStore{n.engine.router, n.engine.host.FeatureLevel},
+		Term:     lead.Term,
 	})
 }

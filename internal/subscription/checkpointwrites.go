@@ -94,6 +94,10 @@ func (w *writeScheduler) end(now time.Time, position uint64, stored bool) {
 	}
 }
 
+// makeFinal is called when an event is skipped or parked. With Settings.Commands, it makes the next checkpoint write
+// mandatory, because the command would otherwise be decided again after a crash.
+func (c *Core) makeFinal() { c.writes.must = c.writes.must || c.set.Commands }
+
 // write returns the checkpoint if a write to the log is due, and nil otherwise.
 func (c *Core) write() *Write {
 	if c.set.Exact || !c.writes.due(c.now, c.cursor.Position.Offset) {

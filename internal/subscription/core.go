@@ -42,6 +42,9 @@ type Settings struct {
 	// PerCommit makes each commit one batch, which is retried and skipped as a whole. It requires Strict.
 	PerCommit bool
 	OnError   Policy
+	// Commands is set for a sink that sends commands to entities. The outcome of a refused command is final once its
+	// event is skipped or parked, so the lane stores that before it delivers anything else.
+	Commands bool
 	// Shared is set for a consumer group. Consumers work at their own pace, so one failure does not slow the others.
 	Shared bool
 	// Concurrency limits the deliveries in flight. Batch and BatchBytes limit the size of each.
@@ -341,7 +344,7 @@ func (c *Core) send(d *Delivery) {
 		it.state = inFlight
 		it.stream.inFlight++
 		d.retry = d.retry || it.stream.failing
-		it.event.Restart = c.cursor.Restart
+		it.event.Restart, it.event.Rewound = c.cursor.Restart, c.cursor.Rewound
 		it.event.Repeated = it.offset() <= c.cursor.Repeated
 		if d.replay != nil {
 			it.event.Late, it.event.Failures = d.replay.key.Alone != 0, c.cursor.Holds[d.replay.key].Tries
@@ -351,6 +354,9 @@ func (c *Core) send(d *Delivery) {
 	}
 	if len(d.items) > 0 {
 		c.counts.Attempts++
+		if s := c.health.suspect; c.set.Commands && s != nil && s.key == d.holdKey() {
+			s.exempt = true // the event must not be skipped or parked while this attempt can still be accepted
+		}
 	}
 	if d.retry {
 		c.deliveries.retries++

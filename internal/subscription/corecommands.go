@@ -32,6 +32,9 @@ func (c *Core) Restart(now time.Time, at position.Position) {
 	if !c.set.Exact {
 		next.Reached = at.Offset
 	}
+	if c.set.Commands {
+		next.Rewound = next.Restart
+	}
 	next.Holds = maps.Clone(c.cursor.Holds)
 	maps.DeleteFunc(next.Holds, func(_ HoldKey, h Hold) bool { return !h.Refused || h.Offset > at.Offset })
 	c.reset(next)

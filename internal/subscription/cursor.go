@@ -17,6 +17,8 @@ type Cursor struct {
 	Ahead []uint64
 	// Restart is the time of the last restart or history change, in Unix milliseconds. See Event.Restart.
 	Restart int64
+	// Rewound is the time of the last restart. It is set only with Settings.Commands; see Event.Rewound.
+	Rewound int64
 	// Repeated is the offset up to which events had been delivered before a rewind.
 	Repeated uint64
 	// Reached is the offset of the newest delivered event. For a TxSink, it counts only events whose effects are still

@@ -17,6 +17,7 @@ type storedCheckpoint struct {
 	Position string       `json:"position"`
 	Ahead    []uint64     `json:"ahead,omitempty"`
 	Restart  int64        `json:"restart,omitempty"`
+	Rewound  int64        `json:"rewound,omitempty"`
 	Repeated uint64       `json:"repeated,omitempty"`
 	Reached  uint64       `json:"reached,omitempty"`
 	Applied  Applied      `json:"applied,omitzero"`
@@ -53,6 +54,7 @@ func (c *Cursor) Changes(since *Cursor) []byte {
 func (c *Cursor) encode(ch storedCheckpoint, known map[HoldKey]Hold) []byte {
 	ch.Position, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached = c.Position.String(), c.Ahead, c.Restart, c.Repeated, c.Reached
 	ch.Applied, ch.Accepted = c.Applied, c.Accepted
+	ch.Rewound = c.Rewound
 	for p, h := range c.Holds {
 		if k, ok := known[p]; !ok || k != h {
 			ch.Held = append(ch.Held, storedHold{p, h})
@@ -89,6 +91,7 @@ func (c *Cursor) Fold(data []byte) error {
 	}
 	c.Position, c.Ahead, c.Restart, c.Repeated, c.Reached = at, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached
 	c.Applied, c.Accepted = ch.Applied, ch.Accepted
+	c.Rewound = ch.Rewound
 	for _, p := range ch.Freed {
 		delete(c.Holds, p)
 	}

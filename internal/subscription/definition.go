@@ -156,7 +156,7 @@ func settingsOf(s *resource.Subscription) Settings {
 		set.Batch = 1
 	}
 	if s.To.Entity != nil || s.To.Kind() == "" {
-		set.Batch, set.Shared = 1, s.To.Entity == nil
+		set.Batch, set.Shared, set.Commands = 1, s.To.Entity == nil, s.To.Entity != nil
 	}
 	set.OnError = map[string]Policy{
 		resource.ParkEvent: ParkEvent, resource.Skip: SkipEvent, resource.Stop: StopAll, resource.Wait: WaitForIt,

@@ -42,7 +42,7 @@ type suspect struct {
 	key    HoldKey
 	at     uint64    // sequence number of the failure
 	proven bool      // another stream succeeded recently or since the previous failure
-	exempt bool      // the failure is a partial outage, which never counts against the event
+	exempt bool      // the failure does not count: it is a partial outage, or a retry may have taken effect
 	until  time.Time // deadline for evidence from another stream
 }
 
@@ -188,7 +188,10 @@ func (c *Core) eventFailed(d *Delivery, f *Failure) {
 	if before == 0 {
 		before = d.ID
 	}
-	if c.health.suspect != nil { // two concurrent failures provide no evidence about either
+	if s := c.health.suspect; s != nil { // two concurrent failures provide no evidence about either
+		if s.key == p { // the stream's newest failure decides, which may be that of a later event
+			s.exempt = f.Partial
+		}
 		c.health.unproven = c.health.unproven || !f.Partial
 		c.retries.postpone(c.now, p, max(2*witnessWait, min(c.set.retryDelay(c.cursor.Holds[p].Tries), maxWait)))
 		return
@@ -351,6 +354,7 @@ func (c *Core) giveUp(p HoldKey, h Hold) {
 
 // park stores a hold without a retry time, so that it waits for an operator.
 func (c *Core) park(p HoldKey, h Hold) {
+	c.makeFinal()
 	h.Next = 0
 	c.cursor.Holds[p] = h
 	c.counts.Parked++
@@ -385,6 +389,7 @@ func (d *Delivery) holdKey() HoldKey {
 
 // skipHeld lets a held stream continue after the event that blocks it.
 func (c *Core) skipHeld(p HoldKey) {
+	c.makeFinal()
 	c.retries.endReplay(p)
 	h := c.cursor.Holds[p]
 	if c.writes.changed(c.now); p.Alone != 0 {

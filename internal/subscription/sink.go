@@ -24,6 +24,9 @@ type Event struct {
 	// Restart is the time of the last restart or history change, in Unix milliseconds. A sink can discard stale
 	// deliveries by tracking the highest pair of restart and revision.
 	Restart int64
+	// Rewound is like Restart, but a history change does not affect it. It is set only for commands to entities, which
+	// are executed again after a restart, but not after a restore.
+	Rewound int64
 	// Repeated is set if the event was already delivered before a rewind.
 	Repeated bool
 	// Late is set if the event was parked individually, so that later events of its stream may have preceded it.

@@ -74,6 +74,7 @@ func (d *Delivery) isLate() bool { return d.replay != nil && d.replay.key.Alone 
 
 // parkFailedReplay parks an event whose replay failed. Other events do not wait for it.
 func (c *Core) parkFailedReplay(d *Delivery, f *Failure) {
+	c.makeFinal()
 	p := d.replay.key
 	h := c.cursor.Holds[p]
 	h.Tries, h.Next = h.Tries+1, 0
@@ -114,6 +115,7 @@ func (c *Core) skipFirst(it *item) {
 
 // skipItem completes a buffered event without delivering it, and counts it as skipped.
 func (c *Core) skipItem(it *item) {
+	c.makeFinal()
 	c.counts.Skipped++
 	c.passItem(it)
 }

@@ -61,8 +61,9 @@ type Options struct {
 	Reading func() event.Reading
 	// State computes an entity's state after an event.
 	State StateOf
-	// Commands opens the sink that sends events as commands to entities. id is the subscription's permanent ID.
-	Commands func(id string, s *resource.Subscription) (Sink, error)
+	// Commands opens the sink that sends events as commands to entities. id is the subscription's permanent ID,
+	// and log is the value that was passed to Lead.
+	Commands func(id string, s *resource.Subscription, log Log) (Sink, error)
 	// Shard returns the offset of a shard's newest event and reports whether appends are queued, in which case
 	// deliveries yield briefly.
 	Shard func(number uint32) (newest uint64, busy bool)
@@ -256,7 +257,7 @@ func (m *Subscriptions) newLane(at laneKey, s subscription, log Log) *laneRunner
 // runWorker opens a lane's sink and runs a worker until ctx is done. It returns an error if the worker cannot start.
 func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *slog.Logger) error {
 	of := r.definition()
-	src, set, err := m.source(&of, r.lane)
+	src, set, err := m.source(&of, r.lane, r.log)
 	if err != nil {
 		return err
 	}
@@ -272,12 +273,12 @@ func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *sl
 }
 
 // source returns a lane's Source, with its sink opened, and its delivery settings.
-func (m *Subscriptions) source(s *subscription, lane Lane) (src Source, set Settings, err error) {
+func (m *Subscriptions) source(s *subscription, lane Lane, log Log) (src Source, set Settings, err error) {
 	if src, err = m.newSource(s, lane); err != nil {
 		return src, set, err
 	}
 	if s.spec.To.Entity != nil {
-		src.Sink, err = m.o.Commands(s.id, s.spec)
+		src.Sink, err = m.o.Commands(s.id, s.spec, log)
 		return src, s.settings(), err
 	}
 	if s.spec.To.Kind() == "" {

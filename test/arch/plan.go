@@ -115,9 +115,11 @@ var plan = map[string]rule{
 
 	// subscription delivers events. Sinks build on it and have no access to the log.
 	"internal/subscription": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
+	// inbox records the outcomes of commands that are delivered to entities.
+	"internal/inbox": {layer: layerServices, imports: []string{"internal/event"}},
 	// The built-in sink that delivers events to entities as commands. The node registers it.
 	"internal/subscription/commands": {layer: layerServices, imports: []string{
-		"internal/subscription", "internal/entity", "internal/event", "internal/filter", "internal/resource"}},
+		"internal/subscription", "internal/entity", "internal/event", "internal/filter", "internal/inbox", "internal/resource"}},
 
 	// source ingests data from external systems. Connectors build on it and have no access to the log.
 	"internal/source": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
@@ -206,7 +208,7 @@ var plan = map[string]rule{
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
 	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/clusteradmin", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
-		"internal/apply", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
+		"internal/apply", "internal/inbox", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
 	"internal/cli/bench": {layer: layerTop, imports: []string{".", "client"}},
 	"internal/cli/demo":  {layer: layerTop, imports: []string{"client"}},
 	// localcluster runs the binary and uses only its public interfaces.

@@ -1,14 +1,18 @@
 // Package commands implements the subscription sink that sends events as commands to entities.
 //
-// An event can be redelivered, so the command ID is derived only from the event and the subscription. Within the
-// deduplication window, a duplicate has no effect, even if the subscription has since been changed to build a different
-// command from the event.
+// An event can be redelivered, so each command's outcome is recorded as a receipt; see package inbox. The sender is the
+// event's stream in one subscription, until an operator restarts that. A refused command is decided again on each retry,
+// and the refusal becomes final when the lane stores that it has skipped or parked the event.
+//
+// If receipts are not available, only the command ID detects a duplicate, within the deduplication window. It is derived
+// only from the event and the subscription, so it stays the same if the subscription is changed to build another command.
 package commands
 
 import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -18,17 +22,33 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/inbox"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // Execute runs a command on the node that hosts its entity.
-type Execute func(ctx context.Context, c *entity.Call) error
+type Execute func(ctx context.Context, c *entity.Call) (entity.Outcome, error)
+
+// Receipts stores the receipts of commands.
+type Receipts interface {
+	inbox.Store
+	// Supports reports whether commands to an entity kind can have receipts.
+	Supports(ctx context.Context, kind string) (bool, error)
+}
+
+// Options holds the dependencies of a Sink.
+type Options struct {
+	Execute  Execute
+	Receipts Receipts
+	// Term is the Raft term in which the lane runs.
+	Term uint64
+}
 
 // Sink sends a subscription's events to entities. It is safe for concurrent use.
 type Sink struct {
 	subscription  string
-	execute       Execute
+	options       Options
 	kind, command *filter.Name
 	key, data     *filter.Value
 	removals      bool // the subscription explicitly selects tombstones
@@ -37,9 +57,9 @@ type Sink struct {
 var _ subscription.Sink = (*Sink)(nil)
 
 // Open returns the sink for a subscription with the given unique ID. An error means that the definition is invalid.
-func Open(id string, s *resource.Subscription, execute Execute) (*Sink, error) {
+func Open(id string, s *resource.Subscription, options Options) (*Sink, error) {
 	to, language := s.To.Entity, filter.NewValues(s.WithState)
-	o := &Sink{subscription: id, execute: execute, removals: slices.Contains(s.Types, event.Tombstone)}
+	o := &Sink{subscription: id, options: options, removals: slices.Contains(s.Types, event.Tombstone)}
 	var err error
 	if o.kind, err = language.Name("to.entity.kind", resource.Template(to.Kind).All()); err != nil {
 		return nil, err
@@ -76,11 +96,57 @@ func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 			f.Reason = reason
 			return f
 		}
-		if err := o.execute(ctx, c); err != nil && !isDuplicate(err) {
-			return subscription.EntityFailure(err)
+		if err := o.send(ctx, &events[i], c); err != nil {
+			return failure(err)
 		}
 	}
 	return nil
+}
+
+// send delivers the command c for an event, with a receipt if its kind supports one.
+func (o *Sink) send(ctx context.Context, e *subscription.Event, c *entity.Call) error {
+	execute := func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
+		// An attempt that has timed out may still refer to its call, so each has its own.
+		out, err := o.options.Execute(ctx, &entity.Call{
+			Kind: c.Kind, Key: c.Key, Command: c.Command, Payload: c.Payload, ID: c.ID, Metadata: c.Metadata, Receipt: r,
+		})
+		if err != nil && isDuplicate(err) {
+			return false, nil
+		}
+		return err == nil && out.Events > 0 && !out.Repeated, err
+	}
+	supported, err := o.options.Receipts.Supports(ctx, c.Kind)
+	if err != nil {
+		return inbox.Unavailable(err)
+	}
+	if !supported {
+		_, err := execute(ctx, nil)
+		return err
+	}
+	v := &e.View
+	return inbox.Deliver(ctx, o.options.Receipts, &inbox.Command{
+		Sender:   fmt.Appendf(nil, "subscription/%s/%d/%s/%s", o.subscription, e.Rewound, v.Topic, v.Key),
+		To:       inbox.Target{Kind: c.Kind, Key: c.Key},
+		Sequence: inbox.Sequence{Recorded: v.Recorded, Revision: v.Revision},
+		Fence:    inbox.Fence{Epoch: e.Restart, Term: o.options.Term},
+		Late:     e.Late, Execute: execute, Refuses: countsAgainstEvent,
+	})
+}
+
+// failure classifies the error of a delivery. A missing receipt is an outage of the target's shard, which never counts
+// against the event.
+func failure(err error) *subscription.Failure {
+	f := subscription.EntityFailure(err)
+	if e := errs.As(err); e.Code == errs.Unavailable && e.Details["reason"] == inbox.Reason {
+		f.Fault, f.Partial = subscription.FaultSink, true
+	}
+	return f
+}
+
+// countsAgainstEvent reports whether an error can make the lane skip or park the event.
+func countsAgainstEvent(err error) bool {
+	fault := failure(err).Fault
+	return fault == subscription.FaultEvent || fault == subscription.FaultUnclear
 }
 
 // isDuplicate reports whether err means that the command ID was already used for a different command. That happens if

@@ -10,24 +10,44 @@ import (
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/inbox"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 func paid(t *testing.T, id, data string) subscription.Event {
 	t.Helper()
+	return recorded(t, id, data, "o-7", 1, 1, 1)
+}
+
+// recorded returns an event of the topic orders.
+func recorded(t *testing.T, id, data, key string, offset, revision uint64, at int64) subscription.Event {
+	t.Helper()
 	of := eventwire.Event{ID: id, Type: "OrderPaid", ContentType: "application/json", Data: []byte(data)}
-	recorded := eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), 1, 1, []byte("orders"), []byte("o-7"), 1)
-	e := subscription.Event{Recorded: recorded}
+	e := subscription.Event{Recorded: eventwire.AppendRecorded(nil, eventwire.AppendEvent(nil, &of), offset, revision, []byte("orders"), []byte(key), at)}
 	if err := eventwire.ViewRecorded(e.Recorded, &e.View); err != nil {
 		t.Fatal(err)
 	}
 	return e
 }
 
-func open(t *testing.T, id string, to resource.Entity, execute Execute) *Sink {
+// noReceipts represents a kind that does not support receipts. Using its store panics.
+type noReceipts struct{ inbox.Store }
+
+func (noReceipts) Supports(context.Context, string) (bool, error) { return false, nil }
+
+func withoutReceipts(execute func(context.Context, *entity.Call) error) Options {
+	return Options{Receipts: noReceipts{}, Execute: func(ctx context.Context, c *entity.Call) (entity.Outcome, error) {
+		if c.Receipt != nil {
+			panic("the command has a receipt")
+		}
+		return entity.Outcome{}, execute(ctx, c)
+	}}
+}
+
+func open(t *testing.T, id string, to resource.Entity, execute func(context.Context, *entity.Call) error) *Sink {
 	t.Helper()
-	o, err := Open(id, &resource.Subscription{WithState: true, To: &resource.To{Entity: &to}}, execute)
+	o, err := Open(id, &resource.Subscription{WithState: true, To: &resource.To{Entity: &to}}, withoutReceipts(execute))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -78,7 +98,7 @@ func TestRemovals(t *testing.T) {
 	for _, types := range [][]string{nil, {"OrderPaid"}, {"OrderPaid", event.Tombstone}} {
 		var got *entity.Call
 		s := &resource.Subscription{Types: types, To: &resource.To{Entity: &resource.Entity{Kind: "invoice", Key: "key", Command: "Forget"}}}
-		o, err := Open("s_1", s, func(_ context.Context, c *entity.Call) error { got = c; return nil })
+		o, err := Open("s_1", s, withoutReceipts(func(_ context.Context, c *entity.Call) error { got = c; return nil }))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -114,6 +134,7 @@ func TestFaults(t *testing.T) {
 		{errs.New(errs.UnknownOutcome, "late"), subscription.FaultTransient, "unknown_outcome"},
 		{errs.New(errs.Unavailable, "nobody").With("reason", "no_handler"), subscription.FaultSink, "unavailable"},
 		{errs.New(errs.Busy, "full"), subscription.FaultSink, "busy"},
+		{inbox.Unavailable(errors.New("cannot read")), subscription.FaultSink, "unavailable"},
 		{errs.New(errs.Internal, "it fails"), subscription.FaultUnclear, "internal"},
 	} {
 		answer = one.err

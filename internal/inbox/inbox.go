@@ -1,0 +1,155 @@
+package inbox
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"fmt"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// Target identifies the entity that receives a command.
+type Target struct{ Kind, Key string }
+
+// Store provides access to the receipts in the shard of a target.
+type Store interface {
+	// Newest returns the revision and data of the newest receipt in a stream, or revision 0. It is linearizable.
+	Newest(ctx context.Context, to Target, key string) (revision uint64, data []byte, err error)
+	// Append writes a receipt on its own.
+	Append(ctx context.Context, to Target, r *event.Receipt) error
+}
+
+// Sequence orders the commands of one sender. It identifies the event that caused the command. The recorded time comes
+// first, because revisions can repeat after a restore.
+type Sequence struct {
+	Recorded int64  `json:"recorded"`
+	Revision uint64 `json:"revision"`
+}
+
+// compare orders sequences.
+func (s Sequence) compare(o Sequence) int {
+	return cmp.Or(cmp.Compare(s.Recorded, o.Recorded), cmp.Compare(s.Revision, o.Revision))
+}
+
+// Fence identifies the leader that sends a command. Terms are comparable only within one epoch, which must change when
+// the sender's shard is restored.
+type Fence struct {
+	Epoch int64  `json:"epoch,omitempty"`
+	Term  uint64 `json:"term"`
+}
+
+// Command is one command to deliver.
+type Command struct {
+	// Sender identifies an ordered series of commands.
+	Sender   []byte
+	To       Target
+	Sequence Sequence
+	Fence    Fence
+	// Late is set if the command was refused and later commands of its pair may have been delivered since. It then has
+	// a stream of its own, and every further attempt must be late too.
+	Late bool
+	// Execute makes one attempt, and reports whether it stored the receipt together with the decision's events.
+	Execute func(ctx context.Context, r *event.Receipt) (stored bool, err error)
+	// Refuses reports whether an error of Execute is one after which the sender may give up on the command.
+	Refuses func(err error) bool
+}
+
+// receipt is the data of an event in the @inbox topic.
+type receipt struct {
+	Sequence
+	Fence
+	Refused bool `json:"refused,omitempty"`
+}
+
+// Reason is the value of the error detail "reason" if a command's receipt could not be read or written. The command may
+// have taken effect, and must be delivered again.
+const Reason = "receipt"
+
+// maxConflicts limits how often one delivery starts again because other attempts have written receipts.
+const maxConflicts = 8
+
+// Deliver executes a command unless its pair's receipt shows that it is complete. It returns nil if the command has been
+// accepted, or if the sender had already moved past it. Otherwise it returns the error of Execute, or an
+// errs.Unavailable error with Reason.
+func Deliver(ctx context.Context, s Store, c *Command) error {
+	key := streamKey(c.Sender, c.To)
+	if c.Late {
+		last, _, err := newest(ctx, s, c.To, key)
+		if err != nil || last.Sequence == c.Sequence && !last.Refused {
+			return err
+		}
+		key = streamKey(fmt.Appendf(nil, "%x/%d/%d", c.Sender, c.Sequence.Recorded, c.Sequence.Revision), c.To)
+	}
+	for range maxConflicts {
+		if err := c.attempt(ctx, s, key); !event.IsReceiptConflict(err) {
+			return err
+		}
+	}
+	return Unavailable(errors.New("other attempts keep replacing it"))
+}
+
+// attempt reads the receipt, executes the command if it is not complete, and records the outcome.
+func (c *Command) attempt(ctx context.Context, s Store, key string) error {
+	last, revision, err := newest(ctx, s, c.To, key)
+	if err != nil {
+		return err
+	}
+	switch order := last.Sequence.compare(c.Sequence); {
+	case order > 0, order == 0 && !last.Refused:
+		return nil
+	case order == 0 && last.Epoch == c.Fence.Epoch && last.Term > c.Fence.Term:
+		return Unavailable(errors.New("a newer leader has taken over the delivery"))
+	}
+	stored, outcome := c.Execute(ctx, c.receipt(key, revision, false))
+	if stored || event.IsReceiptConflict(outcome) || outcome != nil && !c.Refuses(outcome) {
+		return outcome
+	}
+	switch err := s.Append(ctx, c.To, c.receipt(key, revision, outcome != nil)); {
+	case err == nil:
+		return outcome
+	case event.IsReceiptConflict(err):
+		return err
+	default:
+		return Unavailable(err)
+	}
+}
+
+// receipt returns the command's receipt, which follows the given revision of a stream.
+func (c *Command) receipt(key string, after uint64, refused bool) *event.Receipt {
+	data, _ := json.Marshal(receipt{c.Sequence, c.Fence, refused}) // cannot fail for numbers
+	return &event.Receipt{Key: key, Expected: after, ID: rand.Text(), Data: data}
+}
+
+// newest returns the newest receipt of a stream and its revision. Both are zero if there is none.
+func newest(ctx context.Context, s Store, to Target, key string) (r receipt, revision uint64, err error) {
+	revision, data, err := s.Newest(ctx, to, key)
+	if err == nil && revision > 0 {
+		err = json.Unmarshal(data, &r)
+	}
+	if err != nil {
+		return r, 0, Unavailable(err)
+	}
+	return r, revision, nil
+}
+
+// Unavailable returns the error for a receipt that could not be read or written.
+func Unavailable(cause error) error {
+	return errs.New(errs.Unavailable, "cannot read or write the command's receipt: %w", cause).With("reason", Reason)
+}
+
+// streamKey returns the key of a pair's stream: two 128-bit hashes, so that it reveals neither name and streams can be
+// listed by sender. The second hash includes the sender, so that the streams of one target cannot be linked. Keys are
+// stored, so their definition must never change.
+func streamKey(sender []byte, to Target) string {
+	from := sha256.Sum256(sender)
+	name := binary.AppendUvarint(from[:len(from):len(from)], uint64(len(to.Kind)))
+	target := sha256.Sum256(append(append(name, to.Kind...), to.Key...))
+	return base64.RawURLEncoding.EncodeToString(from[:16]) + "." + base64.RawURLEncoding.EncodeToString(target[:16])
+}

@@ -1,0 +1,32 @@
+package meta
+
+import (
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/vfs/crashfs"
+)
+
+// TestEntitySinkEnablesReceipts checks that a subscription to entities raises the feature level if all members support
+// receipts, and is accepted without them otherwise.
+func TestEntitySinkEnablesReceipts(t *testing.T) {
+	m := open(t, options(crashfs.New(1)))
+	defer m.Close()
+	member(t, m)
+	const toEntity = `{"topic":"orders","to":{"entity":{"kind":"invoice","key":"key","command":"Open"}}}`
+	for _, c := range []struct {
+		name, spec      string
+		supported, want uint32
+	}{
+		{"old-member", toEntity, FeatureRemovals, FeatureResources},
+		{"old-member", toEntity, Feature, FeatureResources}, // unchanged
+		{"group", `{"topic":"orders"}`, Feature, FeatureResources},
+		{"upgraded", toEntity, Feature, FeatureReceipts},
+	} {
+		if err := m.PutMember(t.Context(), Member{Node: "n1", Replica: 1, Feature: c.supported}); err != nil {
+			t.Fatal(err)
+		}
+		if declare(t, m, subscription(c.name, c.spec)); m.Feature() != c.want {
+			t.Errorf("%s: the level is %d, want %d", c.name, m.Feature(), c.want)
+		}
+	}
+}
