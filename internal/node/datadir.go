@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -40,9 +41,9 @@ func openDataDir(fsys vfs.FS, dir, nodeID string) (*dataDir, error) {
 	if err := checkDataDir(fsys, dir); err != nil {
 		return nil, err
 	}
-	lock, err := fsys.Lock(filepath.Join(dir, lockName))
+	lock, err := lockDataDir(fsys, dir)
 	if err != nil {
-		return nil, lockFailed(dir, err)
+		return nil, err
 	}
 	f := &dataDir{dir: dir, fs: fsys, lock: lock}
 	// The previous process may have been killed after renaming a file but before syncing the directory.
@@ -98,6 +99,39 @@ func abbreviateList(names []string) string {
 		return strings.Join(names[:maxShown], ", ") + ", …"
 	}
 	return strings.Join(names, ", ")
+}
+
+// ownLocks is the set of *dirLock that this process holds or is acquiring.
+var ownLocks sync.Map
+
+// dirLock is the lock of a data directory.
+type dirLock struct {
+	dir  fs.FileInfo // identifies the directory, whichever path leads to it; nil on a simulated file system
+	lock io.Closer
+}
+
+// Close releases the lock.
+func (l *dirLock) Close() error {
+	defer ownLocks.Delete(l)
+	return l.lock.Close()
+}
+
+// lockDataDir locks a data directory. If it is in use, the error says whether this process or another one uses it.
+func lockDataDir(fsys vfs.FS, dir string) (_ io.Closer, err error) {
+	l, name := &dirLock{}, filepath.Join(dir, lockName)
+	if l.dir, _ = os.Stat(dir); l.dir != nil {
+		ownLocks.Store(l, nil)
+	}
+	if l.lock, err = fsys.Lock(name); err == nil {
+		return l, nil
+	}
+	ownLocks.Delete(l)
+	for other := range ownLocks.Range {
+		if os.SameFile(other.(*dirLock).dir, l.dir) {
+			return nil, errs.New(errs.Unavailable, "data directory %s is already open in this process; share that node, close it first, or use another directory", dir).With("file", name)
+		}
+	}
+	return nil, lockFailed(dir, err)
 }
 
 func lockFailed(dir string, err error) error {
