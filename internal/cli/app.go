@@ -33,7 +33,7 @@ type commands struct {
 
 	Append appendCmd `cmd:"" name:"append" group:"events" help:"Append an event to a stream, with optional optimistic concurrency control."`
 	Read   readCmd   `cmd:"" name:"read" group:"events" help:"Read, filter or follow the events of a stream, topic or shard."`
-	Import importCmd `cmd:"" name:"import" group:"events" help:"Import events from a file of CloudEvents or plain JSON (NDJSON)."`
+	Import importCmd `cmd:"" name:"import" group:"events" help:"Import events from a file of CloudEvents, plain JSON, CSV or TSV."`
 	Export exportCmd `cmd:"" name:"export" group:"events" help:"Export a topic as CloudEvents (NDJSON), for a logical backup or a migration."`
 
 	ImportJournal importJournalCmd `cmd:"" name:"import-journal" group:"events" help:"Migrate a Chief of State journal from PostgreSQL."`

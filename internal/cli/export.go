@@ -21,7 +21,8 @@ type exportCmd struct {
 // Help returns the detailed help for gesta export.
 func (exportCmd) Help() string {
 	return `Writes one CloudEvent per line, in the format that "gesta import" reads. The stream key becomes the CloudEvents subject. An entity
-snapshot is included in the line of the event that it follows.
+snapshot is included in the line of the event that it follows. Each line has its revision, so that an import can start a stream whose
+earlier events were erased or have expired at the same revision.
 
 Example:
 

@@ -6,26 +6,42 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
 type importCmd struct {
 	remote `embed:""`
 	output `embed:""`
 
-	File     string `arg:"" name:"file" help:"File with one JSON CloudEvent per line (or plain JSON data, with --type), optionally gzipped; - reads standard input."`
-	Topic    string `name:"topic" required:"" placeholder:"TOPIC" help:"Topic to import into. It is created if it does not exist."`
-	KeyFrom  string `name:"key-from" default:"subject" placeholder:"NAME" help:"CloudEvents attribute to use as the stream key: subject, source, type, id or the name of an extension attribute. Use data.FIELD for a field of the data, or none to put all events in one stream with an empty key (default subject)."`
-	Type     string `name:"type" placeholder:"TYPE" help:"Treat each line as plain JSON data instead of a CloudEvent, and import it with this event type. Use --key-from data.FIELD to set the key."`
-	OnError  string `name:"on-error" enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop the import, or skip the line and continue (default stop)."`
-	NoCreate bool   `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
+	File        string `arg:"" name:"file" help:"File with one JSON CloudEvent per line (or, with --type, plain JSON data, CSV or TSV), optionally gzipped; - reads standard input."`
+	Topic       string `name:"topic" required:"" placeholder:"TOPIC" help:"Topic to import into. It is created if it does not exist."`
+	KeyFrom     string `name:"key-from" default:"subject" placeholder:"NAME" help:"CloudEvents attribute to use as the stream key: subject, source, type, id or the name of an extension attribute. Use data.FIELD for a field of the data or a CSV column, or none to put all events in one stream with an empty key (default subject)."`
+	Type        string `name:"type" placeholder:"TYPE" help:"Treat each line as plain JSON data or a CSV row instead of a CloudEvent, and import it with this event type. Requires --key-from data.FIELD or --key-from none."`
+	IDFrom      string `name:"id-from" placeholder:"data.FIELD" help:"Field of the data or CSV column to use as the ID of events that have none. It must be unique within a stream."`
+	OnDuplicate string `name:"on-duplicate" enum:"stop,skip,import" default:"stop" help:"Action on a line without an ID if an earlier import wrote an identical event from another file or file version: stop the import, skip the line, or import it as a new event (default stop)."`
+	OnError     string `name:"on-error" enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop the import, or skip the line and continue (default stop)."`
+	NoCreate    bool   `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
+	Preview     bool   `name:"preview" help:"Show the inferred columns and the first events without importing anything. Needs no server."`
+	Format      string `name:"format" enum:"auto,json,csv,tsv" default:"auto" help:"Input format: json, csv or tsv. By default, it is inferred from the file's name and content."`
+
+	tableFlags `embed:""`
 }
 
 // Help returns the detailed help for gesta import.
 func (importCmd) Help() string {
 	return `Imports are idempotent. Within its stream, an event is identified by its CloudEvents source and id attributes together, so importing
 the same file again adds nothing, no matter how much later. To guarantee this, the import looks for each event in its stream before
-writing it, so importing into existing streams is slower. A line without an id gets one derived from its line number and the file's
-content up to that line. Events with the same key keep their order.
+writing it, so importing into existing streams is slower. Events with the same key keep their order.
+
+A line without an id gets one derived from the file's content up to that line, unless --id-from is given. After you edit the file,
+the later lines have new IDs. The import then stops at the first line that is identical to an imported event; pass --on-duplicate skip
+to add only the missing lines.
+
+The streams of an export start at their original revisions. Revisions that are missing within a stream cannot be skipped, and the
+import reports how many events it renumbered.
+
+For CSV and TSV, each row becomes a JSON object. The encoding, delimiter, header and column types are inferred, and --preview shows
+them. If the file is ambiguous, the import writes nothing and names the flag that resolves the ambiguity.
 
 If the server becomes unavailable, the import waits and then resumes. Use --timeout to limit the wait.
 
@@ -33,6 +49,7 @@ Examples:
 
     gesta import history.ndjson.gz --topic files
     gesta import customers.json --topic customers --type CustomerImported --key-from data.id
+    gesta import payments.csv --topic payments --type PaymentImported --key-from data.account --preview
     gesta export --topic orders | gesta import - --topic orders --addr other:7070`
 }
 
@@ -41,15 +58,25 @@ Examples:
 const noTimeout = 100 * 365 * 24 * time.Hour
 
 func (c *importCmd) Run(a *app) error {
-	key, err := parseKeyFrom(c.KeyFrom)
-	if err != nil {
-		return err
-	}
-	from, err := a.openSource(c.File)
+	from, err := a.openUndecoded(c.File)
 	if err != nil {
 		return err
 	}
 	defer from.close()
+	spool := &scratchFile{limit: scratchMemory}
+	defer spool.close()
+	m := &importer{app: a, source: from, topic: c.Topic, typ: c.Type, keyFromSubject: c.KeyFrom == "subject", onDuplicate: c.OnDuplicate, skip: c.OnError == "skip", noCreate: c.NoCreate}
+	if c.Format == "json" || c.Format == "auto" && !c.tableFlags.given() && !from.looksLikeTable() {
+		err = c.prepareJSON(m)
+	} else {
+		err = c.prepareTable(m, spool)
+	}
+	if err != nil {
+		return err
+	}
+	if c.Preview {
+		return m.preview(c.output)
+	}
 	if !a.timeoutGiven {
 		c.Timeout = noTimeout
 	}
@@ -58,11 +85,13 @@ func (c *importCmd) Run(a *app) error {
 		return err
 	}
 	defer server.Close()
-	hadEvents, err := hasEvents(a.ctx, server, c.Topic)
-	if err != nil {
+	m.server = server
+	if m.hadEvents, err = hasEvents(a.ctx, server, c.Topic); err != nil {
 		return err
 	}
-	m := &importer{app: a, server: server, source: from, topic: c.Topic, key: key, keyPath: dataPath(c.KeyFrom), typ: c.Type, skip: c.OnError == "skip", noCreate: c.NoCreate, hadEvents: hadEvents}
+	if err := c.checkDefaultKey(m); err != nil {
+		return err
+	}
 	total, err := m.run()
 	a.noteImported(total)
 	if err == nil && c.json() {
@@ -80,6 +109,75 @@ func (c *importCmd) Run(a *app) error {
 	return err
 }
 
+// prepareJSON validates the flags for JSON input and configures the importer.
+func (c *importCmd) prepareJSON(m *importer) (err error) {
+	if m.key, err = parseKeyFrom(c.KeyFrom); err != nil {
+		return err
+	}
+	m.keyPath, m.idPath = dataPath(c.KeyFrom), dataPath(c.IDFrom)
+	switch {
+	case c.tableFlags.given():
+		return errs.New(errs.Invalid, "flags for CSV cannot be combined with --format json")
+	case c.IDFrom != "" && m.idPath == nil:
+		return errs.New(errs.Invalid, "invalid --id-from %q: must be data.FIELD", c.IDFrom)
+	case c.Type != "" && m.keyPath == nil && c.KeyFrom != "none" && c.KeyFrom != "subject":
+		return withHint(errs.New(errs.Invalid, "--key-from %q names a CloudEvents attribute, but with --type the lines are plain data", c.KeyFrom),
+			"to use the field of that name, pass "+flagWord("--key-from", "data."+c.KeyFrom))
+	}
+	m.source.decode()
+	return nil
+}
+
+// prepareTable infers how to read CSV or TSV input and configures the importer. Unless this is a preview, it also
+// validates the input.
+func (c *importCmd) prepareTable(m *importer, spool *scratchFile) error {
+	options, err := c.tableFlags.options()
+	if err != nil {
+		return err
+	}
+	if c.Format == "tsv" && options.Delimiter == 0 {
+		options.Delimiter = '\t'
+	}
+	if !c.Preview && (c.Type == "" || m.keyFromSubject) {
+		return withHint(errs.New(errs.Invalid, "%s is CSV or TSV, which requires --type and --key-from", m.source.name),
+			"pass --type TYPE to set the event type, and --key-from data.COLUMN or --key-from none to set the key; --preview lists the columns")
+	}
+	table, err := m.source.openTable(options, spool)
+	if err != nil {
+		return err
+	}
+	keyColumn := c.KeyFrom
+	if m.keyFromSubject || keyColumn == "none" {
+		keyColumn = ""
+	}
+	if m.rows, err = newRowSource(table, keyColumn, c.IDFrom); err != nil || c.Preview {
+		return m.source.tableError(err)
+	}
+	if err := m.checkTable(); err != nil {
+		return err
+	}
+	m.app.noteTable(m.source.name, table, true)
+	return nil
+}
+
+// checkDefaultKey rejects plain data without --key-from, which would put all events in the stream with the empty key.
+// It allows the import if that stream already has events, because earlier versions did not require the flag.
+func (c *importCmd) checkDefaultKey(m *importer) error {
+	if c.Type == "" || !m.keyFromSubject {
+		return nil
+	}
+	head, err := m.server.Head(m.app.ctx, c.Topic, "")
+	switch {
+	case err != nil:
+		return err
+	case head.Revision == 0:
+		return withHint(errs.New(errs.Invalid, "--type requires --key-from, because plain data has no subject to use as the stream key"),
+			"pass --key-from data.FIELD, or --key-from none to put all events in one stream with an empty key")
+	}
+	m.app.note("warning: without --key-from, all events get the empty key; pass --key-from data.FIELD or --key-from none")
+	return nil
+}
+
 // hasEvents reports whether a topic exists and is not empty.
 func hasEvents(ctx context.Context, server *client.Client, topic string) (bool, error) {
 	t, err := server.Topic(ctx, topic)
@@ -95,6 +193,13 @@ func (a *app) noteImported(t importTotals) {
 	skipped := ""
 	if t.Skipped > 0 {
 		skipped = ", " + count(uint64(t.Skipped), "invalid line") + " skipped"
+	}
+	if t.noSubject > 0 {
+		a.note("warning: %s without a subject got the empty key; pass --key-from to choose another key, or --key-from none if this is intended", count(uint64(t.noSubject), "event"))
+	}
+	if t.Renumbered > 0 {
+		a.note("warning: %s got a different revision than in the export, starting with %s", count(uint64(t.Renumbered), "event"), t.firstRenumbered)
+		a.note("  revisions change if the export lacks events within a stream, or if the topic has had other events")
 	}
 	a.note("%s: %s imported, %s already present%s; %s, %s", t.Topic, count(uint64(t.New), "event"), thousands(uint64(t.Known)), skipped,
 		secondsText(elapsed), rate(t.New+t.Known, elapsed))

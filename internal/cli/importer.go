@@ -20,29 +20,36 @@ import (
 // client.Start preserves the order within each stream, even across retries. It runs as a pipeline of three goroutines:
 // read parses ahead, feed sends, and collect counts the results in order.
 type importer struct {
-	app       *app
-	server    *client.Client
-	source    *lineSource
-	topic     string
-	key       keyFrom
-	keyPath   []string // path of the key in the payload, if the key comes from there
-	typ       string   // event type for plain JSON lines; empty for CloudEvents
-	skip      bool     // continue after an invalid line
-	noCreate  bool
-	hadEvents bool // the topic had events, possibly outside the deduplication window
-	silent    bool // do not report created topics
+	app            *app
+	server         *client.Client
+	source         *lineSource
+	rows           *rowSource // nil unless the input is a table
+	topic          string
+	key            keyFrom
+	keyFromSubject bool
+	keyPath        []string // path of the key in the payload, if the key comes from there
+	idPath         []string // path of the ID in the payload, for lines without one
+	onDuplicate    string   // value of --on-duplicate
+	typ            string   // event type for plain JSON lines; empty for CloudEvents
+	skip           bool     // continue after an invalid line
+	noCreate       bool
+	hadEvents      bool // the topic had events, possibly outside the deduplication window
+	silent         bool // do not report created topics
 
-	defaultLimits limits.Limits // a server's default limits
-	progress      *progress
-	window        *window
-	ahead         chan parsedLine
-	streams       *streamCache // existing events of short streams
-	sent          chan sentLine
-	deleted       deletions
-	sending       sync.Mutex      // held from the check of ctx until the line is queued on sent
-	ctx           context.Context // canceled by an interrupt or the first fatal error
-	halt          context.CancelCauseFunc
-	inFlightCtx   context.Context // outlives ctx, so that in-flight appends can complete
+	defaultLimits   limits.Limits // a server's default limits
+	progress        *progress
+	window          *window
+	ahead           chan parsedLine
+	streams         *streamCache // existing events of short streams
+	sent            chan sentLine
+	deleted         deletions
+	counts          *tally          // lines by stream, and stored events by content
+	notAnExport     bool            // a line had no revision; used by read
+	canStartStreams bool            // the destination has started a stream above revision 1; used by feed
+	sending         sync.Mutex      // held from the check of ctx until the line is queued on sent
+	ctx             context.Context // canceled by an interrupt or the first fatal error
+	halt            context.CancelCauseFunc
+	inFlightCtx     context.Context // outlives ctx, so that in-flight appends can complete
 
 	awaitingLookup atomic.Bool // feed is waiting for the lookup of the next event
 
@@ -52,10 +59,12 @@ type importer struct {
 
 // sentLine is a line whose append is in flight.
 type sentLine struct {
-	number   int
-	fraction float64
-	known    string // the event's ID if the lookup found it
-	pending  *client.Pending
+	number    int
+	fraction  float64
+	revision  uint64 // the revision that the event should get, or 0
+	noSubject bool
+	known     string // the event's ID if the lookup found it
+	pending   *client.Pending
 }
 
 // importTotals holds the results of an import. It is also the JSON output.
@@ -66,6 +75,11 @@ type importTotals struct {
 	Known   int64   `json:"known"`   // events that already existed
 	Skipped int64   `json:"skipped"` // invalid lines
 	Seconds float64 `json:"seconds"`
+	// Renumbered counts the new events whose revision differs from the one in an export.
+	Renumbered int64 `json:"renumbered,omitempty"`
+
+	firstRenumbered string // describes the first of them
+	noSubject       int64  // new events that have the empty key because they have no subject
 }
 
 const (
@@ -82,6 +96,8 @@ func (im *importer) run() (importTotals, error) {
 	im.window, im.ahead, im.sent = newWindow(maxInFlight), make(chan parsedLine, lookahead), make(chan sentLine, maxInFlight)
 	im.progress, im.deleted = startProgress(im.app.World, "importing", "events"), newDeletions()
 	im.streams = newStreamCache(im.server, im.topic)
+	im.counts = newTally(scratchMemory)
+	defer im.counts.close()
 	im.ctx, im.halt = context.WithCancelCause(im.app.ctx)
 	defer im.halt(nil)
 	var cancel context.CancelFunc
@@ -178,13 +194,23 @@ func (im *importer) parse(text []byte, into *parsedLine) error {
 	if err != nil {
 		return im.explainForeign(text, orInvalid(err))
 	}
-	if into.event = r.Event; r.ID == "" {
+	into.event, into.hadNoID = r.Event, r.ID == ""
+	if into.hadNoID && im.idPath != nil {
+		if into.event.ID, err = textAt(im.idPath, &into.event, "ID"); err != nil {
+			return err
+		}
+	}
+	if into.key, err = im.key(r.Key, &into.event); err != nil {
+		return err
+	}
+	if into.event.ID == "" { // only now, so that it cannot become the key
 		into.event.ID = im.source.lineID()
 	}
-	if into.key, err = im.key(r.Key, &into.event); err == nil && into.key == r.Key {
-		into.firstRevision, into.state = r.Revision, r.State
+	if into.key == r.Key && im.typ == "" {
+		into.revision, into.begins, into.state = max(r.Revision, exportedRevision(text)), r.Begins, r.State
+		into.noSubject = im.keyFromSubject && r.Key == "" && into.revision == 0
 	}
-	return err
+	return nil
 }
 
 // event decodes a line as a CloudEvent or, with --type, as a plain JSON payload.
@@ -203,8 +229,8 @@ func (im *importer) event(text []byte) (eventwire.Recorded, error) {
 // stream has already started.
 func (l *parsedLine) append(topic string, expect client.Expect) client.Append {
 	a := client.Append{Topic: topic, Key: l.key, Expect: expect, Events: []client.Event{l.event}}
-	if expect == client.Any() {
-		a.FirstRevision = l.firstRevision
+	if l.begins && expect == client.Any() {
+		a.FirstRevision = l.revision
 	}
 	if s := l.state; s != nil {
 		a.States = []client.EntityState{{Type: s.Type, Version: s.Version, ContentType: s.ContentType, Data: s.Data}}
@@ -228,6 +254,10 @@ func (im *importer) send(l *parsedLine) error {
 	if err != nil {
 		return err
 	}
+	known := expect != client.Any()
+	if skip, err := im.skipsDuplicate(l, known); skip || err != nil {
+		return err
+	}
 	if err := im.window.acquire(im.ctx); err != nil {
 		return err
 	}
@@ -237,13 +267,12 @@ func (im *importer) send(l *parsedLine) error {
 		im.window.release()
 		return err
 	}
-	line := sentLine{number: l.number, fraction: l.fraction}
-	known := expect != client.Any()
+	line := sentLine{number: l.number, fraction: l.fraction, revision: l.revision, noSubject: l.noSubject}
 	if known {
 		line.known = l.event.ID
 	}
 	options := im.options(im.deleted.observe(l.key, &l.event, known))
-	line.pending = im.server.Start(im.inFlightCtx, []client.Append{l.append(im.topic, expect)}, options...)
+	line.pending = im.start(l, expect, options)
 	im.sent <- line
 	return nil
 }
@@ -313,6 +342,10 @@ func (im *importer) outcome(line sentLine) {
 			t.Known++
 		} else {
 			t.New++
+			t.countRevision(line, result)
+			if line.noSubject {
+				t.noSubject++
+			}
 		}
 		im.progress.set(t.New+t.Known, line.fraction)
 	})
@@ -355,12 +388,14 @@ func (im *importer) count(change func(*importTotals)) {
 	change(&im.total)
 }
 
-// noteAbove is like note, but first clears the progress line.
+// noteAbove is like note, but first clears the progress line. p may be nil.
 func (a *app) noteAbove(p *progress, format string, values ...any) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.drawn {
-		fmt.Fprint(a.Err, "\r\x1b[K")
+	if p != nil {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		if p.drawn {
+			fmt.Fprint(a.Err, "\r\x1b[K")
+		}
 	}
 	a.note(format, values...)
 }

@@ -1,10 +1,7 @@
 package cli
 
 import (
-	"bytes"
-	"cmp"
 	"encoding/json"
-	"fmt"
 
 	"github.com/gesta-db/gesta/internal/errs"
 )
@@ -70,24 +67,12 @@ func (im *importer) explainForeign(text []byte, err error) error {
 	return withHint(err, "if the lines are plain JSON data, add --type TYPE to set the event type and --key-from data.FIELD to set the key")
 }
 
-// explainCSV suggests a conversion to JSON if the first line looks like a CSV header.
+// explainCSV suggests --format csv if the first line is not JSON.
 func (im *importer) explainCSV(text []byte, err error) error {
-	delimiter, limit := "", 0
-	for _, d := range []string{",", ";", "\t"} {
-		if n := bytes.Count(text, []byte(d)); n > limit {
-			delimiter, limit = d, n
-		}
-	}
-	if im.source.line > 1 || delimiter == "" || text[0] == '{' {
+	if im.source.line > 1 || text[0] == '{' {
 		return err
 	}
-	program := fmt.Sprintf(`import csv,json,sys; [print(json.dumps(r)) for r in csv.DictReader(open(sys.argv[1], encoding="utf-8-sig"), delimiter=%q)]`, delimiter)
-	name := "FILE"
-	if im.source.name != standardInput {
-		name = shellWord(im.source.name)
-	}
-	return withHint(err, "if the file is CSV, convert its rows to JSON: python3 -c "+shellWord(program)+" "+name+
-		" | gesta import - --topic "+shellWord(im.topic)+" --type "+cmp.Or(im.typ, "TYPE")+" --key-from data.COLUMN")
+	return withHint(err, "if the file is CSV or TSV, pass --format csv; otherwise, fix the line or pass --on-error skip")
 }
 
 // matches reports whether object has all members that identify the format.

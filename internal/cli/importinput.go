@@ -17,7 +17,8 @@ import (
 // necessary.
 type lineSource struct {
 	name  string
-	size  int64 // size as stored, in bytes; 0 if unknown
+	size  int64       // size as stored, in bytes; 0 if unknown
+	file  io.ReaderAt // the input as stored, if size is known
 	read  atomic.Int64
 	close func() error
 
@@ -34,21 +35,30 @@ type lineSource struct {
 	prefix  hash.Hash // hash of the input through the latest value's last line
 }
 
-// openSource opens a file, or standard input for "-".
+// openSource opens a file, or standard input for "-", and converts it to UTF-8.
 func (a *app) openSource(name string) (*lineSource, error) {
+	s, err := a.openUndecoded(name)
+	if err == nil {
+		s.decode()
+	}
+	return s, err
+}
+
+// openUndecoded is like openSource, but only decompresses the input.
+func (a *app) openUndecoded(name string) (*lineSource, error) {
 	if name == "-" {
-		return newSource(standardInput, a.In, 0)
+		return newUndecodedSource(standardInput, a.In, 0)
 	}
 	f, err := openFile(name)
 	if err != nil {
 		return nil, err
 	}
-	s, err := newSource(name, f, sizeOf(f))
+	s, err := newUndecodedSource(name, f, sizeOf(f))
 	if err != nil {
 		f.Close()
 		return nil, err
 	}
-	s.close = f.Close
+	s.file, s.close = f, f.Close
 	return s, nil
 }
 
@@ -66,6 +76,7 @@ const readAhead = 64 << 10
 
 var (
 	gzipMagic     = []byte{0x1f, 0x8b}
+	oleMagic      = []byte{0xd0, 0xcf, 0x11, 0xe0} // starts an .xls file
 	byteOrderMark = []byte{0xef, 0xbb, 0xbf}
 )
 
@@ -75,6 +86,15 @@ var decompressors = map[string]string{"\x28\xb5\x2f\xfd": "zstd -dc", "BZh": "bz
 // newSource detects compression and encoding from the first bytes of r, not from its name. It blocks until those bytes
 // are available.
 func newSource(name string, r io.Reader, size int64) (*lineSource, error) {
+	s, err := newUndecodedSource(name, r, size)
+	if err == nil {
+		s.decode()
+	}
+	return s, err
+}
+
+// newUndecodedSource is like newSource, but only decompresses the input.
+func newUndecodedSource(name string, r io.Reader, size int64) (*lineSource, error) {
 	s := &lineSource{name: name, size: size, prefix: sha256.New(), close: func() error { return nil }}
 	s.lines = bufio.NewReaderSize(countingReader{r, &s.read}, readAhead)
 	if first, _ := s.lines.Peek(len(gzipMagic)); bytes.Equal(first, gzipMagic) {
@@ -85,19 +105,27 @@ func newSource(name string, r io.Reader, size int64) (*lineSource, error) {
 		s.lines, s.zipped = bufio.NewReaderSize(unzipped, readAhead), true
 	}
 	first, _ := s.lines.Peek(4)
+	if e := s.extension(); bytes.Equal(first, oleMagic) || bytes.HasPrefix(first, []byte("PK")) && (e == ".xlsx" || e == ".ods") {
+		return nil, withHint(errs.New(errs.Invalid, "%s is a workbook, which cannot be imported directly", name), "save the sheet as CSV UTF-8, and import that file")
+	}
 	for magic, program := range decompressors {
 		if bytes.HasPrefix(first, []byte(magic)) {
 			return nil, withHint(errs.New(errs.Invalid, "%s uses an unsupported compression format", name),
 				"decompress it first: "+decompressCommand(program, name)+" | gesta import - …")
 		}
 	}
+	return s, nil
+}
+
+// decode converts the input from UTF-16 if necessary, and removes a byte order mark.
+func (s *lineSource) decode() {
+	first, _ := s.lines.Peek(4)
 	if order := detectUTF16(first); order != nil {
-		s.lines = bufio.NewReaderSize(&utf16Reader{in: s.lines, order: order, name: name}, readAhead)
+		s.lines = bufio.NewReaderSize(&utf16Reader{in: s.lines, order: order, name: s.name}, readAhead)
 	}
 	if first, _ := s.lines.Peek(len(byteOrderMark)); bytes.Equal(first, byteOrderMark) {
 		_, _ = s.lines.Discard(len(byteOrderMark)) // cannot fail after Peek
 	}
-	return s, nil
 }
 
 // decompressCommand returns the shell command that decompresses an input, which may be standard input.

@@ -7,7 +7,9 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/api/jsonwalk"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/errs"
 )
@@ -26,7 +28,7 @@ func dataPath(s string) []string {
 // parseKeyFrom parses --key-from: subject, none, another attribute of the event, or data.FIELD[.FIELD…].
 func parseKeyFrom(s string) (keyFrom, error) {
 	if path := dataPath(s); path != nil {
-		return keyFromData(s, path), nil
+		return func(_ string, e *client.Event) (string, error) { return textAt(path, e, "key") }, nil
 	}
 	switch s {
 	case "subject":
@@ -34,11 +36,11 @@ func parseKeyFrom(s string) (keyFrom, error) {
 	case "none":
 		return func(string, *client.Event) (string, error) { return "", nil }, nil
 	case "source":
-		return func(_ string, e *client.Event) (string, error) { return e.Source, nil }, nil
+		return func(_ string, e *client.Event) (string, error) { return nonEmpty(e.Source, "key", s) }, nil
 	case "type":
 		return func(_ string, e *client.Event) (string, error) { return e.Type, nil }, nil
 	case "id":
-		return func(_ string, e *client.Event) (string, error) { return e.ID, nil }, nil
+		return func(_ string, e *client.Event) (string, error) { return nonEmpty(e.ID, "key", s) }, nil
 	case "", "data", "time", "specversion", "datacontenttype", "dataschema":
 		return nil, errs.New(errs.Invalid, "invalid --key-from %q: must be subject, none, source, type, id, an extension attribute or data.FIELD", s)
 	}
@@ -52,24 +54,33 @@ func keyFromExtension(name string) keyFrom {
 		if !ok {
 			return "", errs.New(errs.Invalid, "cannot determine the key: the event has no attribute %q", name).With("field", name)
 		}
-		return key, nil
+		return nonEmpty(key, "key", name)
 	}
 }
 
-// keyFromData returns a keyFrom that uses a string, number or boolean in the JSON payload.
-func keyFromData(name string, path []string) keyFrom {
-	return func(_ string, e *client.Event) (string, error) {
-		value, err := valueAt(path, e)
-		if err != nil {
-			return "", errs.New(errs.Invalid, "cannot determine the key: %s is missing, or is not a string or number", name).With("field", name)
-		}
-		if value[0] != '"' {
-			return normalizeNumber(string(value)), nil
-		}
-		var text string
-		err = json.Unmarshal(value, &text)
-		return text, err
+// textAt returns the string, number or boolean at path in the JSON payload. purpose is "key" or "ID".
+func textAt(path []string, e *client.Event, purpose string) (string, error) {
+	name := "data." + strings.Join(path, ".")
+	value, err := valueAt(path, e)
+	if err != nil {
+		return "", errs.New(errs.Invalid, "cannot determine the %s: %s is missing, or is not a string or number", purpose, name).With("field", name)
 	}
+	if value[0] != '"' {
+		return normalizeNumber(string(value)), nil
+	}
+	text := jsonwalk.Unquote(value)
+	if !utf8.Valid(text) {
+		return "", errs.New(errs.Invalid, "cannot determine the %s: %s contains an unpaired surrogate", purpose, name).With("field", name)
+	}
+	return nonEmpty(string(text), purpose, name)
+}
+
+// nonEmpty returns a key or ID that was taken from the named field, or an error if it is blank.
+func nonEmpty(value, purpose, name string) (string, error) {
+	if strings.TrimSpace(value) == "" {
+		return "", errs.New(errs.Invalid, "cannot determine the %s: %s has no value", purpose, name).With("field", name)
+	}
+	return value, nil
 }
 
 var errNoScalar = errors.New("missing, or not a string or number")

@@ -17,21 +17,26 @@ const lookahead = 64
 
 // parsedLine is an input line that has been parsed but not yet sent.
 type parsedLine struct {
-	number        int
-	fraction      float64 // fraction of the input read up to this line
-	key           string
-	event         client.Event
-	firstRevision uint64            // revision at which the event starts its stream; 0 if it does not, or starts at 1
-	state         *eventwire.State  // snapshot after the event; may be nil
-	parseErr      error             // the line is invalid
-	readErr       error             // the input could not be read
-	lookup        chan lookupResult // receives the lookup result; nil if there is no lookup
+	number       int
+	fraction     float64 // fraction of the input read up to this line
+	key          string
+	event        client.Event
+	hadNoID      bool              // the ID is generated or comes from --id-from
+	revision     uint64            // the event's revision in the exported stream; 0 if unknown
+	begins       bool              // the line requires its stream to start at revision
+	startsStream bool              // the stream is new, and starts at revision if the destination supports that
+	noSubject    bool              // the key is empty because a CloudEvent that was not exported has no subject
+	state        *eventwire.State  // snapshot after the event; may be nil
+	parseErr     error             // the line is invalid
+	readErr      error             // the input could not be read
+	lookup       chan lookupResult // receives the lookup result; nil if there is no lookup
 }
 
 // lookupResult is the location of an event that an earlier import wrote.
 type lookupResult struct {
 	key      string
 	revision uint64 // 0 if the event was not found
+	isNew    bool   // the stream has no revision yet; set only for a line that may start its stream
 	err      error
 }
 
@@ -39,22 +44,12 @@ type lookupResult struct {
 func (im *importer) read() {
 	defer close(im.ahead)
 	for im.ctx.Err() == nil {
-		text, err := im.source.next()
-		if errors.Is(err, io.EOF) {
+		l, more := im.next()
+		if !more {
 			return
 		}
-		l := parsedLine{number: im.source.line, fraction: im.source.fraction()}
-		switch {
-		case err == nil:
-			l.parseErr = im.parse(text, &l)
-		case errors.As(err, new(valueError)):
-			l.parseErr = err
-		default:
-			l.readErr = err
-		}
-		if im.hadEvents && err == nil && l.parseErr == nil {
-			l.lookup = make(chan lookupResult, 1)
-			go func() { l.lookup <- im.find(l.key, &l.event) }()
+		if l.readErr == nil && l.parseErr == nil {
+			l.readErr = im.startLookup(&l)
 		}
 		select {
 		case im.ahead <- l:
@@ -64,6 +59,57 @@ func (im *importer) read() {
 			return
 		}
 	}
+}
+
+// next reads and parses a line. more is false at the end of the input.
+func (im *importer) next() (l parsedLine, more bool) {
+	if im.rows != nil {
+		return im.nextRow()
+	}
+	text, err := im.source.next()
+	l = parsedLine{number: im.source.line, fraction: im.source.fraction()}
+	switch {
+	case errors.Is(err, io.EOF):
+		return l, false
+	case err == nil:
+		l.parseErr = im.parse(text, &l)
+	case errors.As(err, new(valueError)):
+		l.parseErr = err
+	default:
+		l.readErr = err
+	}
+	return l, true
+}
+
+// startLookup starts the requests whose results the sender needs for a valid line.
+func (im *importer) startLookup(l *parsedLine) (err error) {
+	if l.startsStream, err = im.mayStartStream(l); err != nil || !im.hadEvents && !l.startsStream {
+		return err
+	}
+	// The sender waits for the lookups in order, so a stream's first line counts its events for all later ones.
+	countsStored := false
+	if im.checksContent(l) {
+		earlier, err := im.counts.add("counted "+l.key, 1)
+		if err != nil {
+			return err
+		}
+		countsStored = earlier == 0
+	}
+	l.lookup = make(chan lookupResult, 1)
+	go func(l parsedLine) {
+		var at lookupResult
+		if im.hadEvents {
+			at = im.find(l.key, &l.event)
+		}
+		if at.err == nil && countsStored {
+			at.err = im.countStored(l.key)
+		}
+		if at.err == nil && at.revision == 0 && l.startsStream {
+			at.isNew, at.err = im.isNewStream(l.key)
+		}
+		l.lookup <- at
+	}(*l)
+	return nil
 }
 
 // find searches the event's whole stream for it, because an append detects duplicates only within the deduplication
@@ -127,8 +173,9 @@ func (im *importer) expectation(ctx context.Context, l *parsedLine) (client.Expe
 	case at := <-l.lookup:
 		if at.revision > 0 {
 			l.key = at.key
-			return client.Revision(at.revision - 1), nil
+			return client.Revision(at.revision - 1), at.err
 		}
+		l.startsStream = l.startsStream && at.isNew
 		return client.Any(), at.err
 	case <-ctx.Done():
 		return client.Any(), ctx.Err()

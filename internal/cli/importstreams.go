@@ -61,6 +61,14 @@ func (s *streamCache) find(ctx context.Context, key string, e *client.Event) (re
 	return had[eventIdentity{e.ID, e.Source}], had != nil, nil
 }
 
+// isEmpty reports whether a stream is known to have had no events.
+func (s *streamCache) isEmpty(key string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	had := s.known[key]
+	return had != nil && len(had) == 0
+}
+
 // readAll reads and indexes a stream. It returns nil if the stream is too long to cache.
 func (s *streamCache) readAll(ctx context.Context, key string) (streamIndex, error) {
 	r := s.read(ctx, key, shortStream+1)

@@ -1,0 +1,100 @@
+package cli
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"regexp"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// A line without an ID gets one that depends on all lines before it. After an edit, the later lines therefore have new
+// IDs, and only their content shows that they were imported. Content alone is not proof, because another file may
+// contain an identical line that is a new event, so --on-duplicate decides.
+//
+// The import counts the stored events with generated IDs by content. Each line with the same content claims one of
+// them. A line is a suspected duplicate if it claims one although its ID was not found.
+
+// generatedID matches the IDs that an import generates.
+var generatedID = regexp.MustCompile(`^(line|row)-\d+-[0-9a-f]{32}(-\d+)?$`)
+
+// checksContent reports whether a line must be compared with the stored events by content.
+func (im *importer) checksContent(l *parsedLine) bool {
+	return im.hadEvents && l.hadNoID && im.onDuplicate != "import"
+}
+
+// countStored counts the events of a stream that have generated IDs. It must finish before the import appends such an
+// event to the stream.
+func (im *importer) countStored(key string) error {
+	if im.streams.isEmpty(key) {
+		return nil
+	}
+	r := im.server.Read(im.ctx, client.StreamScope(im.topic, key), client.ReadOptions{})
+	defer r.Close()
+	for {
+		e, err := r.Next()
+		if errors.Is(err, io.EOF) || client.CodeOf(err) == client.CodeNotFound {
+			return nil
+		}
+		if err == nil && generatedID.MatchString(e.ID) {
+			_, err = im.counts.add(contentOf(key, &e.Event), 1)
+		}
+		if err != nil {
+			return err
+		}
+	}
+}
+
+// skipsDuplicate reports whether a line is a suspected duplicate that must be skipped, or returns the error that stops
+// the import at it. known is true if the line's ID was found.
+func (im *importer) skipsDuplicate(l *parsedLine, known bool) (bool, error) {
+	if !im.checksContent(l) || known && !generatedID.MatchString(l.event.ID) {
+		return false, nil
+	}
+	unclaimed, err := im.counts.add(contentOf(l.key, &l.event), -1)
+	if err != nil || known || unclaimed == 0 {
+		return false, err
+	}
+	if im.onDuplicate == "skip" {
+		im.count(func(t *importTotals) { t.Known++ })
+		return true, nil
+	}
+	const text = "line %d of %s: an earlier import wrote an identical event to %s/%s, from another file or another version of this file"
+	return false, withHint(errs.New(errs.Conflict, text, l.number, im.source.name, im.topic, l.key),
+		"if the file was edited or overlaps an earlier one, pass --on-duplicate skip to import only the lines that are missing",
+		"if the line is a new event, pass --on-duplicate import")
+}
+
+// contentOf returns a text that is equal for events with the same key and content, regardless of their IDs and of how
+// their JSON is formatted.
+func contentOf(key string, e *client.Event) string {
+	data := e.Data
+	decoder := json.NewDecoder(bytes.NewReader(data))
+	decoder.UseNumber()
+	var value any
+	if json.Valid(data) && decoder.Decode(&value) == nil {
+		data, _ = json.Marshal(normalizeNumbers(value)) // a decoded value can be encoded
+	}
+	return fmt.Sprintf("event %q %q %q %s %d %q %q %s", key, e.Type, e.Source, e.Time.UTC(), e.SchemaVersion, e.Tags, e.Metadata, data)
+}
+
+// normalizeNumbers applies normalizeNumber to all numbers in a decoded JSON value.
+func normalizeNumbers(value any) any {
+	switch v := value.(type) {
+	case json.Number:
+		return json.Number(normalizeNumber(string(v)))
+	case []any:
+		for i := range v {
+			v[i] = normalizeNumbers(v[i])
+		}
+	case map[string]any:
+		for name := range v {
+			v[name] = normalizeNumbers(v[name])
+		}
+	}
+	return value
+}
