@@ -41,7 +41,7 @@ func (im *importer) countStored(key string) error {
 			return nil
 		}
 		if err == nil && generatedID.MatchString(e.ID) {
-			_, err = im.counts.add(contentOf(key, &e.Event), 1)
+			_, err = im.counts.add(im.contentOf(key, &e.Event), 1)
 		}
 		if err != nil {
 			return err
@@ -55,7 +55,7 @@ func (im *importer) skipsDuplicate(l *parsedLine, known bool) (bool, error) {
 	if !im.checksContent(l) || known && !generatedID.MatchString(l.event.ID) {
 		return false, nil
 	}
-	unclaimed, err := im.counts.add(contentOf(l.key, &l.event), -1)
+	unclaimed, err := im.counts.add(im.contentOf(l.key, &l.event), -1)
 	if err != nil || known || unclaimed == 0 {
 		return false, err
 	}
@@ -70,30 +70,34 @@ func (im *importer) skipsDuplicate(l *parsedLine, known bool) (bool, error) {
 }
 
 // contentOf returns a text that is equal for events with the same key and content, regardless of their IDs and of how
-// their JSON is formatted.
-func contentOf(key string, e *client.Event) string {
+// their JSON is formatted. In a table, 12 equals "12", because an edit can change the inferred type of a column.
+func (im *importer) contentOf(key string, e *client.Event) string {
 	data := e.Data
 	decoder := json.NewDecoder(bytes.NewReader(data))
 	decoder.UseNumber()
 	var value any
 	if json.Valid(data) && decoder.Decode(&value) == nil {
-		data, _ = json.Marshal(normalizeNumbers(value)) // a decoded value can be encoded
+		data, _ = json.Marshal(normalizeNumbers(value, im.rows != nil)) // a decoded value can be encoded
 	}
 	return fmt.Sprintf("event %q %q %q %s %d %q %q %s", key, e.Type, e.Source, e.Time.UTC(), e.SchemaVersion, e.Tags, e.Metadata, data)
 }
 
-// normalizeNumbers applies normalizeNumber to all numbers in a decoded JSON value.
-func normalizeNumbers(value any) any {
+// normalizeNumbers applies normalizeNumber to all numbers in a decoded JSON value, and converts them to strings if
+// asText is true.
+func normalizeNumbers(value any, asText bool) any {
 	switch v := value.(type) {
 	case json.Number:
+		if asText {
+			return normalizeNumber(string(v))
+		}
 		return json.Number(normalizeNumber(string(v)))
 	case []any:
 		for i := range v {
-			v[i] = normalizeNumbers(v[i])
+			v[i] = normalizeNumbers(v[i], asText)
 		}
 	case map[string]any:
 		for name := range v {
-			v[name] = normalizeNumbers(v[name])
+			v[name] = normalizeNumbers(v[name], asText)
 		}
 	}
 	return value

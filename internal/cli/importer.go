@@ -329,6 +329,9 @@ func (im *importer) outcome(line sentLine) {
 		if client.CodeOf(err) == client.CodeConflict && line.known != "" {
 			err = contentMismatchError(line.known)
 		}
+		if code, _ := codeOf(err); code == errs.Invalid && im.rows != nil && line.known != "" {
+			err = withHint(err, "if the row is unchanged, its columns were read differently before; pass --column, --decimal or --date-order to match the earlier import")
+		}
 		im.handleRejection(line.number, err)
 		return
 	}

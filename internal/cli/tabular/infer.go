@@ -17,6 +17,8 @@ var (
 	totalsLabel = regexp.MustCompile(`(?i)^((grand |sub)?totals?|totale|totaal|sum|summe|suma|somme|gesamt\pL*|итого|合计|合計) ?:?$`)
 	// roundedIdentifier matches the form in which Excel saves a number of more than 11 digits.
 	roundedIdentifier = regexp.MustCompile(`^[1-9]([.,]\d{1,5})?E\+(1[1-9]|2\d)$`)
+	// withUnit matches a number with a currency or unit.
+	withUnit = regexp.MustCompile(`^[-+−]?(\p{Sc} ?-?\d[\d.,' ]*|\d[\d.,' ]*(\p{Zs}?[\p{Sc}%]|\p{Zs}\pL{1,3}))$`)
 	// dateName matches the name of a column that probably holds dates.
 	dateName = regexp.MustCompile(`(?i)(^|[^a-z])(date|day|datum|fecha)$|^date[^a-z]|[_ ](at|on)$|(?-i:[a-z](Date|At))$`)
 )
@@ -209,6 +211,9 @@ func (t *Table) inferTypes() error {
 		if err := cmp.Or(c.setType(stats[i], proven), c.checkInferred(stats[i])); err != nil {
 			t.Ambiguities = append(t.Ambiguities, err)
 		}
+		if c.Type == Text && given[i] == "" && withUnit.MatchString(c.Example) {
+			t.Notes = append(t.Notes, fmt.Sprintf("column %.40q is text, because values such as %.40q have a currency or unit", c.Name, c.Example))
+		}
 		columns = append(columns, c)
 	}
 	t.Columns = columns
@@ -284,9 +289,13 @@ func (c *Column) setType(s *columnStats, proven map[string]bool) *Error {
 		c.Format = c.reading.format
 	}
 	if at := likely.misfit[best]; at.line > 0 && s.given == "" {
+		effect := "and --on-error skip to skip such rows"
+		if value, ok := (reading{c.Type, c.reading.format, c.Type == Number}).convert(at.value); ok {
+			effect = "to read it as " + value
+		}
 		return errorAt(at.line, "%.40q in column %.40q is not a %s like its other values", at.value, c.Name, c.Type).
 			or("--column", c.Name+"=text", "to import the column as text").or("--null", at.value, "to import this value as null").
-			or("--column", c.Name+"="+string(c.Type), "and --on-error skip to skip such rows")
+			or("--column", c.Name+"="+string(c.Type), effect)
 	}
 	return nil
 }

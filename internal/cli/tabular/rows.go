@@ -114,7 +114,7 @@ func (t *Table) check(r record) *Error {
 		return errorAt(r.line, "the row has %d fields, but the table has %s; a value that contains %q must be quoted", n, columnCount(t.width), t.Delimiter).
 			or("--delimiter", "CHAR", "if the file has another delimiter").skippable()
 	case n < t.minWidth && !t.options.PadRows:
-		return errorAt(r.line, "the row ends after %s of %d", columnCount(n), t.minWidth).
+		return errorAt(r.line, "the row ends after %s of %d, with %.40q", columnCount(n), t.minWidth, r.cells[n-1]).
 			or("--pad-rows", "", "to import the missing values as null").or("--skip-footer", "N", "to ignore the last N rows").skippable()
 	case t.minWidth > 1 && slices.Equal(r.cells, t.header):
 		return errorAt(r.line, "the row repeats the header").or("--on-error", "skip", "to ignore it").skippable()

@@ -174,6 +174,19 @@ func TestColumnTypes(t *testing.T) {
 	}
 }
 
+func TestInferencesAreNoted(t *testing.T) {
+	const input = "Title\n\na,a\n\xe9,$5\n"
+	table, err := Open(strings.NewReader(input), int64(len(input)), Options{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, want := range []string{"--encoding", "--skip-lines", "--names", "currency"} {
+		if !strings.Contains(strings.Join(table.Notes, "\n"), want) {
+			t.Errorf("no note mentions %s: %q", want, table.Notes)
+		}
+	}
+}
+
 func TestRecordSizeIsBounded(t *testing.T) {
 	input := "a,b\nx,\"" + strings.Repeat("y", maxRecordBytes+1<<16)
 	if _, err := Open(strings.NewReader(input), int64(len(input)), Options{Encoding: "utf-8", Delimiter: ',', Quotes: "double"}); err == nil || !strings.Contains(err.Error(), "4 MiB") {
