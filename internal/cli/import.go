@@ -63,7 +63,7 @@ func (c *importCmd) Run(a *app) error {
 		return err
 	}
 	defer from.close()
-	spool := &scratchFile{limit: scratchMemory}
+	spool := &scratchFile{limit: spoolMemory}
 	defer spool.close()
 	m := &importer{app: a, source: from, topic: c.Topic, typ: c.Type, keyFromSubject: c.KeyFrom == "subject", onDuplicate: c.OnDuplicate, skip: c.OnError == "skip", noCreate: c.NoCreate}
 	if c.Format == "json" || c.Format == "auto" && !c.tableFlags.given() && !from.looksLikeTable() {

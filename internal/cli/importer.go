@@ -96,7 +96,7 @@ func (im *importer) run() (importTotals, error) {
 	im.window, im.ahead, im.sent = newWindow(maxInFlight), make(chan parsedLine, lookahead), make(chan sentLine, maxInFlight)
 	im.progress, im.deleted = startProgress(im.app.World, "importing", "events"), newDeletions()
 	im.streams = newStreamCache(im.server, im.topic)
-	im.counts = newTally(scratchMemory)
+	im.counts = newTally(tallyMemory)
 	defer im.counts.close()
 	im.ctx, im.halt = context.WithCancelCause(im.app.ctx)
 	defer im.halt(nil)

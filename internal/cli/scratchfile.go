@@ -8,8 +8,11 @@ import (
 	"sync"
 )
 
-// scratchMemory is the size up to which a scratchFile stays in memory.
-const scratchMemory = 32 << 20
+// The sizes up to which a copy of the input and a tally stay in memory.
+const (
+	spoolMemory = 4 << 20
+	tallyMemory = 32 << 20
+)
 
 // scratchFile is temporary storage that moves from memory to a file when it outgrows a limit.
 type scratchFile struct {

@@ -41,7 +41,7 @@ type typeStats struct {
 	readings  []reading
 	fits      int           // values that at least one reading accepts
 	exclusive [2]int        // values that only this reading accepts
-	misfit    [2]occurrence // the first value that this reading rejects
+	rejected  [2]occurrence // the first value that this reading rejects
 	ambiguous occurrence    // the first value on which both readings succeed and disagree
 }
 
@@ -51,7 +51,7 @@ func (s *typeStats) add(line int, cell string) bool {
 	var ok [2]bool
 	for i, r := range s.readings {
 		if values[i], ok[i] = r.convert(cell); !ok[i] {
-			s.misfit[i].keep(line, cell)
+			s.rejected[i].keep(line, cell)
 		}
 	}
 	switch {
@@ -288,7 +288,7 @@ func (c *Column) setType(s *columnStats, proven map[string]bool) *Error {
 	if likely.ambiguous.line > 0 || likely.exclusive[best] > 0 {
 		c.Format = c.reading.format
 	}
-	if at := likely.misfit[best]; at.line > 0 && s.given == "" {
+	if at := likely.rejected[best]; at.line > 0 && s.given == "" {
 		effect := "and --on-error skip to skip such rows"
 		if value, ok := (reading{c.Type, c.reading.format, c.Type == Number}).convert(at.value); ok {
 			effect = "to read it as " + value
