@@ -36,6 +36,7 @@ var foundation = map[string]rule{
 	"internal/ports":      {layer: layerFoundation},
 	"internal/retry":      {layer: layerFoundation},
 	"internal/supervisor": {layer: layerFoundation, imports: []string{"internal/errs", "internal/retry"}},
+	"internal/sensitive":  {layer: layerFoundation},
 	"internal/suggest":    {layer: layerFoundation},
 	"internal/usertext":   {layer: layerFoundation},
 	"internal/tabledef":   {layer: layerFoundation}, // describes captured tables, for sources and sinks
