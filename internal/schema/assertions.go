@@ -56,7 +56,7 @@ func (v *validator) hasFormat(value any, format *jsonschema.Format) bool {
 // matches reports whether text matches a pattern. It returns false without matching if that would exceed the step
 // budget.
 func (v *validator) matches(p pattern, text string) bool {
-	return v.spend(1+len(text)*p.weight/bytesPerStep) && p.MatchString(text)
+	return v.spend(p.steps(text)) && p.MatchString(text)
 }
 
 // text checks the length and pattern keywords of n against a string, and records violations in o.

@@ -46,7 +46,7 @@ func (c *comparison) fieldSchemas(k *class, name string) (all []*jsonschema.Sche
 		all = append(all, s)
 	}
 	for _, p := range k.patterns {
-		if c.spend(1+len(name)*p.weight/bytesPerStep) && p.MatchString(name) {
+		if c.spend(p.steps(name)) && p.MatchString(name) {
 			all = append(all, p.schema)
 		}
 	}

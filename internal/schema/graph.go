@@ -45,6 +45,9 @@ type pattern struct {
 	weight int
 }
 
+// steps returns the cost of matching text. Even an empty text can visit every instruction.
+func (p pattern) steps(text string) int { return 1 + max(1, len(text))*p.weight/bytesPerStep }
+
 // patternProperty is one entry of patternProperties.
 type patternProperty struct {
 	pattern

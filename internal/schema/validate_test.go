@@ -206,6 +206,7 @@ func TestValidationBeyondTheLimitsIsRefused(t *testing.T) {
 		"wide":               {`{"items": {"allOf": ` + list(500, `{"minItems": 1}`) + `}}`, list(1000, "0")},
 		"pattern":            {`{"pattern": "[ab]{1000}[ab]{1000}c"}`, `"` + strings.Repeat("a", 100_000) + `"`},
 		"lookahead":          {`{"pattern": "(?=[ab]{1000}[ab]{1000}c)"}`, `"` + strings.Repeat("a", 100_000) + `"`},
+		"empty strings":      {`{"items": {"pattern": "(?!a)|` + strings.Repeat("b{1000}", 50) + `"}}`, list(20_000, `""`)},
 		"format regex":       {`{"format": "regex"}`, `"(?i)` + strings.Repeat(`[B-\\x{1e942}]`, 1000) + `"`},
 		"elements":           {`{"uniqueItems": true}`, list(1_000_000, "{}")},
 	} {
