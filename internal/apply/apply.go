@@ -36,6 +36,7 @@ func (s *Server) ApplyResources(ctx context.Context, q *gestav1.ApplyResourcesRe
 	if all, err = inlineAttachments(ctx, all, q.GetAttachments()); err != nil {
 		return nil, err
 	}
+	s.keepStoredDescriptors(all)
 	if err := checkExpressions(ctx, all); err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package apply
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"path"
@@ -48,6 +49,19 @@ func inlineAttachments(ctx context.Context, all []*resource.Declaration, sent []
 		problems = append(problems, wrong...)
 	}
 	return whole, problems.Err()
+}
+
+// keepStoredDescriptors replaces each schema with the stored one if they differ only in unused Protobuf definitions,
+// which older releases store. Applying an unchanged file then creates no version.
+func (s *Server) keepStoredDescriptors(all []*resource.Declaration) {
+	for i, d := range all {
+		if d.Kind != resource.KindSchema {
+			continue
+		}
+		if r, exists := s.store.Resource(d.Kind, d.Name); exists && !bytes.Equal(r.Version().Spec, d.Spec) {
+			all[i] = registry.KeepStored(d, &r)
+		}
+	}
 }
 
 // awaitEnforcement waits until the shards enforce the changed schemas, and adds notes with the position from which they
