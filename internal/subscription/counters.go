@@ -35,12 +35,17 @@ type reportedCounts struct {
 	filterErrors uint64
 }
 
-// count adds the worker's activity since the last call to the totals.
+// count adds the worker's activity since the last call to the totals, and logs its first filter error.
 func (w *worker) count() {
-	now := reportedCounts{w.core.counts, w.src.filterErrors().Count}
+	failed := w.src.filterErrors()
+	now := reportedCounts{w.core.counts, failed.Count}
 	t, before := w.src.totals, w.counted
 	if t == nil || now == before {
 		return
+	}
+	if before.filterErrors == 0 && failed.Count > 0 { // the counts are lost on a restart, but the log is not
+		w.logger.Warn("skipping events for which the filter cannot be evaluated; see `gesta subscriptions describe`",
+			"types", failed.Types, "last_offset", failed.offset)
 	}
 	t.delivered.Add(now.Delivered - before.Delivered)
 	t.attempts.Add(now.Attempts - before.Attempts)
