@@ -3,6 +3,7 @@ package authn
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -117,6 +118,25 @@ func (s *Server) tick() {
 	}
 }
 
+// workerTopics returns authz.PolicySpec.Workers. A Kafka-backed topic is operated as a source of the same name, unless
+// a source with that name is declared.
+func workerTopics(all []resource.Resource) map[string][]string {
+	workers := map[string][]string{}
+	var declared []resource.Resource
+	for i := range all {
+		switch r := &all[i]; r.Kind {
+		case resource.KindSubscription, resource.KindSource:
+			declared = append(declared, *r)
+		case resource.KindTopic:
+			if t, err := r.Topic(); err == nil && t.Kafka != nil {
+				workers[authz.SourceTarget+r.Name] = []string{r.Name}
+			}
+		}
+	}
+	maps.Copy(workers, resource.WorkerTopics(declared))
+	return workers
+}
+
 // Update installs the stored policy on this node. The returned channel is closed when the stored policy changes.
 func (s *Server) Update() (changed <-chan struct{}) {
 	s.updateMu.Lock()
@@ -128,9 +148,8 @@ func (s *Server) Update() (changed <-chan struct{}) {
 	facts := s.Store.Access().PolicySpec(resource.Rules(rules))
 	facts.Issuers = resource.IssuerIDs(issuers)
 	if slices.ContainsFunc(facts.Rules, func(r authz.Rule) bool { return r.LimitsOperate() }) {
-		subscriptions, _, _ := s.Store.Declared(resource.KindSubscription)
-		sources, _, _ := s.Store.Declared(resource.KindSource)
-		facts.Workers = resource.WorkerTopics(slices.Concat(subscriptions, sources))
+		all, _, _ := s.Store.Declared("")
+		facts.Workers = workerTopics(all)
 	}
 	p := authz.NewPolicy(facts)
 	if p.Unknown = !s.Known(); p.Same(previous) {
