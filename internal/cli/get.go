@@ -68,11 +68,16 @@ func (c *getCmd) Run(a *app) error {
 	return l.end("", "no resources found; create them with \"gesta apply FILE\"")
 }
 
-// exportResources prints resources as YAML documents, ordered by kind and name. It notes what the documents omit.
+// exportResources prints resources as YAML documents, ordered by kind and name, except that a topic follows the one
+// that it is colocated with. It notes what the documents omit.
 func (a *app) exportResources(all []client.Resource) error {
-	kinds := resource.Kinds()
+	kinds, depths := resource.Kinds(), colocationDepths(all)
 	slices.SortFunc(all, func(x, y client.Resource) int {
-		return cmp.Or(slices.Index(kinds, x.Kind)-slices.Index(kinds, y.Kind), cmp.Compare(x.Name, y.Name))
+		order := slices.Index(kinds, x.Kind) - slices.Index(kinds, y.Kind)
+		if order == 0 && x.Kind == resource.KindTopic {
+			order = depths[x.Name] - depths[y.Name]
+		}
+		return cmp.Or(order, cmp.Compare(x.Name, y.Name))
 	})
 	for i, r := range all {
 		if i > 0 {
@@ -94,6 +99,27 @@ func (a *app) exportResources(all []client.Resource) error {
 		}
 	}
 	return nil
+}
+
+// colocationDepths returns the length of the chain of colocate references that starts at each topic.
+func colocationDepths(all []client.Resource) map[string]int {
+	targets := map[string]string{}
+	for _, r := range all {
+		var topic struct {
+			Colocate string `json:"colocate"`
+		}
+		if r.Kind == resource.KindTopic && json.Unmarshal(r.Spec, &topic) == nil && topic.Colocate != "" {
+			targets[r.Name] = topic.Colocate
+		}
+	}
+	depths := map[string]int{}
+	for name, target := range targets {
+		// Existing topics on the same shards can refer to each other, so the chain may be a cycle.
+		for ; target != "" && depths[name] < len(targets); target = targets[target] {
+			depths[name]++
+		}
+	}
+	return depths
 }
 
 // printResource prints a resource as YAML that gesta apply accepts.

@@ -81,6 +81,10 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 		"all.yaml": `
 {kind: topic, name: orders, keep: {age: 30d}}
 ---
+{kind: topic, name: invoices, colocate: orders}
+---
+{kind: topic, name: credits, colocate: invoices}
+---
 {kind: subscription, name: hook, topic: orders, to: {http: {url: {secret: hook-url}, sign: {secret: hook-key}}}}
 ---
 {kind: subscription, name: pickers, topic: orders, types: ["a - b"]}
@@ -112,8 +116,8 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 	}
 	for addr, want := range map[string]string{from: "unchanged", to: "created"} {
 		out := mustRun(t, false, strings.NewReader(exported), "apply", "--force", "-o", "json", "-", "--addr", addr).out
-		if strings.Count(out, `"action":"`+want+`"`) != 8 {
-			t.Errorf("want 8 resources to be %s, got %s", want, out)
+		if strings.Count(out, `"action":"`+want+`"`) != 10 {
+			t.Errorf("want 10 resources to be %s, got %s", want, out)
 		}
 	}
 	if again := mustRun(t, false, nil, "get", "-o", "yaml", "--addr", to).out; again != exported {
