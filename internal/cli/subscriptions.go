@@ -270,10 +270,14 @@ func (c *subscriptionsRebuildCmd) Run(a *app) error {
 			return err
 		}
 		a.note("rebuilding %s from up to %s; run \"gesta subscriptions describe %s\" to see the progress", c.Name, count(takes.Events, "event"), takes.Name)
-		if err := a.waitForRebuild(s, takes.Name); err != nil {
+		switch err := a.waitForRebuild(s, takes.Name); {
+		case client.CodeOf(err) == client.CodeForbidden:
+			a.note("not waiting, because viewing the progress requires the observe permission; the rebuild continues on the server")
+		case err != nil:
 			return err
+		default:
+			a.note("rebuilt %s", c.Name)
 		}
-		a.note("rebuilt %s", c.Name)
 		return nil
 	})
 }
@@ -286,13 +290,10 @@ const rebuildInterval = 250 * time.Millisecond
 func (a *app) waitForRebuild(s *client.Client, name string) error {
 	lastReason := ""
 	for tick := time.NewTicker(rebuildInterval); ; {
-		if _, err := s.Resource(a.ctx, "subscription", name); client.CodeOf(err) == client.CodeNotFound {
+		lanes, err := s.SubscriptionLanes(a.ctx, name)
+		if client.CodeOf(err) == client.CodeNotFound {
 			return nil
 		} else if err != nil {
-			return err
-		}
-		lanes, err := s.SubscriptionLanes(a.ctx, name)
-		if err != nil && client.CodeOf(err) != client.CodeNotFound {
 			return err
 		}
 		for _, l := range lanes {
