@@ -271,6 +271,9 @@ func (l *loader) events() error {
 		if err != nil {
 			return err
 		}
+		if n == 0 && l.r.s.removed.load().isRemoved(l.Head.Offset) { // the stream expired during the load
+			return l.errTrimmed(l.Head.Revision + 1)
+		}
 		if n == 0 {
 			return errs.New(errs.Corrupt, "index of shard %d is missing events of stream %s/%s up to revision %d; stop the node, delete its index directory and restart it", l.r.s.o.Number, l.spec.Topic, l.spec.Key, l.upTo)
 		}

@@ -77,3 +77,34 @@ func TestLoadWithoutBeginning(t *testing.T) {
 		t.Errorf("a cache that has everything: %v", err)
 	}
 }
+
+// TestStreamExpiresDuringLoad expires a stream after a load has read its head. The load must fail with the error that
+// makes Load start over, and must not report corruption.
+func TestStreamExpiresDuringLoad(t *testing.T) {
+	r := newRig(t).open().mustServe()
+	defer r.close()
+	r.mustAppend(command("a", "c", 0, "e"))
+	r.fill("filler", 2)
+	l := loader{r: reader{s: &r.s.store}, spec: event.LoadSpec{Topic: []byte("bank"), Key: []byte("a"), Bytes: 1 << 20}}
+	h, _, err := r.s.Head(t.Context(), l.spec.Topic, l.spec.Key)
+	if err != nil {
+		t.Fatal(err)
+	}
+	l.Head, l.upTo = h, h.Revision
+	var first Portion
+	until(t, "the first segment is indexed", func() bool {
+		all, err := r.s.Portions()
+		if err == nil {
+			first = all[0]
+		}
+		return first.Sealed
+	})
+	x := Selection{Deferred: true} // the file is not rewritten
+	if err := r.s.SelectExpired(t.Context(), &x, first.Segment, []string{"bank"}); err != nil {
+		t.Fatal(err)
+	}
+	if err := r.s.RemoveSelected(t.Context(), &x, false); err != nil {
+		t.Fatal(err)
+	}
+	wantCode(t, l.events(), errs.Trimmed)
+}
