@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"testing"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -21,6 +23,21 @@ func TestReadRequestCarriesFlags(t *testing.T) {
 		}
 		if got, err := new(Transport).readSpec(q); err != nil || !reflect.ValueOf(got).FieldByIndex(field.Index).Bool() {
 			t.Errorf("%s is lost: %v", field.Name, err)
+		}
+	}
+}
+
+// TestReadRequestForOlderVersion checks that a read is retried without the fields that an older version rejects.
+func TestReadRequestForOlderVersion(t *testing.T) {
+	want, err := readRequest(1, &event.ReadSpec{})
+	if err != nil || clearOptionalFields(want) {
+		t.Fatalf("a plain read is retried, or failed: %v", err)
+	}
+	for _, spec := range []event.ReadSpec{
+		{Commits: true}, {Removals: true}, {Needs: event.Needs{Topics: []string{"*"}, Except: []string{"a"}}}, {Needs: event.Needs{Accepted: 1}},
+	} {
+		if q, err := readRequest(1, &spec); err != nil || !clearOptionalFields(q) || !proto.Equal(q, want) {
+			t.Errorf("got %v, %v; want %v", q, err, want)
 		}
 	}
 }

@@ -26,8 +26,7 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 		return nil, err
 	}
 	s, err := t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
-	if (q.Commits || q.Removals || len(q.NeededTopics) > 0) && errs.CodeOf(err) == errs.Unsupported { // an older version lacks these
-		q.Commits, q.Removals, q.NeededTopics, q.UnneededTopics = false, false, nil, nil
+	if errs.CodeOf(err) == errs.Unsupported && clearOptionalFields(q) {
 		s, err = t.openServerStream(ctx, to, Work, peerv1.Peer_Read_FullMethodName, q)
 	}
 	if err != nil {
@@ -36,6 +35,14 @@ func (t *Transport) Read(ctx context.Context, to uint64, shard uint32, spec even
 	r := &reader{call: s, t: t}
 	r.start()
 	return r, nil
+}
+
+// clearOptionalFields clears the fields that an older version rejects and that a read can do without. It reports
+// whether any was set.
+func clearOptionalFields(q *peerv1.ReadRequest) bool {
+	set := q.Commits || q.Removals || len(q.NeededTopics) > 0 || q.AcceptedExpiry > 0
+	q.Commits, q.Removals, q.NeededTopics, q.UnneededTopics, q.AcceptedExpiry = false, false, nil, nil, 0
+	return set
 }
 
 // readRequest converts a ReadSpec to its wire message.
