@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/sensitive"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -92,7 +93,7 @@ func (t *dryRun) event(ctx context.Context, recorded []byte) error {
 		}
 	}
 	for _, f := range []*failureCount{&r.refused, &r.unanswered} {
-		f.lastErr = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, f.lastErr)
+		f.lastErr = fmt.Sprintf("%s at offset %d: %s", v.Type, v.Offset, sensitive.Reveal(f.lastErr)) // like the example, for an admin
 	}
 	r.add(t.failures) // keeps the most recent event's reasons, since events are read backwards
 	t.failures = r.failures

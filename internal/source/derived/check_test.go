@@ -6,6 +6,7 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/gesta-db/gesta/internal/sensitive"
 	"github.com/gesta-db/gesta/internal/source"
 )
 
@@ -39,6 +40,11 @@ func TestCheckSamplesRecentEvents(t *testing.T) {
 	}
 	if diff := cmp.Diff(want, notes(largeItems)); diff != "" {
 		t.Error(diff)
+	}
+	log.append(1, placed("5", `{"total": "much"}`))
+	failed := strings.Join(notes("topic: made\nevents: {topic: orders, where: int(data.total) > 5}\n"), "\n")
+	if !strings.Contains(failed, "fail the mapping") || failed != sensitive.Redact(failed) {
+		t.Errorf("notes about a failed expression: %q", failed)
 	}
 }
 
