@@ -166,6 +166,9 @@ func (f *feed) batch(p *chunk) source.Batch {
 	if s.recorded, s.err = p.recorded, nil; p.live && s.since.IsZero() {
 		s.since = time.Now()
 	}
+	// Only a stored checkpoint shows that events after a configured start expired later than the source started.
+	_, begun := f.cursor.At[p.part]
+	starts := !begun && f.startOf(p.part).Offset > 0
 	f.unwritten += p.at.Offset - min(p.at.Offset, f.cursor.At[p.part].Offset)
 	f.cursor.At[p.part] = p.at
 	m := cursorPatch{At: map[part]*progress{p.part: &p.at}}
@@ -182,7 +185,7 @@ func (f *feed) batch(p *chunk) source.Batch {
 		f.cursor.Accepted[p.part], m.Accepted = p.accepted, map[part]uint64{p.part: p.accepted}
 	}
 	f.passed = f.passed || p.passed
-	due := p.tombstone || f.flushDue() || f.unwritten >= dueOffsets || f.unwritten > 0 && time.Since(f.written) >= dueAfter
+	due := starts || p.tombstone || f.flushDue() || f.unwritten >= dueOffsets || f.unwritten > 0 && time.Since(f.written) >= dueAfter
 	return f.numbered(source.Batch{Events: p.events, Patch: m.patch(), Due: due})
 }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -284,6 +285,20 @@ func TestIdleCheckpoint(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// TestStartIsStored verifies that a source with a starting position stores a checkpoint before any input arrives.
+// Without one, it would silently skip the events that expire while it is paused.
+func TestStartIsStored(t *testing.T) {
+	log := newMemLog(1)
+	log.topic("orders", 1)
+	log.append(1, placed("7", "1"))
+	w := derive(t, log, everything, 0, 1)
+	w.place.From = position.List{{Shard: 1, History: log.shards[1].history, Offset: 1}}.String()
+	w.mustOpen()
+	if b, err := w.next(); err != nil || len(b.Events) > 0 || !b.Due {
+		t.Errorf("got %+v, %v; want a due checkpoint without events", b, err)
 	}
 }
 
