@@ -288,17 +288,23 @@ func TestIdleCheckpoint(t *testing.T) {
 	}
 }
 
-// TestStartIsStored verifies that a source with a starting position stores a checkpoint before any input arrives.
-// Without one, it would silently skip the events that expire while it is paused.
+// TestStartIsStored verifies that a source with a starting position stores a checkpoint for each shard before any input
+// arrives. Without one, it would silently skip the events that expire while it is paused.
 func TestStartIsStored(t *testing.T) {
-	log := newMemLog(1)
-	log.topic("orders", 1)
-	log.append(1, placed("7", "1"))
+	log := newMemLog(1, 2)
+	log.topic("orders", 1, 2)
+	var from position.List
+	for _, shard := range []uint32{1, 2} {
+		log.append(shard, placed("7", "1"))
+		from = append(from, position.Position{Shard: shard, History: log.shards[shard].history, Offset: 1})
+	}
 	w := derive(t, log, everything, 0, 1)
-	w.place.From = position.List{{Shard: 1, History: log.shards[1].history, Offset: 1}}.String()
+	w.place.From = from.String()
 	w.mustOpen()
-	if b, err := w.next(); err != nil || len(b.Events) > 0 || !b.Due {
-		t.Errorf("got %+v, %v; want a due checkpoint without events", b, err)
+	for range from {
+		if b, err := w.next(); err != nil || len(b.Events) > 0 || !b.Due {
+			t.Errorf("got %+v, %v; want a due checkpoint without events", b, err)
+		}
 	}
 }
 
