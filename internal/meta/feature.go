@@ -26,9 +26,8 @@ const (
 	FeatureKafkaBacked = 4
 	// FeatureRemovals adds retention policies and removal records in shard logs.
 	FeatureRemovals = 5
-	// FeatureMirrors adds mirrors and table patterns. An older member would misread a mirror as a sink without a table,
-	// and a pattern as a table name. It also adds the Kafka settings for schema registries, structured CloudEvents, SASL
-	// extensions and MSK IAM, which an older member would ignore, and catch-all statements and rebuilds of statements.
+	// FeatureMirrors adds mirrors, command receipts, the expiry of one topic in shared segments, and the resource fields
+	// that requiredLevel lists. An older member would ignore or misread them.
 	FeatureMirrors = 6
 	// Feature is the highest level that this release supports.
 	Feature = FeatureMirrors

@@ -171,15 +171,18 @@ func (n *Node) erasureReaders(ctx context.Context, shards []uint32) (all []reten
 			continue
 		}
 		for _, shard := range shards {
-			at := uint64(math.MaxUint64) // progress is irrelevant if the erasure does not propagate
+			// Progress is irrelevant if the erasure does not propagate.
+			scopes := []derivedScope{{reads: s.Events.Reads, offset: math.MaxUint64}}
 			if !isRekeyed(s) {
-				if at, err = n.derivedUpTo(ctx, &declared[i], s, shard); err != nil {
-					at = 0
+				if scopes, err = n.derivedScopes(ctx, &declared[i], s, shard); err != nil {
+					scopes = []derivedScope{{reads: s.Events.Reads}}
 				}
 			}
-			all = append(all, retention.Reader{
-				Kind: retention.HolderSource, Name: declared[i].Name, Shard: shard, Offset: at, Reads: s.Events.Reads, Remains: derivedResidualData(s),
-			})
+			for _, scope := range scopes {
+				all = append(all, retention.Reader{
+					Kind: retention.HolderSource, Name: declared[i].Name, Shard: shard, Offset: scope.offset, Reads: scope.reads, Remains: derivedResidualData(s),
+				})
+			}
 		}
 	}
 	return all

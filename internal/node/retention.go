@@ -214,13 +214,3 @@ func (n *Node) derivedScopes(ctx context.Context, r *resource.Resource, s *resou
 	}
 	return scopes, nil
 }
-
-// derivedUpTo returns the offset up to which all scopes of a derived topic have read a shard.
-func (n *Node) derivedUpTo(ctx context.Context, r *resource.Resource, s *resource.Source, shard uint32) (uint64, error) {
-	scopes, err := n.derivedScopes(ctx, r, s, shard)
-	lowest := uint64(math.MaxUint64)
-	for _, scope := range scopes {
-		lowest = min(lowest, scope.offset)
-	}
-	return lowest, err
-}
