@@ -41,6 +41,9 @@ func (im *importer) countStored(key string) error {
 			return nil
 		}
 		if err == nil && generatedID.MatchString(e.ID) {
+			if e.ContentType == "application/protobuf" {
+				im.protobuf.needed.Store(true)
+			}
 			_, err = im.counts.add(im.contentOf(key, &e.Event), 1)
 		}
 		if err != nil {
@@ -55,8 +58,8 @@ func (im *importer) skipsDuplicate(l *parsedLine, known bool) (bool, error) {
 	if !im.checksContent(l) || known && !generatedID.MatchString(l.event.ID) {
 		return false, nil
 	}
-	unclaimed, err := im.counts.add(im.contentOf(l.key, &l.event), -1)
-	if err != nil || known || unclaimed == 0 {
+	claimed, err := im.claim(l)
+	if err != nil || known || !claimed {
 		return false, err
 	}
 	if im.onDuplicate == "skip" {
@@ -67,6 +70,20 @@ func (im *importer) skipsDuplicate(l *parsedLine, known bool) (bool, error) {
 	return false, withHint(errs.New(errs.Conflict, text, l.number, im.source.name, im.topic, l.key),
 		"if the file was edited or overlaps an earlier one, pass --on-duplicate skip to import only the lines that are missing",
 		"if the line is a new event, pass --on-duplicate import")
+}
+
+// claim claims a stored event that has a line's content, as written or as Protobuf, and reports whether there was one.
+func (im *importer) claim(l *parsedLine) (bool, error) {
+	unclaimed, err := im.counts.add(im.contentOf(l.key, &l.event), -1)
+	if err != nil || unclaimed > 0 {
+		return unclaimed > 0, err
+	}
+	encoded, err := im.asProtobuf(l.event)
+	if encoded == nil {
+		return false, err
+	}
+	unclaimed, err = im.counts.add(im.contentOf(l.key, encoded), -1)
+	return unclaimed > 0, err
 }
 
 // contentOf returns a text that is equal for events with the same key and content, regardless of their IDs and of how

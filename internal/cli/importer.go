@@ -43,7 +43,8 @@ type importer struct {
 	streams         *streamCache // existing events of short streams
 	sent            chan sentLine
 	deleted         deletions
-	counts          *tally          // lines by stream, and stored events by content
+	counts          *tally // lines by stream, and stored events by content
+	protobuf        protobufSchemas
 	notAnExport     bool            // a line had no revision; used by read
 	canStartStreams bool            // the destination has started a stream above revision 1; used by feed
 	sending         sync.Mutex      // held from the check of ctx until the line is queued on sent

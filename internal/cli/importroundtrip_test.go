@@ -128,6 +128,25 @@ func TestEditedFileIsNotImportedTwice(t *testing.T) {
 	}
 }
 
+// The server stores these lines as Protobuf, so they must be compared in that form.
+func TestEditedFileIsNotImportedTwiceAsProtobuf(t *testing.T) {
+	addr := testServer(t)
+	mustRun(t, false, strings.NewReader(`{kind: schema, name: s, topic: t, type: T, mode: enforce, versions: {0: {message: M,
+  proto: 'syntax = "proto3"; message M { string k = 1; int64 n = 2; bool unset = 3; }'}}}`), "apply", "-", "--addr", addr)
+	load := func(numbers ...int) string {
+		var lines strings.Builder
+		for _, n := range numbers {
+			fmt.Fprintf(&lines, `{"n":%d,"k":"a"}`+"\n", n)
+		}
+		return mustRun(t, false, strings.NewReader(lines.String()), "import", "-", "--topic", "t", "--type", "T", "--key-from", "data.k",
+			"--on-duplicate", "skip", "--addr", addr).err
+	}
+	load(1, 2, 3)
+	if got := load(1, 9, 2, 3, 1); !strings.Contains(got, "2 events imported, 3 already present") {
+		t.Error(got)
+	}
+}
+
 // An import resumes after the events of an earlier release, whose generated IDs this test spells out.
 func TestImportResumesAfterEarlierRelease(t *testing.T) {
 	addr := testServer(t)
