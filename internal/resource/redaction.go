@@ -17,6 +17,8 @@ const Hidden = "***"
 var (
 	// passwordIn matches the user:password@ part of a URL.
 	passwordIn = regexp.MustCompile(`^([a-zA-Z][a-zA-Z0-9+.-]*://[^:/?#@]*:)([^/?#]*)@`)
+	// tokenIn matches an HTTP URL's user name if there is no password, which is a common way to pass an API token.
+	tokenIn = regexp.MustCompile(`^((?i:https?)://)[^:/?#@]+(:?@[^/?#@]*(?:[/?#]|$))`)
 	// parameterIn matches a URL parameter that holds a credential.
 	parameterIn = regexp.MustCompile(`(?i)([?&][^=&#]*(?:password|passwd|secret|token|key|signature|sig)[^=&#]*=)[^&#]+`)
 	// credentialHeader matches the names of headers that hold credentials.
@@ -31,6 +33,7 @@ func redactValue(field string, t Text) Text {
 	case isKafkaCredential(field), strings.HasPrefix(field, "to.http.sign"), strings.HasPrefix(field, "to.http.headers.") && credentialHeader.MatchString(field):
 		t.Value = Hidden
 	default:
+		t.Value = tokenIn.ReplaceAllString(t.Value, "${1}"+Hidden+"${2}")
 		t.Value = passwordIn.ReplaceAllString(t.Value, "${1}"+Hidden+"@")
 		t.Value = parameterIn.ReplaceAllString(t.Value, "${1}"+Hidden)
 	}

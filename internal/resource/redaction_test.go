@@ -23,6 +23,8 @@ to:
 func TestPasswordsAreHidden(t *testing.T) {
 	for _, text := range []string{
 		secretive,
+		"kind: subscription\nname: a\ntopic: b\nto: {http: {url: 'https://wOnder@hook.example/a'}}",
+		"kind: subscription\nname: a\ntopic: b\nto: {http: {url: 'https://wOnder:@hook.example'}}",
 		"kind: subscription\nname: a\ntopic: b\nto: {postgres: {url: 'postgres://ann:w%40nder:wOnder@db:5432/x', table: t}}",
 		"kind: subscription\nname: a\ntopic: b\nto: {postgres: {url: 'postgres://db/x?user=ann&password=wOnder', table: t}}",
 		"kind: subscription\nname: a\ntopic: b\nto: {mysql: {url: 'mysql://ann:wOnder@db:3306/x?ssl-mode=REQUIRED', table: t}}",
