@@ -93,6 +93,7 @@ func TestEncodeAcceptsEquivalentValues(t *testing.T) {
 		{money, `"1.5"`, "040096"},
 		{pair, `{"a":1}`, "0200"},
 		{annotated("long", "timestamp-millis"), `"1970-01-01T01:00:00.001+01:00"`, "02"},
+		{annotated("long", "timestamp-millis"), `"1970-01-01T00:00:00.001999Z"`, "02"},
 		{defaults, `{"c":"Bw=="}`, "02ff" + "0207" + "0000000000" + "0207"},
 	} {
 		if data, err := parse(t, c.schema).Encode(nil, []byte(c.text), testLimit); hex.EncodeToString(data) != c.data {
@@ -125,7 +126,7 @@ func TestEncodeRejects(t *testing.T) {
 		{money, `1.005`, "decimal(4,2)"},
 		{money, `100`, "decimal(4,2)"},
 		{`{"type":"fixed","name":"F","size":1,"logicalType":"decimal","precision":3}`, `128`, "does not fit"},
-		{annotated("long", "timestamp-millis"), `"2026-01-01T00:00:00.0001Z"`, "timestamp-millis"},
+		{annotated("long", "timestamp-millis"), `"2026-01-01"`, "timestamp-millis"},
 		{annotated("long", "timestamp-nanos"), `"2263-01-01T00:00:00Z"`, "timestamp-nanos"},
 		{annotated("long", "local-timestamp-millis"), `"2026-01-01T00:00:00+01:00"`, "local-timestamp-millis"},
 		{pair, `{"a":1,"c":2}`, "data.c is not a field of Pair"},

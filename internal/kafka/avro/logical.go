@@ -87,11 +87,11 @@ func (c *clock) time(n int64) (t time.Time, ok bool) {
 	return t, t.Year() >= 1 && t.Year() <= 9999
 }
 
-// count parses a value in the clock's layout. ok is false if it is malformed, out of range or more precise than the
-// unit.
+// count parses a value in the clock's layout, and truncates it to the unit. ok is false if it is malformed or out of
+// range.
 func (c *clock) count(text string) (n int64, ok bool) {
 	t, err := time.Parse(c.layout, text)
-	if err != nil || time.Duration(t.Nanosecond())%c.unit != 0 {
+	if err != nil {
 		return 0, false
 	}
 	seconds := t.Unix()
