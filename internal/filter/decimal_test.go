@@ -96,6 +96,7 @@ func TestFunctionsRejectBadArguments(t *testing.T) {
 	s := scope(t, withData(sample), "")
 	for _, text := range []string{
 		`round(data.name)`, `round(1.0 / 0.0)`, `round(1.5, 1000000000)`, `round(1.5, data.name)`, `abs(null)`, `sum(data.items)`, `sum(data.n.map(x, 1e300))`, `sum([1, null])`,
+		`sum(data.items.map(i, i.n * i.absent))`, `round(data.items.filter(i, i.absent > 0).map(i, i.n).sum(), 2)`,
 		`data.n.trim()`, `key.substring(-1)`, `key.substring(2, 1)`, `key.replace("-", data.n)`, `["a", 1].join()`, `data.name.join()`,
 		`data.price / 0`, `1e308 * 10`, `data.id * data.id`, `int(data.wei * 1e30)`, `int(data.price * 5e17)`, `uint(-data.price)`, `int(data.none)`, `double(data.none)`, `double(data.name)`, `data.none * 2`, `data.none < 2`,
 	} {

@@ -181,6 +181,33 @@ func (c stringEquality) eval(s *Scope) (Result, error) {
 // computed is a subexpression that CEL evaluates.
 type computed struct {
 	program cel.Program
+	// summands holds the IDs of the expressions that compute the items of a sum.
+	summands map[int64]bool
+}
+
+// summands returns the IDs of the expressions in the loops whose results e adds up.
+func summands(e ast.Expr) map[int64]bool {
+	ids := map[int64]bool{}
+	ast.PreOrderVisit(e, ast.NewExprVisitor(func(e ast.Expr) {
+		if e.Kind() != ast.CallKind || e.AsCall().FunctionName() != "sum" {
+			return
+		}
+		list := e.AsCall().Target()
+		if args := e.AsCall().Args(); len(args) > 0 {
+			list = args[0]
+		}
+		for ; list.Kind() == ast.ComprehensionKind; list = list.AsComprehension().IterRange() {
+			ast.PreOrderVisit(list.AsComprehension().LoopStep(), ast.NewExprVisitor(func(e ast.Expr) { ids[e.ID()] = true }))
+		}
+	}))
+	return ids
+}
+
+// inSummand reports whether an item of a sum has failed. If a field is missing there, the sum must not count as missing
+// too, because a column would silently keep the total of an earlier list.
+func (c *computed) inSummand(err error) bool {
+	var failure *types.Err
+	return errors.As(err, &failure) && c.summands[failure.NodeID()]
 }
 
 func (c *computed) eval(s *Scope) (Result, error) {
@@ -205,7 +232,7 @@ func (c *computed) eval(s *Scope) (Result, error) {
 	case exceededLimit(err):
 		return Result{}, errs.New(errs.TooLarge, "the expression exceeded %d steps, a fixed limit, for the event at offset %d; simplify it", maxSteps, s.view.Offset).
 			With("limit", "where_steps")
-	case missing(err):
+	case missing(err) && !c.inSummand(err):
 		return Result{}, nil
 	}
 	return Result{}, errs.New(errs.Invalid, "expression evaluation failed: %s%w", hint(err), err)

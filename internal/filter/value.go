@@ -266,5 +266,5 @@ func (l *Language) computed(whole *ast.AST, e ast.Expr) (node, error) {
 	if err != nil {
 		return nil, invalid(err.Error())
 	}
-	return &computed{program}, nil
+	return &computed{program, summands(e)}, nil
 }
