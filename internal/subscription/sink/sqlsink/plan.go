@@ -77,7 +77,7 @@ func Compile(t *resource.Table, at string, withState bool) (*Plan, error) {
 		p.copiesRow = strings.TrimSpace(string(t.Columns.Members)) == "data.after"
 		p.delete = c.condition("delete", t.Delete)
 		if p.split != nil {
-			p.split.deletesItems = c.usesItem(t.Delete)
+			c.splitDeletion(p, t.Delete)
 		}
 		p.unchanged = c.value("columns", "data.unchanged")
 		c.version(p)

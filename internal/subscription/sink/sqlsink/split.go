@@ -63,6 +63,15 @@ func (c *compiler) usesItem(text resource.Expression) bool {
 	return err != nil
 }
 
+// splitDeletion determines whether the delete condition applies to items or to their parent. A condition on both would
+// miss an event that deletes the parent and has no list.
+func (c *compiler) splitDeletion(p *Plan, condition resource.Expression) {
+	if p.split.deletesItems = c.usesItem(condition); c.err == nil && p.split.deletesItems && p.delete.Reads("type") {
+		c.refuse("delete", "uses both the item and the event's type, so it would miss events without a list; "+
+			"test only the type here, and omit items in split, as in data.items.filter(i, i.quantity > 0)")
+	}
+}
+
 // orderSplitKeys moves the parent's key columns to the front, so that the primary key of a created table serves the
 // lookup of a parent's rows.
 func (c *compiler) orderSplitKeys(p *Plan) {

@@ -26,6 +26,8 @@ func TestInvalidSplit(t *testing.T) {
 		`"split": "key", "upsert": {"id": "key", "n": "index"}`:                  "split must return a list",
 		`"split": "item.parts", "upsert": {"id": "key", "n": "index"}`:           "split: ",
 		`"upsert": {"id": "key", "n": "index"}`:                                  "upsert.n: ",
+
+		`"split": "data.items", "upsert": {"id": "key", "n": "index"}, "delete": "type == 'Cancelled' || item.n == 0"`: "delete uses both",
 	} {
 		if _, err := compileSplit(t, fields); err == nil || !strings.HasPrefix(err.Error(), "to.sqlite."+want) {
 			t.Errorf("%s: got %v, want %q", fields, err, want)
