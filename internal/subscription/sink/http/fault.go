@@ -37,6 +37,8 @@ func (o *Sink) statusFailure(resp *http.Response, body []byte, events int) error
 		words += ": the webhook no longer accepts events; resume the subscription to continue from its checkpoint"
 	case isTimeout(resp.StatusCode) && events > 1:
 		f.Fault = subscription.FaultSize
+	case o.strict && (resp.StatusCode == http.StatusBadGateway || resp.StatusCode == http.StatusServiceUnavailable):
+		f.Fault = subscription.FaultSink // no other stream can show that this is an outage
 	case f.RetryAfter > 0 && f.Fault == subscription.FaultUnclear:
 		f.Fault = subscription.FaultSink
 	}

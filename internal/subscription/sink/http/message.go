@@ -36,7 +36,7 @@ func (o *Sink) message(events []subscription.Event) (*message, error) {
 			return nil, eventFailure(err)
 		}
 		convertToJSON(&rec, &events[i].View)
-		rec.EndsCommit = events[i].EndsCommit
+		rec.EndsCommit = events[i].EndsCommit || o.perCommit && i == len(events)-1 // the marked event may have been erased
 		if i > 0 {
 			m.body = append(m.body, ',')
 		}

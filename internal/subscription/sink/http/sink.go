@@ -27,6 +27,7 @@ type Sink struct {
 	batch     bool // a request has an array of events
 	perCommit bool // that array is a commit
 	withState bool
+	strict    bool
 	body      *filter.Value
 	signers   []signer
 	secrets   redact.Redactor
@@ -50,7 +51,7 @@ const (
 // first use. An error means that the definition is invalid.
 func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (*Sink, error) {
 	to := s.To.HTTP
-	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), withState: s.WithState}
+	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), withState: s.WithState, strict: s.Order == resource.Strict}
 	o.batch, o.perCommit = to.Batch > 0 || to.PerCommit, to.PerCommit
 	if o.timeout <= 0 {
 		o.timeout = defaultTimeout
