@@ -164,6 +164,8 @@ func (c *messageComparison) enums(path string, was, now protoreflect.EnumDescrip
 	for i := range was.Values().Len() {
 		v := was.Values().Get(i)
 		switch next, named := now.Values().ByNumber(v.Number()), now.Values().ByName(v.Name()); {
+		case named != nil && named.Number() == v.Number() && named != next && was.Values().ByNumber(v.Number()) == v:
+			c.add(path, valueOf(v), valueOf(next)+", an alias that precedes it and replaces its name in JSON")
 		case named != nil:
 			c.compare(path, "", valueOf(v), valueOf(named))
 		case next != nil:

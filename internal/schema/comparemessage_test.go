@@ -313,6 +313,10 @@ func TestMessageChangesNameTheField(t *testing.T) {
 			t.Errorf("%s: got %v, want %v", edit[1], got, want)
 		}
 	}
+	renamed := messageM0(t, strings.Replace(source, "X = 0; Y = 1;", "option allow_alias = true; X = 0; Z = 1; Y = 1;", 1))
+	if got := was.BreakingChanges(renamed); len(got) != 1 || got[0].Was != "Y = 1" {
+		t.Errorf("an alias before the existing name: got %v", got)
+	}
 	extended := messageM0(t, strings.Replace(source, "Y = 1; }", "Y = 1; Z = 2; }", 1))
 	if got := was.ForwardBreakingChanges(extended); len(got) != 1 || got[0].Field != "data.b.e" {
 		t.Errorf("a new enum value under full compatibility: got %v", got)
