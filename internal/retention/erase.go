@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"math"
 	"strings"
 	"time"
 
@@ -163,10 +164,22 @@ func (w *Worker) eraseEvent(ctx context.Context, q *eraseRequest) (e event.Erasu
 		return e, 0, err
 	}
 	found, err := w.readOne(ctx, event.ReadSpec{Topic: []byte(q.Topic), Key: []byte(q.Key), From: event.Point{Kind: event.AtID, ID: []byte(q.Event)}})
-	if err != nil || found == nil {
-		if before != nil && errs.CodeOf(err) == errs.NotFound {
+	if errs.CodeOf(err) == errs.NotFound {
+		span := shard.Span{Topic: []byte(q.Topic), Key: []byte(q.Key), First: 1, End: math.MaxUint64, ID: []byte(q.Event)}
+		if before != nil {
+			span.First = before.End
+		}
+		switch expired, err := w.Shard.ExpiredIn(span); {
+		case err != nil:
+			return e, 0, err
+		case len(expired) > 0: // no reader or entity depends on them
+			e.First, e.End, e.Offset, e.Events = 1, expired[len(expired)-1].Revision+1, expired[0].Offset, uint64(len(expired))
+			return w.writeErasure(ctx, q, e, time.Time{}, nil)
+		case before != nil:
 			return *before, at, nil
 		}
+	}
+	if err != nil || found == nil {
 		return e, 0, err
 	}
 	newest, err := w.newest(ctx, q.Topic, q.Key)

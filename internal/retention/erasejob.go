@@ -266,6 +266,9 @@ func (e *eraseJob) remove(ctx context.Context, all []*event.Erasure, erase bool)
 			}
 		}
 	}
+	if erase {
+		s.SelectExpiredInFiles(&x) // they may include copies of the erased events
+	}
 	if err := flush(); err != nil {
 		return err
 	}

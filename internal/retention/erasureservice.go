@@ -151,6 +151,9 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	if err := s.eraseCopies(ctx, requests[0], copies); err != nil {
 		return nil, err
 	}
+	if err := s.eraseExpired(ctx, all); err != nil {
+		return nil, err
+	}
 	a := &gestav1.EraseResponse{}
 	for i := range all {
 		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", erasedWith(copies, all[i].Key)))
@@ -330,6 +333,7 @@ const (
 	methodExecute = "erasures/fulfil"
 	methodList    = "erasures/list"
 	methodFiles   = "erasures/files"
+	methodExpired = "erasures/expired"
 )
 
 // AnswerPeer serves another node's RPC. It returns handled == false if the method is not an erasure method.
@@ -339,6 +343,8 @@ func (s *Erasures) AnswerPeer(ctx context.Context, method string, body []byte) (
 		answer, err = reply(ctx, body, s.handleRequests)
 	case methodList:
 		answer, err = reply(ctx, body, s.handleList)
+	case methodExpired:
+		answer, err = reply(ctx, body, s.handleExpired)
 	case methodFiles:
 		answer, err = json.Marshal(s.localProgress(ctx))
 	default:

@@ -122,10 +122,7 @@ func (k *maintainer) compactionPolicy() func(seglog.Segment, *event.List) bool {
 	for i := range k.s.removed.load().hidden {
 		bytes += k.s.removed.load().hidden[i].Gone.Bytes()
 	}
-	expired := uint64(0)
-	for _, loss := range k.s.removed.load().Losses {
-		expired = max(expired, loss.Expired)
-	}
+	expired := k.s.removed.load().newestExpired()
 	maps.DeleteFunc(k.shares, func(segment uint64, _ hiddenShare) bool { return k.s.removed.load().hiddenIn(segment) == nil })
 	firstRecent := k.s.disk.Log.SealedBefore(recentSegments)
 	maps.DeleteFunc(k.firstConsidered, func(segment uint64, _ time.Time) bool { return segment < firstRecent })

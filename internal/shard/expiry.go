@@ -114,6 +114,38 @@ func newestExpiry(losses []event.Loss) (number uint64) {
 // Expired returns the offset up to which an expiry has deleted a topic's events, or 0.
 func (s *store) Expired(topic string) uint64 { return s.removed.load().forTopic([]byte(topic)).Expired }
 
+// ExpiredIn returns the postings of a span's expired events that are still in the files, oldest first.
+func (s *store) ExpiredIn(p Span) (all []index.Posting, err error) {
+	expired := s.Expired(string(p.Topic))
+	err = s.eachInSpan(p, func(at index.Posting) bool {
+		if at.Offset <= expired {
+			all = append(all, at)
+		}
+		return at.Offset < expired
+	})
+	return all, err
+}
+
+// SelectExpiredInFiles extends a selection to every segment whose file may still contain expired events, so that
+// erasing the selection rewrites those files too. It selects only events that are already removed.
+func (s *store) SelectExpiredInFiles(x *Selection) {
+	l := s.removed.load()
+	expired := l.newestExpired()
+	for i := 0; i < len(l.hidden) && l.hidden[i].Gone.First() <= expired; i++ {
+		if list := &l.hidden[i]; list.Relisted || !l.awaitsErasure(list.Segment) {
+			x.put(list.Segment, list.Gone.First()) // the new list includes the rest of the current one
+		}
+	}
+}
+
+// newestExpired returns the offset of the newest event that an expiry has deleted in any topic, or 0.
+func (l *removalView) newestExpired() (offset uint64) {
+	for i := range l.Losses {
+		offset = max(offset, l.Losses[i].Expired)
+	}
+	return offset
+}
+
 // firstRetained returns the offset before which retention has deleted all events in a read's scope, or 0.
 func (l *removalView) firstRetained(spec *event.ReadSpec) uint64 {
 	if spec.Scope == event.ScopeAll {

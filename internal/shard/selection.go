@@ -32,28 +32,33 @@ func (x *Selection) Add(s *Shard, topic []byte, p index.Posting) { x.add(s.disk.
 
 // add implements Add. It uses the log to find the event's segment.
 func (x *Selection) add(log *seglog.Log, topic []byte, p index.Posting) {
+	segment := log.SegmentOf(p.Loc.Entry) // 0 if already trimmed
+	if segment == 0 || !x.put(segment, p.Offset) {
+		return
+	}
+	x.newest[string(topic)] = max(x.newest[string(topic)], p.Offset)
+	size := int64(p.Loc.Size) + seglog.RecordHeader
+	if x.bytes += size; event.IsSystem(topic) {
+		x.systemBytes += size
+	}
+}
+
+// put selects an offset in a segment. It returns false if the offset was already selected.
+func (x *Selection) put(segment, offset uint64) bool {
 	if x.bySegment == nil {
 		x.bySegment, x.newest = map[uint64]*event.Offsets{}, map[string]uint64{}
-	}
-	segment := log.SegmentOf(p.Loc.Entry)
-	if segment == 0 {
-		return // already trimmed
 	}
 	in := x.bySegment[segment]
 	if in == nil {
 		in = &event.Offsets{}
 		x.bySegment[segment] = in
 	}
-	if in.Has(p.Offset) {
-		return
+	if in.Has(offset) {
+		return false
 	}
-	in.Put(p.Offset)
-	x.newest[string(topic)] = max(x.newest[string(topic)], p.Offset)
+	in.Put(offset)
 	x.events++
-	size := int64(p.Loc.Size) + seglog.RecordHeader
-	if x.bytes += size; event.IsSystem(topic) {
-		x.systemBytes += size
-	}
+	return true
 }
 
 // Len returns the number of selected events.
@@ -112,7 +117,7 @@ func (s *Shard) removeBatch(ctx context.Context, x *Selection, segments []uint64
 		}
 		lists = append(lists, list)
 	}
-	return n, s.submitRemoval(ctx, &removal{deferred: (x.Hold || x.Deferred) && !erase, build: func(r *event.Removal) error {
+	return n, s.submitRemoval(ctx, &removal{deferred: x.Deferred || x.Hold && !erase, build: func(r *event.Removal) error {
 		for i := range lists {
 			if (&removalView{Removal: *r}).newestFor(lists[i].Segment) != known.newestFor(lists[i].Segment) {
 				return errStaleList

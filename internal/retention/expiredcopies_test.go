@@ -1,0 +1,108 @@
+package retention
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+const expiredMarker = "ann@example.com"
+
+// newExpiredFixture returns a shard on which the event "note" of a stream of beats has expired but is still on disk.
+func newExpiredFixture(t *testing.T, key string) *fixture {
+	x := newFixture(t)
+	x.append(event.NewSystem("beats", key, event.Expect{}, &event.Event{ID: "note", Type: "put", Data: []byte(expiredMarker)}, nil))
+	x.share(2, 3000, 10).expire()
+	if x.s.Expired("beats") == 0 || !x.hasMarker() {
+		t.Fatal("the event has not expired, or is no longer on disk")
+	}
+	return x
+}
+
+// hasMarker reports whether any file of the shard contains expiredMarker.
+func (x *fixture) hasMarker() (found bool) {
+	x.t.Helper()
+	for {
+		err := filepath.WalkDir(x.o.Dir, func(path string, d fs.DirEntry, err error) error {
+			if err != nil || d.IsDir() {
+				return err
+			}
+			data, err := os.ReadFile(path)
+			found = found || bytes.Contains(data, []byte(expiredMarker))
+			return err
+		})
+		if err == nil {
+			return found
+		}
+		if !errors.Is(err, fs.ErrNotExist) { // files are replaced concurrently
+			x.t.Fatal(err)
+		}
+	}
+}
+
+// awaitMarkerErased waits until no file contains expiredMarker, and checks that the retained events are intact.
+func (x *fixture) awaitMarkerErased() {
+	x.t.Helper()
+	x.round(time.Hour)
+	x.round(time.Hour)
+	testkit.Eventually(x.t, "the expired event leaves the disk", func() bool { return !x.hasMarker() })
+	if got := x.revisions("orders", "a"); len(got) != 2 {
+		x.t.Errorf("revisions %v of orders are left", got)
+	}
+}
+
+// TestErasureReachesExpiredEvents erases expired events that take too little of their segment to cause a rewrite.
+func TestErasureReachesExpiredEvents(t *testing.T) {
+	for name, q := range map[string]eraseRequest{
+		"stream":              {Topic: "beats", Key: "b", Erase: true},
+		"event":               {Topic: "beats", Key: "b", Event: "note", Erase: true},
+		"event without a key": {Topic: "beats", Event: "note", Erase: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			x := newExpiredFixture(t, q.Key)
+			unknown := eraseRequest{Topic: q.Topic, Key: q.Key, Event: "misspelled", Erase: true}
+			if _, _, err := x.w.execute(t.Context(), &unknown); errs.CodeOf(err) != errs.NotFound {
+				t.Errorf("erasing an unknown ID: got %v, want not found", err)
+			}
+			x.remove(q)
+			x.awaitMarkerErased()
+			if again := x.mustErase(q); again.Removal == 0 {
+				t.Errorf("a repeated request returned %+v", again)
+			}
+		})
+	}
+}
+
+// TestErasureReachesExpiredCopies erases a stream whose copy in another topic has expired, so that nothing links the two.
+func TestErasureReachesExpiredCopies(t *testing.T) {
+	t.Run("same shard", func(t *testing.T) {
+		x := newExpiredFixture(t, "b")
+		x.put("people", "b", "1", 10, nil)
+		x.remove(eraseRequest{Topic: "people", Key: "b", Erase: true, Now: true})
+		x.awaitMarkerErased()
+	})
+	t.Run("other shard", func(t *testing.T) {
+		x := newExpiredFixture(t, "b")
+		defer x.w.parent.workers.add(x.w)()
+		s := NewErasures(x.w.parent, ErasureOptions{Others: func(context.Context, string, []byte) []Answer { return nil }})
+		other, before := x.w.Number+1, x.s.Removed()
+		for _, e := range []eraseResult{{Shard: other}, {Shard: other, Asked: true, Dry: true}, {Shard: x.w.Number, Asked: true}} {
+			if err := s.eraseExpired(t.Context(), []eraseResult{e}); err != nil || x.s.Removed() != before {
+				t.Fatalf("%+v caused a removal: %v", e, err)
+			}
+		}
+		if err := s.eraseExpired(t.Context(), []eraseResult{{Shard: other, Asked: true}}); err != nil {
+			t.Fatal(err)
+		}
+		x.awaitMarkerErased()
+	})
+}
