@@ -220,15 +220,18 @@ func (t *Table) inferTypes() error {
 	return nil
 }
 
-// collect adds the values of all valid rows to stats, and checks for a totals row.
+// collect adds the values of all valid rows to stats, and checks for merged rows and a totals row.
 func (t *Table) collect(stats []*columnStats) error {
-	var last record
+	var last, merged record
 	for rows := t.Rows(); ; t.RowCount++ {
 		rec, err := rows.nextRecord()
 		if errors.Is(err, io.EOF) {
 			break
 		} else if err != nil {
 			return err
+		}
+		if merged.line == 0 && rec.mergedLines > 0 {
+			merged = rec
 		}
 		if last = rec; t.check(rec) != nil {
 			continue
@@ -239,6 +242,7 @@ func (t *Table) collect(stats []*columnStats) error {
 			}
 		}
 	}
+	t.reportMerged(merged)
 	label := slices.IndexFunc(last.cells, func(c string) bool { return c != "" })
 	if t.options.SkipFooter == nil && label >= 0 && totalsLabel.MatchString(last.cells[label]) {
 		t.Ambiguities = append(t.Ambiguities, errorAt(last.line, "the last row starts with %q and may hold totals", last.cells[label]).
@@ -247,7 +251,22 @@ func (t *Table) collect(stats []*columnStats) error {
 	return nil
 }
 
-// provenFormats returns the decimal separators and date orders that some column requires.
+// reportMerged reports a record that may be several rows between two stray quotes. Text that spans lines often contains
+// commas but rarely tabs, so only the latter is an ambiguity.
+func (t *Table) reportMerged(r record) {
+	if r.mergedLines == 0 || t.options.Quotes != "" {
+		return
+	}
+	reason := fmt.Sprintf("quotes join lines %d to %d into one row, but each of them looks like a complete row", r.line, r.line+r.mergedLines)
+	if t.Delimiter != "\t" {
+		t.Notes = append(t.Notes, reason+" (pass --quotes none if the quotes are ordinary characters)")
+		return
+	}
+	t.Ambiguities = append(t.Ambiguities, errorAt(r.line, "%s", reason).
+		or("--quotes", "none", "if the quotes are ordinary characters").or("--quotes", "double", "if they enclose one value"))
+}
+
+// provenFormats returns the decimal separators and date orders for which the file has evidence.
 func (t *Table) provenFormats(stats []*columnStats) map[string]bool {
 	proven := map[string]bool{}
 	for _, s := range stats {
@@ -257,8 +276,12 @@ func (t *Table) provenFormats(stats []*columnStats) map[string]bool {
 			}
 		}
 	}
-	if proven["."] && t.Delimiter == ";" {
-		proven[","] = true // the usual reason for this delimiter
+	// A decimal comma is the usual reason for a semicolon as the delimiter, and is unusual with any other. Values that
+	// suggest otherwise, such as the list 38,40, must not decide how other columns are read.
+	if t.Delimiter == ";" {
+		proven[","] = proven[","] || proven["."]
+	} else {
+		proven["."] = proven["."] || proven[","]
 	}
 	return proven
 }

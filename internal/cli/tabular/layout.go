@@ -160,7 +160,7 @@ func (t *Table) detectHeader() error {
 		return errorAt(0, "the file has no rows")
 	}
 	if t.options.SkipLines == nil && !t.options.NoHeader {
-		at, err := findHeader(sample)
+		at, err := findHeader(sample, len(t.options.Names) > 0)
 		if err != nil {
 			return err
 		}
@@ -187,8 +187,9 @@ func (t *Table) detectHeader() error {
 	return t.nameColumns(names)
 }
 
-// findHeader returns the index of the header: the first record that fills more than half of the columns.
-func findHeader(sample []record) (int, error) {
+// findHeader returns the index of the header: the first record that fills more than half of the columns. renamed is true
+// if the options name the columns.
+func findHeader(sample []record, renamed bool) (int, error) {
 	common, _ := commonWidth(sample)
 	columns := 0
 	for _, r := range sample {
@@ -214,9 +215,10 @@ func findHeader(sample []record) (int, error) {
 	if at == 0 {
 		return 0, nil
 	}
-	// Without evidence of a title, the records above may be the start of a table with fewer columns.
+	// Without evidence of a title, the records above may be the start of a table with fewer columns, or a header
+	// with blank names. The latter is a common reason to rename the columns, which would also hide a wrong choice.
 	above := sample[at-1]
-	isTitle := header.line > above.line+1 || len(above.cells) == len(header.cells) || slices.ContainsFunc(below, hasTypedValue)
+	isTitle := !renamed && (header.line > above.line+1 || slices.ContainsFunc(below, hasTypedValue))
 	if !isTitle || 2*countSplit(below) <= len(below) || slices.ContainsFunc(sample[:at], func(r record) bool { return isTyped(r.cells[0]) }) {
 		return 0, ambiguous(sample[0], header)
 	}

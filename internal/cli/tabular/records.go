@@ -4,6 +4,7 @@ import (
 	"encoding/csv"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -72,6 +73,8 @@ type record struct {
 	line    int
 	cells   []string
 	invalid *Error // the record is malformed, and has no cells
+	// mergedLines is the number of lines after the first, if each of the record's lines could be a row on its own.
+	mergedLines int
 }
 
 // filled returns the number of cells that are not empty.
@@ -120,6 +123,7 @@ func (r *recordReader) next() (record, error) {
 		if r.lastLine = r.skipped + line; countFilled(cells) == 0 {
 			continue
 		}
+		merged := r.table.mergedLines(cells) // before tabs are trimmed
 		for i, c := range cells {
 			if r.text.maskQuotes {
 				c = strings.ReplaceAll(c, maskedQuote, `"`)
@@ -129,8 +133,23 @@ func (r *recordReader) next() (record, error) {
 			}
 			cells[i] = c
 		}
-		return record{line: r.lastLine, cells: cells}, nil
+		return record{line: r.lastLine, cells: cells, mergedLines: merged}, nil
 	}
+}
+
+// mergedLines returns the number of line breaks within a record if each of its non-blank lines has as many fields as a
+// row, and 0 otherwise.
+func (t *Table) mergedLines(cells []string) int {
+	if !slices.ContainsFunc(cells, func(c string) bool { return strings.Contains(c, "\n") }) {
+		return 0
+	}
+	text := strings.Join(cells, t.Delimiter)
+	for line := range strings.SplitSeq(text, "\n") {
+		if n := strings.Count(line, t.Delimiter) + 1; line != "" && (n < max(2, t.minWidth) || n > t.maxWidth) {
+			return 0
+		}
+	}
+	return strings.Count(text, "\n")
 }
 
 // malformed converts an error of encoding/csv. A quoting error that spans lines is fatal, because the field may have

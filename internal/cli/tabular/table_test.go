@@ -122,6 +122,20 @@ func TestLayouts(t *testing.T) {
 		{"a\né\n\xe9\n", Options{Encoding: "utf-8"}, `{"a":"é"} 3:--encoding NAME`},
 		{"a;b;c\n1,5;1.250;x\n", Options{}, `{"a":1.5,"b":1250,"c":"x"}`},
 		{"a;b;c\n1.5;1.250;x\n", Options{}, `2:--decimal .`},
+		{"id,price,sizes\na,1.250,\"38,40\"\nb,3.500,\"40,42\"\n", Options{}, `2:--decimal .`},
+		{"price,sizes\n1.250,\"38,40\"\n", Options{Decimal: "."}, `{"price":1.250,"sizes":"38,40"}`},
+		{"a,b\n\"1,250\",\"38,40\"\n", Options{}, `2:--decimal .`},
+		{"lat\tfee\n52.520\t1,50\n", Options{}, `2:--decimal .`},
+		{"lat,fee\n52.520,1.50\n", Options{}, `{"lat":52.520,"fee":1.50}`},
+		{"id\tb\n1\tabc\n2\t\"efg\n3\thij\n4\t36\"\n5\tok\n", Options{}, `3:--quotes none`},
+		{"a\tb\tc\nx\t\"\ty\n\nx\t\"\ty\n", Options{}, `2:--quotes none`},
+		{"a\tb\nx\t\"y\nz\t6\"\n", Options{Quotes: "none"}, `{"a":"x","b":"\"y"} {"a":"z","b":"6\""}`},
+		{"a\tb\nx\t\"y\nz\t6\"\n", Options{Quotes: "double"}, `{"a":"x","b":"y\nz\t6"}`},
+		{"a\tb\nx\t\"y\nz\"\n", Options{}, `{"a":"x","b":"y\nz"}`},
+		{"id,,\na,Ann,x\nb,Bob,p\n", Options{}, `0:--skip-lines 0`},
+		{"id,,\na,Ann,x\nb,Bob,p\n", Options{Names: []string{"id", "name", "city"}}, `0:--skip-lines 0`},
+		{"id,,\na,Ann,x\nb,Bob,5\n", Options{Names: []string{"id", "name", "city"}}, `0:--skip-lines 0`},
+		{"id,,\na,Ann,x\n", Options{Names: []string{"id", "name", "city"}, SkipLines: new(0)}, `{"id":"a","name":"Ann","city":"x"}`},
 		{"a,b\n1/31/2024,2/1/2024\n", Options{}, `{"a":"2024-01-31","b":"2024-02-01"}`},
 		{"day\n45366\n", Options{}, `2:--column day=serial-date`},
 	} {
@@ -175,12 +189,12 @@ func TestColumnTypes(t *testing.T) {
 }
 
 func TestInferencesAreNoted(t *testing.T) {
-	const input = "Title\n\na,a\n\xe9,$5\n"
+	const input = "Title\n\na,a\n\xe9,$5\nx,\"y\nz,6\"\n"
 	table, err := Open(strings.NewReader(input), int64(len(input)), Options{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"--encoding", "--skip-lines", "--names", "currency"} {
+	for _, want := range []string{"--encoding", "--skip-lines", "--names", "currency", "lines 5 to 6"} {
 		if !strings.Contains(strings.Join(table.Notes, "\n"), want) {
 			t.Errorf("no note mentions %s: %q", want, table.Notes)
 		}
