@@ -197,6 +197,15 @@ func (a *app) noteImported(t importTotals) {
 	if t.noSubject > 0 {
 		a.note("warning: %s without a subject got the empty key; pass --key-from to choose another key, or --key-from none if this is intended", count(uint64(t.noSubject), "event"))
 	}
+	if t.erased > 0 {
+		a.note("warning: skipped %s for erased or deleted streams, counted as already present", count(uint64(t.erased), "line"))
+	}
+	if t.changed > 0 {
+		a.note("warning: skipped %s that an earlier import stored with different content; the stored events are unchanged", count(uint64(t.changed), "row"))
+	}
+	if t.unerased > 0 {
+		a.note(`an import never removes events; run "gesta erase TOPIC/KEY" for each stream that is still readable, with --event ID if it has newer events to keep`)
+	}
 	if t.Renumbered > 0 {
 		a.note("warning: %s got a different revision than in the export, starting with %s", count(uint64(t.Renumbered), "event"), t.firstRenumbered)
 		a.note("  revisions change if the export lacks events within a stream, or if the topic has had other events")

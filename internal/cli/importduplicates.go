@@ -18,6 +18,8 @@ import (
 //
 // The import counts the stored events with generated IDs by content. Each line with the same content claims one of
 // them. A line is a suspected duplicate if it claims one although its ID was not found.
+//
+// Erased events cannot be compared, so every line for a stream that ends in an erasure is a suspected duplicate.
 
 // generatedID matches the IDs that an import generates.
 var generatedID = regexp.MustCompile(`^(line|row)-\d+-[0-9a-f]{32}(-\d+)?$`)
@@ -27,29 +29,47 @@ func (im *importer) checksContent(l *parsedLine) bool {
 	return im.hadEvents && l.hadNoID && im.onDuplicate != "import"
 }
 
-// countStored counts the events of a stream that have generated IDs. It must finish before the import appends such an
-// event to the stream.
+// countStored counts the events of a stream that have generated IDs, and records whether the stream ends in an erasure.
+// It must finish before the import appends a line without an ID to the stream.
 func (im *importer) countStored(key string) error {
 	if im.streams.isEmpty(key) {
 		return nil
 	}
 	r := im.server.Read(im.ctx, client.StreamScope(im.topic, key), client.ReadOptions{})
 	defer r.Close()
-	for {
+	for erased := false; ; {
 		e, err := r.Next()
-		if errors.Is(err, io.EOF) || client.CodeOf(err) == client.CodeNotFound {
+		switch {
+		case errors.Is(err, io.EOF) && erased:
+			_, err = im.counts.add("erased "+key, 1)
+			return err
+		case errors.Is(err, io.EOF), client.CodeOf(err) == client.CodeNotFound:
 			return nil
-		}
-		if err == nil && generatedID.MatchString(e.ID) {
-			if e.ContentType == "application/protobuf" {
-				im.protobuf.needed.Store(true)
-			}
-			_, err = im.counts.add(im.contentOf(key, &e.Event), 1)
+		case err == nil && generatedID.MatchString(e.ID):
+			err = im.countEvent(key, &e.Event)
 		}
 		if err != nil {
 			return err
 		}
+		erased = isErasure(&e.Event)
 	}
+}
+
+// countEvent counts a stored event that has a generated ID.
+func (im *importer) countEvent(key string, e *client.Event) error {
+	if e.ContentType == "application/protobuf" {
+		im.protobuf.needed.Store(true)
+	}
+	entries := []string{im.contentOf(key, e)}
+	if im.checksRowVersions() {
+		entries = append(entries, rowEntry(key, e), rowVersionEntry(key, e))
+	}
+	for _, entry := range entries {
+		if _, err := im.counts.add(entry, 1); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // skipsDuplicate reports whether a line is a suspected duplicate that must be skipped, or returns the error that stops
@@ -59,8 +79,11 @@ func (im *importer) skipsDuplicate(l *parsedLine, known bool) (bool, error) {
 		return false, nil
 	}
 	claimed, err := im.claim(l)
-	if err != nil || known || !claimed {
+	if err != nil || known {
 		return false, err
+	}
+	if !claimed {
+		return im.skipsErased(l)
 	}
 	if im.onDuplicate == "skip" {
 		im.count(func(t *importTotals) { t.Known++ })

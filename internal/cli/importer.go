@@ -64,6 +64,8 @@ type sentLine struct {
 	fraction  float64
 	revision  uint64 // the revision that the event should get, or 0
 	noSubject bool
+	key       string
+	erasure   bool   // the event is the tombstone of an erasure, and its stream may have earlier events
 	known     string // the event's ID if the lookup found it
 	pending   *client.Pending
 }
@@ -81,6 +83,9 @@ type importTotals struct {
 
 	firstRenumbered string // describes the first of them
 	noSubject       int64  // new events that have the empty key because they have no subject
+	erased          int64  // known lines that were skipped because their streams end in an erasure
+	changed         int64  // known rows whose stored events have different content
+	unerased        int64  // tombstones of erasures that follow readable events
 }
 
 const (
@@ -259,6 +264,15 @@ func (im *importer) send(l *parsedLine) error {
 	if skip, err := im.skipsDuplicate(l, known); skip || err != nil {
 		return err
 	}
+	if known && im.checksRowVersions() {
+		id := l.event.ID
+		if skip, err := im.resolveChangedRow(l); skip || err != nil {
+			return err
+		}
+		if l.event.ID != id {
+			known, expect = false, client.Any()
+		}
+	}
 	if err := im.window.acquire(im.ctx); err != nil {
 		return err
 	}
@@ -272,6 +286,7 @@ func (im *importer) send(l *parsedLine) error {
 	if known {
 		line.known = l.event.ID
 	}
+	line.key, line.erasure = l.key, isErasure(&l.event) && (known || !l.startsStream)
 	options := im.options(im.deleted.observe(l.key, &l.event, known))
 	line.pending = im.start(l, expect, options)
 	im.sent <- line
@@ -331,7 +346,8 @@ func (im *importer) outcome(line sentLine) {
 			err = contentMismatchError(line.known)
 		}
 		if code, _ := codeOf(err); code == errs.Invalid && im.rows != nil && line.known != "" {
-			err = withHint(err, "if the row is unchanged, its columns were read differently before; pass --column, --decimal or --date-order to match the earlier import")
+			err = withHint(err, "the row was edited, or its column names or types differ from the earlier import",
+				"pass --on-error skip to keep the stored event and continue, or import the file into a new topic")
 		}
 		im.handleRejection(line.number, err)
 		return
@@ -340,6 +356,9 @@ func (im *importer) outcome(line sentLine) {
 		for _, topic := range result.CreatedTopics {
 			im.app.noteAbove(im.progress, "created topic %s", topic)
 		}
+	}
+	if line.erasure && len(result.Streams) > 0 {
+		im.warnIfNotErased(line, result.Streams[0].FirstRevision)
 	}
 	im.count(func(t *importTotals) {
 		if result.Repeated {

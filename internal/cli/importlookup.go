@@ -88,7 +88,7 @@ func (im *importer) startLookup(l *parsedLine) (err error) {
 	}
 	// The sender waits for the lookups in order, so a stream's first line counts its events for all later ones.
 	countsStored := false
-	if im.checksContent(l) {
+	if im.checksContent(l) || im.checksRowVersions() {
 		earlier, err := im.counts.add("counted "+l.key, 1)
 		if err != nil {
 			return err
