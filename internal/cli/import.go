@@ -18,7 +18,7 @@ type importCmd struct {
 	KeyFrom     string `name:"key-from" default:"subject" placeholder:"NAME" help:"CloudEvents attribute to use as the stream key: subject, source, type, id or the name of an extension attribute. Use data.FIELD for a field of the data or a CSV column, or none to put all events in one stream with an empty key (default subject)."`
 	Type        string `name:"type" placeholder:"TYPE" help:"Treat each line as plain JSON data or a CSV row instead of a CloudEvent, and import it with this event type. Requires --key-from data.FIELD or --key-from none."`
 	IDFrom      string `name:"id-from" placeholder:"data.FIELD" help:"Field of the data or CSV column to use as the ID of events that have none. It must be unique within a stream."`
-	OnDuplicate string `name:"on-duplicate" enum:"stop,skip,import" default:"stop" help:"Action on a line without an ID if an earlier import wrote an identical event from another file or file version: stop the import, skip the line, or import it as a new event (default stop)."`
+	OnDuplicate string `name:"on-duplicate" enum:"stop,skip,import" default:"stop" help:"Action on a line without an ID if an earlier import wrote it from another file or with other options, or if its stream was erased or deleted: stop the import, skip the line, or import it as a new event (default stop)."`
 	OnError     string `name:"on-error" enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop the import, or skip the line and continue (default stop)."`
 	NoCreate    bool   `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
 	Preview     bool   `name:"preview" help:"Show the inferred columns and the first events without importing anything. Needs no server."`
