@@ -144,6 +144,7 @@ func (n *Node) erasureReaders(ctx context.Context, shards []uint32) (all []reten
 	if err != nil {
 		n.log.Warn("cannot list subscriptions; the erasure receipt is incomplete", "error", err)
 	}
+	restarts := n.consumers.RestartTimes(ctx) // after the list, so that it includes any restart that moved a listed lane
 	for _, l := range list.GetLanes() {
 		r, ok := n.engine.host.Meta().Resource(resource.KindSubscription, l.GetSubscription())
 		if !ok {
@@ -155,6 +156,7 @@ func (n *Node) erasureReaders(ctx context.Context, shards []uint32) (all []reten
 		}
 		all = append(all, retention.Reader{
 			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Remains: residualData(r.Name, spec),
+			Restarted: restarts[r.Name][l.GetShard()], Remedy: skippedDeletionRemedy(r.Name, spec),
 			Holds: func(topic, key string) bool {
 				return slices.ContainsFunc(l.GetHeld(), func(h *gestav1.HeldStream) bool { return !h.GetAlone() && h.GetTopic() == topic && h.GetKey() == key })
 			},

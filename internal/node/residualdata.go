@@ -53,6 +53,15 @@ func residualRows(name string, s *resource.Subscription, t *resource.Table) stri
 	return ""
 }
 
+// skippedDeletionRemedy describes how to remove a stream's data from a sink that has not received its tombstone.
+func skippedDeletionRemedy(name string, s *resource.Subscription) string {
+	const manually = "delete the stream's data from its sink manually"
+	if s.To == nil || s.To.Rows() == nil || s.Mirrors() {
+		return manually
+	}
+	return fmt.Sprintf("run \"gesta subscriptions rebuild %s\", or %s", name, manually)
+}
+
 // recordsKeyedByStream reports whether the Kafka topic and key of a stream's records can be computed from a tombstone.
 func recordsKeyedByStream(s *resource.Subscription, to *resource.Kafka) bool {
 	for _, x := range resource.Template(to.Topic).All() {

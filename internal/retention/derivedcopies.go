@@ -104,17 +104,26 @@ func (l *Lineage) awaitTombstone(ctx context.Context, topic, key string) {
 	}
 }
 
-// erasedWith returns the former derived topics in which a stream's copy is erased with it.
-func erasedWith(copies []derivedCopy, key string) (holders []Holder) {
+// erasesOthersReason explains the effect of an erasure on an output for which erasesOthers is true.
+const erasesOthersReason = "the erasure removes its whole stream with the same key, including any events derived from its other inputs"
+
+// erasedWith returns the former derived topics in which a stream's copy is erased with it, and the derived topics in
+// which other events may be erased too.
+func erasedWith(copies []derivedCopy, e *eraseResult) (holders []Holder) {
 	for _, c := range copies {
-		if !c.followed && slices.Contains(c.keys, key) {
+		switch {
+		case !slices.Contains(c.keys, e.Key):
+		case !c.followed:
 			holders = append(holders, Holder{HolderTopic, c.topic, "the erasure includes the copy in this former derived topic"})
+		case c.erasesOthers() && e.Asked:
+			holders = append(holders, Holder{HolderTopic, c.topic, erasesOthersReason})
 		}
 	}
 	return holders
 }
 
-// holders returns, for each erasure of a topic, the former derived topics that have or had a copy of its events.
+// holders returns, for each erasure of a topic, the former derived topics that have or had a copy of its events, and
+// the derived topics in which it may remove other events too.
 func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseResult) [][]Holder {
 	all := make([][]Holder, len(erasures))
 	if len(erasures) == 0 {
@@ -130,6 +139,9 @@ func (l *Lineage) holders(ctx context.Context, input string, erasures []eraseRes
 		for _, o := range outputs {
 			if why := l.copyReason(ctx, &erasures[i].Erasure, &o); why != "" {
 				all[i] = append(all[i], Holder{HolderTopic, o.topic, why})
+			}
+			if o.erasesOthers() && erasures[i].Event == "" {
+				all[i] = append(all[i], Holder{HolderTopic, o.topic, erasesOthersReason})
 			}
 		}
 	}
@@ -149,8 +161,10 @@ func (l *Lineage) copyReason(ctx context.Context, e *event.Erasure, o *output) s
 	switch c, err := l.inspect(ctx, e.Topic, o, e.Key); {
 	case err != nil:
 		return "it could not be checked for derived events: " + err.Error()
-	case c.copied+c.unknown > 0:
-		return fmt.Sprintf("it has events that may have been derived from the erased ones; run \"gesta read %s\" and erase them", stream)
+	case c.copied > 0:
+		return fmt.Sprintf("it has events that may have been derived from the erased ones; run \"gesta read %s\" and erase those that were", stream)
+	case c.unknown > 0:
+		return fmt.Sprintf("it has events whose origin is no longer known; run \"gesta read %s\", and erase them only if they were derived from topic %s", stream, e.Topic)
 	case c.erased:
 		return fmt.Sprintf("its copy of the stream is erased too; run \"gesta erasures %s\" to track progress", stream)
 	case o.untraced:

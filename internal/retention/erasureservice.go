@@ -53,6 +53,10 @@ type Reader struct {
 	// Remains describes output of the reader that a stream deletion does not reach, and how to clean it up. It is empty
 	// if no such output is known.
 	Remains string
+	// Restarted is when the reader was last restarted, or zero. A restart can move Offset past an undelivered tombstone,
+	// and Remedy describes how to remove the stream's data in that case.
+	Restarted time.Time
+	Remedy    string
 }
 
 // Answer is another node's response.
@@ -121,6 +125,9 @@ type eraseResult struct {
 	// Asked is set if an erasure exists or would exist. Dry is set for a dry run. Before is set if an earlier request
 	// had already removed everything.
 	Asked, Dry, Before bool
+	// Deleted is the recorded time of the tombstone, which precedes Requested if the request was repeated. It is set
+	// only in listings, and only until the tombstone expires.
+	Deleted time.Time `json:",omitzero"`
 
 	offset uint64 // offset of the request in the log, or 0 if nothing was written
 }
@@ -156,7 +163,7 @@ func (s *Erasures) Erase(ctx context.Context, q *gestav1.EraseRequest) (*gestav1
 	}
 	a := &gestav1.EraseResponse{}
 	for i := range all {
-		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", erasedWith(copies, all[i].Key)))
+		a.Erasures = append(a.Erasures, erasureMessage(&all[i], "", erasedWith(copies, &all[i])))
 	}
 	return a, nil
 }

@@ -36,9 +36,12 @@ type output struct {
 	sameKeys, formerKeys bool
 	// untraced is set if it has derived events, but neither a source nor an existing input shows of which topic.
 	untraced bool
-	// exclusive is set if every known definition derives it from the input, with the same keys.
+	// exclusive is set if every known definition derives it from the input alone, with the same keys.
 	exclusive bool
 }
+
+// erasesOthers reports whether a propagated erasure may also remove events that were derived from other streams.
+func (o *output) erasesOthers() bool { return o.followed && !o.exclusive }
 
 // outputs returns the outputs of a topic, sorted by name. After an error, the list is incomplete.
 func (l *Lineage) outputs(ctx context.Context, input string) (all []output, err error) {
@@ -74,7 +77,8 @@ func (l *Lineage) declaredOutputs(input string) (found map[string]*output, writt
 				continue
 			}
 			current, reads, rekeyed := i == len(r.Versions)-1, s.Events.Reads(input), s.Events.Key != "" || s.Events.Split != ""
-			written[s.Topic], shared[s.Topic] = true, shared[s.Topic] || !reads || rekeyed
+			readsOthers := slices.ContainsFunc(s.Events.Patterns(), func(pattern string) bool { return pattern != input })
+			written[s.Topic], shared[s.Topic] = true, shared[s.Topic] || readsOthers || rekeyed
 			if !reads || s.Topic == input {
 				continue
 			}

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
@@ -78,9 +79,24 @@ func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseRe
 		if err != nil {
 			return nil, err
 		}
+		for i := range some {
+			some[i].Deleted = w.tombstoneTime(ctx, &some[i].Erasure)
+		}
 		all = append(all, some...)
 	}
 	return all, nil
+}
+
+// tombstoneTime returns the recorded time of an erasure's tombstone, or zero if it has none that can be read.
+func (w *Worker) tombstoneTime(ctx context.Context, e *event.Erasure) time.Time {
+	if e.Event != "" || e.End == 0 {
+		return time.Time{}
+	}
+	r, err := w.readOne(ctx, event.ReadSpec{Topic: []byte(e.Topic), Key: []byte(e.Key), From: event.Point{Kind: event.Number, Number: e.End}})
+	if err != nil || r == nil || r.Revision != e.End {
+		return time.Time{}
+	}
+	return r.RecordedTime
 }
 
 // list returns a page of a shard's erasures, followed by the next erasure if there is one.
@@ -217,8 +233,16 @@ func (f *eraseResult) readerCopyReason(r *Reader) string {
 			usertext.ShellWord(f.Topic+"/"+f.Key))
 	case !had:
 		return "has not reached the deletion yet; its sink keeps the data until then"
+	case f.precedes(r.Restarted):
+		return "was restarted after the deletion was requested and may have skipped it; " + r.Remedy
 	}
 	return r.Remains
+}
+
+// precedes reports whether the stream may have been deleted before a restart, whose time has millisecond precision.
+func (f *eraseResult) precedes(restart time.Time) bool {
+	deleted := earlier(f.Requested, cmp.Or(f.Deleted, f.Requested))
+	return !restart.IsZero() && !restart.Before(deleted.Truncate(time.Millisecond))
 }
 
 // nodeCopyReason returns the reason why a node may still have the erased events, or "" if it does not have them.

@@ -3,13 +3,17 @@ package retention
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
 )
 
 // TestReaderCopyReason checks when a receipt reports that a subscription may have a copy of the events.
 func TestReaderCopyReason(t *testing.T) {
-	stream := eraseResult{Erasure: event.Erasure{Topic: "people", Key: "1", Offset: 10}, Shard: 3}
+	requested := time.Unix(1_800_000_000, 500_000)
+	stream := eraseResult{Erasure: event.Erasure{Topic: "people", Key: "1", Offset: 10, Requested: requested}, Shard: 3}
+	repeated := stream
+	repeated.Deleted = requested.Add(-time.Hour)
 	single := stream
 	single.Event = "e1"
 	reads := func(topic string) bool { return topic == "people" }
@@ -23,6 +27,9 @@ func TestReaderCopyReason(t *testing.T) {
 		{&stream, Reader{Shard: 3, Offset: 10, Remains: "look there"}, "look there"},
 		{&stream, Reader{Shard: 3, Offset: 9, Remains: "look there"}, "has not reached the deletion"},
 		{&stream, Reader{Shard: 3, Offset: 10, Name: "table", Holds: holds}, "gesta subscriptions replay table people/1"},
+		{&stream, Reader{Shard: 3, Offset: 10, Restarted: requested.Truncate(time.Millisecond), Remedy: "rebuild"}, "may have skipped it; rebuild"},
+		{&stream, Reader{Shard: 3, Offset: 10, Restarted: requested.Add(-time.Minute)}, ""},
+		{&repeated, Reader{Shard: 3, Offset: 10, Restarted: requested.Add(-time.Minute)}, "may have skipped it"},
 		{&stream, Reader{Shard: 4}, ""},
 		{&single, Reader{Shard: 3, Offset: 9, Remains: "look there"}, ""},
 		{&single, Reader{Shard: 3, Offset: 10}, "may have received the event"},

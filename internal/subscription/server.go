@@ -2,6 +2,7 @@ package subscription
 
 import (
 	"context"
+	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
@@ -111,6 +112,8 @@ func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (an
 		err = s.handleWaitApplied(ctx)
 	case methodCheckpoint:
 		answer, err = s.local.handleCheckpoint(ctx, body)
+	case methodRestartTimes:
+		answer, err = json.Marshal(s.local.restartTimes(ctx))
 	case consumersMethod:
 		answer, err = s.local.groups.handleConsumers(ctx, body)
 	default:

@@ -51,7 +51,7 @@ func (f *Files) residueOf(ctx context.Context, name string, exists func(subscrip
 	tables, err := orphanedTables(ctx, db, exists)
 	if len(tables) > 0 {
 		reasons = append(reasons, "it has rows that a deleted subscription wrote to "+strings.Join(tables, ", ")+
-			"; delete those rows and run VACUUM, or delete the file")
+			", from topics that are no longer known; only if they include the erased stream's data, delete that data and run VACUUM")
 	}
 	return reasons, err
 }

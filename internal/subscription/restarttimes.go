@@ -1,0 +1,49 @@
+package subscription
+
+import (
+	"context"
+	"encoding/json"
+	"time"
+)
+
+// methodRestartTimes is the peer method that returns the restart times of a node's lanes.
+const methodRestartTimes = "subscriptions.restarts"
+
+// RestartTimes holds the time of the latest restart or history change of any lane, by subscription name and shard.
+type RestartTimes map[string]map[uint32]time.Time
+
+func (r RestartTimes) add(name string, shard uint32, at time.Time) {
+	if !at.After(r[name][shard]) {
+		return
+	}
+	if r[name] == nil {
+		r[name] = map[uint32]time.Time{}
+	}
+	r[name][shard] = at
+}
+
+// RestartTimes returns the restart times of the lanes on all nodes that respond.
+func (s *Server) RestartTimes(ctx context.Context) RestartTimes {
+	all := s.local.restartTimes(ctx)
+	for _, a := range s.others(ctx, methodRestartTimes, nil) {
+		var some RestartTimes
+		if a.Err != nil || json.Unmarshal(a.Body, &some) != nil {
+			continue
+		}
+		for name, shards := range some {
+			for shard, at := range shards {
+				all.add(name, shard, at)
+			}
+		}
+	}
+	return all
+}
+
+// restartTimes returns the restart times of the lanes on this node.
+func (m *Subscriptions) restartTimes(ctx context.Context) RestartTimes {
+	all := RestartTimes{}
+	for _, s := range m.statuses(ctx, m.localLanes("", nil)) {
+		all.add(s.Subscription, s.Shard, fromUnixMilli(s.restart))
+	}
+	return all
+}
