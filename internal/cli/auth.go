@@ -6,9 +6,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/node"
 )
@@ -47,6 +49,9 @@ func (a *app) setCredentials(o *client.Options, file string) error {
 // useTokenFile makes a client send the token in a file. A regular file is read again as needed, but anything else, such
 // as a pipe, is read only once.
 func useTokenFile(o *client.Options, file string) error {
+	if err := checkTokenFileName(file); err != nil {
+		return err
+	}
 	path, err := node.PathOf(file)
 	if err != nil {
 		return errs.New(errs.Invalid, "%w", err)
@@ -66,6 +71,18 @@ func useTokenFile(o *client.Options, file string) error {
 		o.Token = token
 	}
 	return nil
+}
+
+// randomToken matches the usual forms of a token from admin_token_file: random bytes in hexadecimal or padded Base64.
+var randomToken = regexp.MustCompile(`^(?:[[:alnum:]]{32,}|[[:alnum:]+/]{30,}={1,2})$`)
+
+// checkTokenFileName rejects a token that was given in place of a file name, which a file error would reveal.
+func checkTokenFileName(file string) error {
+	if _, err := os.Stat(file); err == nil || authz.FindSecret(file) == "" && !randomToken.MatchString(strings.TrimSpace(file)) {
+		return nil
+	}
+	return errs.New(errs.NotFound, "the token file does not exist, and its name looks like a token; give a file name, or set GESTA_TOKEN to the token").
+		With("field", "token-file")
 }
 
 // checkToken rejects a malformed token without revealing it.

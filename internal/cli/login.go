@@ -69,7 +69,9 @@ func (a *app) readLoginToken(file string) (string, error) {
 	switch keyboard, isFile := a.In.(*os.File); {
 	case file != "":
 		from = file
-		text, err = readFile(file)
+		if err = checkTokenFileName(file); err == nil {
+			text, err = readFile(file)
+		}
 	case isFile && term.IsTerminal(int(keyboard.Fd())):
 		a.note("Token (input is hidden):")
 		text, err = term.ReadPassword(int(keyboard.Fd()))

@@ -108,6 +108,26 @@ func TestTokenPrecedence(t *testing.T) {
 	}
 }
 
+// TestTokenGivenAsFileName checks that the error does not reveal a token that was given in place of its file.
+func TestTokenGivenAsFileName(t *testing.T) {
+	for _, token := range []string{
+		"gesta_" + strings.Repeat("a2", 26), "gesta_" + strings.Repeat("a2", 13), "eyJhbGciOiJub25lIn0.eyJzdWIiOiJhbm4ifQ.c2ln",
+		strings.Repeat("0f", 32), strings.Repeat("aB/+", 10) + "abc=",
+	} {
+		_, _, fromVariable := tokenSentTo(t, []string{"GESTA_TOKEN_FILE=" + token}, "", "a:1")
+		_, _, fromFlag := tokenSentTo(t, nil, token, "a:1")
+		_, fromLogin := new(app).readLoginToken(token)
+		for _, err := range []error{fromVariable, fromFlag, fromLogin} {
+			if err == nil || strings.Contains(err.Error(), token) {
+				t.Errorf("%s: %v", token, err)
+			}
+		}
+	}
+	if _, _, err := tokenSentTo(t, nil, "gesta_app.token", "a:1"); err == nil || !strings.Contains(err.Error(), "gesta_app.token") {
+		t.Errorf("the error does not name a missing file: %v", err)
+	}
+}
+
 // No flag may take a secret, because flags are visible in the process list and the shell history.
 func TestNoFlagTakesASecret(t *testing.T) {
 	page, err := Reference()

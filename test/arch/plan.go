@@ -216,7 +216,7 @@ var plan = map[string]rule{
 	// localcluster runs the binary and uses only its public interfaces.
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
 	"internal/cli": {layer: layerTop, imports: []string{"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "client", "client/conformance",
-		"internal/schema", "internal/schema/registry",
+		"internal/authz", "internal/schema", "internal/schema/registry",
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/redact", "internal/compat/..."}},
 	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
 	"internal/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
