@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
 )
 
 type applyCmd struct {
@@ -276,10 +277,18 @@ func (c *deleteCmd) Run(a *app) error {
 		return err
 	}
 	defer server.Close()
+	var lost []string
+	if c.Kind == resource.KindAccess {
+		rules, _, _ := server.Resources(a.ctx, c.Kind) // a failure only suppresses the notes
+		lost = lostPermissions(rules, c.Name)
+	}
 	if err := server.DeleteResource(a.ctx, c.Kind, c.Name, applyOptions(false, c.Force, c.Expect)...); err != nil {
 		return err
 	}
 	a.note("deleted %s %s", c.Kind, c.Name)
+	for _, note := range lost {
+		a.note("%s %s: %s", c.Kind, c.Name, note)
+	}
 	if c.Kind == "source" && !c.Force {
 		a.note("the source's events are kept; the objects it created upstream were dropped")
 	}
