@@ -3,7 +3,8 @@ package cli
 import (
 	"strings"
 	"testing"
-	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // importCSV imports a table into topic t, and checks the exit code and the messages.
@@ -26,9 +27,9 @@ func eraseStreams(t *testing.T, addr string, streams ...string) {
 	t.Helper()
 	mustRun(t, false, nil, append([]string{"erase", "--yes", "--addr", addr}, streams...)...)
 	receipts := append([]string{"erasures", "-o", "json", "--addr", addr}, streams...)
-	for strings.Contains(mustRun(t, false, nil, receipts...).out, `"state":"requested"`) {
-		time.Sleep(10 * time.Millisecond)
-	}
+	testkit.Eventually(t, "the erased events are unreadable", func() bool {
+		return !strings.Contains(mustRun(t, false, nil, receipts...).out, `"state":"requested"`)
+	})
 }
 
 func TestImportDoesNotRestoreErasedStream(t *testing.T) {
