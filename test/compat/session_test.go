@@ -120,7 +120,8 @@ func (s *session) play(script []exchange) []exchange {
 // exchange is repeated until the status has the recorded members.
 func (x exchange) readsStatus() bool {
 	lists := len(x.Run) > 1 && (x.Run[1] == "list" || x.Run[1] == "describe")
-	return x.Request == "GET /ready" || x.Shape && (lists || strings.HasPrefix(x.Request, "GET "))
+	receipts := len(x.Run) > 0 && x.Run[0] == "erasures" // they appear once the shard's retention worker has started
+	return x.Request == "GET /ready" || receipts || x.Shape && (lists || strings.HasPrefix(x.Request, "GET "))
 }
 
 // answer runs an exchange and returns it with the new result.
