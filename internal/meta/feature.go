@@ -89,17 +89,30 @@ func extendsStatements(item resource.Item) bool {
 // the field split, and fail to compile the expressions that depend on it.
 func splitsRows(item resource.Item) bool { return tableOf(item).Split != "" }
 
+// postsCommits reports whether an item is a webhook that receives whole commits. An older member would send single
+// events.
+func postsCommits(item resource.Item) bool {
+	webhook := sinkOf(item).HTTP
+	return webhook != nil && webhook.PerCommit
+}
+
 // tableOf returns the table mapping of an item. It is empty unless the item is a subscription with a SQL sink.
 func tableOf(item resource.Item) resource.Table {
-	if item.Kind != resource.KindSubscription {
-		return resource.Table{}
+	if table := sinkOf(item).Rows(); table != nil {
+		return *table
 	}
-	body, _ := resource.Parse(item.Kind, item.Spec)
-	s, is := body.(*resource.Subscription)
-	if !is || s.To == nil || s.To.Rows() == nil {
-		return resource.Table{}
+	return resource.Table{}
+}
+
+// sinkOf returns the sink of an item. It is empty unless the item is a subscription with a sink.
+func sinkOf(item resource.Item) *resource.To {
+	if item.Kind == resource.KindSubscription {
+		body, _ := resource.Parse(item.Kind, item.Spec)
+		if s, is := body.(*resource.Subscription); is && s.To != nil {
+			return s.To
+		}
 	}
-	return *s.To.Rows()
+	return &resource.To{}
 }
 
 // awaitLevel waits until the cluster has the feature level that a command requires. If a member does not support it, it
@@ -139,15 +152,4 @@ func (m *Meta) Require(ctx context.Context, level uint32, what string) error {
 // Raise raises the cluster's feature level.
 func (m *Meta) Raise(ctx context.Context, level uint32) error {
 	return m.propose(ctx, command{Raise: &level})
-}
-
-// postsCommits reports whether an item is a webhook that receives whole commits. An older member would send single
-// events.
-func postsCommits(item resource.Item) bool {
-	if item.Kind != resource.KindSubscription {
-		return false
-	}
-	body, _ := resource.Parse(item.Kind, item.Spec)
-	s, is := body.(*resource.Subscription)
-	return is && s.To != nil && s.To.HTTP != nil && s.To.HTTP.PerCommit
 }
