@@ -12,8 +12,8 @@ import (
 )
 
 // JSON Schema specifies ECMA-262 patterns, and generated schemas use their lookarounds. Engines that support those
-// backtrack, which can take exponential time. ecmaPattern instead evaluates each lookaround at all positions in one pass
-// over the text, so that matching remains linear and its cost is known in advance.
+// backtrack, which can take exponential time. ecmaPattern instead scans the text once for each lookaround and records
+// where it matches. Matching therefore remains linear and its cost is known in advance.
 
 // maxLookarounds is the number of bits in a lookaroundSet.
 const maxLookarounds = 32

@@ -89,7 +89,7 @@ func (p *Plan) Touches(lane subscription.Lane, events []subscription.Event) (*Ba
 	return b, err
 }
 
-// touchEach gives the batch one touch per event. That of an event without a row has no key.
+// touchEach adds one Touch per event to the batch. If an event has no row, its Touch has no key.
 func (p *Plan) touchEach(lane subscription.Lane, b *Batch, events []subscription.Event) error {
 	b.Touches = make([]Touch, len(events))
 	half := 0
