@@ -29,6 +29,9 @@ func appendRandomCommits(t *testing.T, r *rig) map[uint64]int {
 		r.s.Submit(calls)
 		for range calls {
 			c := <-done
+			if r.sealing(c.Err) {
+				c.Outcome, c.Err = r.append(c.Commit)
+			}
 			if number++; c.Err != nil {
 				t.Fatal(c.Err)
 			}
