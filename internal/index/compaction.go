@@ -23,6 +23,14 @@ func (ix *Index) Draft(segment uint64) *Draft {
 	return &Draft{ix: ix, t: newTable(segment, events, streams), began: time.Now()}
 }
 
+// NewDraft starts a table for a segment of a log that has no open index. A nil fsys selects the operating system's.
+func NewDraft(fsys vfs.FS, segment uint64) *Draft {
+	if fsys == nil {
+		fsys = vfs.Default
+	}
+	return &Draft{ix: &Index{store: store{fs: fsys}}, t: newTable(segment, 0, 0), began: time.Now()}
+}
+
 // Add is like Index.Add.
 func (d *Draft) Add(events []Event) { d.t.add(events) }
 

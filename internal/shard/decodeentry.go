@@ -190,9 +190,9 @@ func (s *State) belongsTo(v *eventwire.View) bool {
 	return v.Revision == s.Revision && bytes.Equal(v.Topic, s.Topic) && bytes.Equal(v.Key, s.Key)
 }
 
-// addToDraft adds the events, command IDs and snapshots of the last entry decoded to d, an index table that is being
+// AddToDraft adds the events, command IDs and snapshots of the last entry decoded to d, an index table that is being
 // rebuilt.
-func (f *Fold) addToDraft(d *index.Draft) {
+func (f *Fold) AddToDraft(d *index.Draft) {
 	d.Add(f.Events)
 	for _, c := range f.Commands {
 		d.AddCommand(c.Hash, c.Offset)

@@ -25,7 +25,7 @@ func (t *tableBuilder) add(e seglog.Entry) error {
 	if err := t.fold.Entry(e); err != nil {
 		return err
 	}
-	t.fold.addToDraft(t.draft)
+	t.fold.AddToDraft(t.draft)
 	if t.fold.Removal != nil {
 		t.removal = e.Index
 	}
