@@ -83,6 +83,16 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Sources_ResumeSource_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SourceTarget, http: "POST /v1/sources/{name}/resume"},
 	{rpc: gestav1.Sources_ResyncSource_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SourceTarget, http: "POST /v1/sources/{name}/resync"},
 
+	{rpc: gestav1.Backups_ListBackups_FullMethodName, needs: authz.Observe, http: "GET /v1/backups"},
+	{rpc: gestav1.Backups_ListTimelines_FullMethodName, needs: authz.Observe, http: "GET /v1/backups/{name}/timelines"},
+	{rpc: gestav1.Backups_DeleteTimeline_FullMethodName, needs: authz.Admin, http: "DELETE /v1/backups/{name}/timelines/{timeline}"},
+	// A restore point keeps events that are erased later, and deleting one can destroy the only copy of an event.
+	{rpc: gestav1.Backups_CreateRestorePoint_FullMethodName, needs: authz.Admin, http: "POST /v1/backups/{name}/points", created: true},
+	{rpc: gestav1.Backups_DeleteRestorePoint_FullMethodName, needs: authz.Admin, http: "DELETE /v1/backups/{name}/points/{point}"},
+	{rpc: gestav1.Backups_PauseBackup_FullMethodName, needs: authz.Operate, http: "POST /v1/backups/{name}/pause"},
+	{rpc: gestav1.Backups_ResumeBackup_FullMethodName, needs: authz.Operate, http: "POST /v1/backups/{name}/resume"},
+	{rpc: gestav1.Backups_VerifyBackup_FullMethodName, needs: authz.Operate, http: "POST /v1/backups/{name}/verify"},
+
 	{rpc: gestav1.Schemas_ListSchemas_FullMethodName, needs: authz.Observe, http: "GET /v1/schemas"},
 	{rpc: gestav1.Schemas_CheckSchema_FullMethodName, needs: authz.Observe, http: "GET /v1/schemas/{name}/check"},
 	{rpc: gestav1.Schemas_DescribeEvents_FullMethodName, needs: authz.Observe, http: "GET /v1/messages/{topic}"},

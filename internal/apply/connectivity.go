@@ -81,6 +81,8 @@ func connectionField(body any) string {
 		return "to." + b.To.Kind()
 	case *resource.Issuer:
 		return "issuer"
+	case *resource.Backup:
+		return "to"
 	case *resource.Topic:
 		return "kafka"
 	}

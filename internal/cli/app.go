@@ -27,6 +27,7 @@ type commands struct {
 	Status  statusCmd  `cmd:"" name:"status" group:"server" help:"Show the status of a server and its shards."`
 	Cluster clusterCmd `cmd:"" name:"cluster" group:"server" help:"Show cluster health, manage nodes, and transfer leadership."`
 	Shards  shardsCmd  `cmd:"" name:"shards" group:"server" help:"List, add, move and replicate shards."`
+	Backup  backupCmd  `cmd:"" name:"backup" group:"server" help:"Monitor, verify and restore continuous backups (point-in-time recovery)."`
 	Recover recoverCmd `cmd:"" name:"recover" group:"server" help:"Force a new single-node cluster after quorum loss, or to restore a backup."`
 	Check   checkCmd   `cmd:"" name:"check" group:"server" help:"Check a data directory or backup for corruption (offline)."`
 	Bench   benchCmd   `cmd:"" name:"bench" group:"server" help:"Benchmark a server or a disk."`

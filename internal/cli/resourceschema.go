@@ -8,7 +8,7 @@ import (
 
 type schemaCmd struct {
 	remote `embed:""`
-	Kind   string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, subscription, source, schema, access or issuer. Omit it for a schema that covers all kinds."`
+	Kind   string `arg:"" name:"kind" optional:"" help:"Resource kind: topic, subscription, source, schema, access, issuer or backup. Omit it for a schema that covers all kinds."`
 }
 
 // Help returns the detailed help for gesta schema.

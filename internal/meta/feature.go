@@ -26,8 +26,8 @@ const (
 	FeatureKafkaBacked = 4
 	// FeatureRemovals adds retention policies and removal records in shard logs.
 	FeatureRemovals = 5
-	// FeatureMirrors adds mirrors, command receipts, the expiry of one topic in shared segments, and the resource fields
-	// that requiredLevel lists. An older member would ignore or misread them.
+	// FeatureMirrors adds mirrors, backups, command receipts, the expiry of one topic in shared segments, and the resource
+	// fields that requiredLevel lists. An older member would ignore or misread them.
 	FeatureMirrors = 6
 	// Feature is the highest level that this release supports.
 	Feature = FeatureMirrors
@@ -41,6 +41,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
 	case c.Declare != nil && c.Declare.Replicates():
 		return FeatureMirrors, "a mirror or a table pattern"
+	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, isBackup):
+		return FeatureMirrors, "a backup"
 	case c.Declare != nil && c.Declare.ExtendsKafka():
 		return FeatureMirrors, "using Kafka with a schema registry, structured CloudEvents, SASL extensions or MSK IAM"
 	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, extendsStatements):

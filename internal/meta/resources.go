@@ -77,6 +77,9 @@ func (s *state) declare(a *resource.Application) ([]resource.Effect, error) {
 	if err := next.checkSchemas(a); err != nil {
 		return nil, err
 	}
+	if err := next.checkBackups(a); err != nil {
+		return nil, err
+	}
 	if len(next.Resources) > maxResources {
 		return nil, errs.New(errs.TooLarge, "%d resources would exceed the fixed limit of %d; delete unused resources", len(next.Resources), maxResources).With("limit", "resources")
 	}
@@ -314,6 +317,8 @@ type pause struct {
 	Lanes int  `json:"lanes,omitempty"`
 	// RetryForever, if set, changes only Resource.RetryForever.
 	RetryForever *bool `json:"patient,omitempty"`
+	// Timeline, if set, becomes a backup's Resource.Timeline.
+	Timeline string `json:"timeline,omitempty"`
 }
 
 // apply applies the command to one resource.
@@ -324,6 +329,7 @@ func (p *pause) apply(r *resource.Resource) {
 		return
 	case p.Lane == nil:
 		r.Paused, r.PausedLanes = p.On, nil
+		r.Timeline = cmp.Or(p.Timeline, r.Timeline)
 		return
 	case r.Paused: // all its lanes are paused
 		r.PausedLanes = nil

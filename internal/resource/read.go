@@ -265,6 +265,7 @@ type kind struct {
 var kinds = []kind{
 	{KindTopic, reflect.TypeFor[Topic]()}, {KindSubscription, reflect.TypeFor[Subscription]()}, {KindSource, reflect.TypeFor[Source]()},
 	{KindAccess, reflect.TypeFor[Access]()}, {KindIssuer, reflect.TypeFor[Issuer]()}, {KindSchema, reflect.TypeFor[EventSchema]()},
+	{KindBackup, reflect.TypeFor[Backup]()},
 }
 
 // The resource kinds.
@@ -275,6 +276,7 @@ const (
 	KindAccess       = "access"
 	KindIssuer       = "issuer"
 	KindSchema       = "schema"
+	KindBackup       = "backup"
 )
 
 // indexOf returns the index of the named kind in kinds, or -1.

@@ -68,6 +68,10 @@ topics: [invoices]`,
 	"issuer": `name: company
 issuer: https://login.example.com/
 audiences: [gesta]`,
+	"backup": `name: offsite
+to:
+  s3: {bucket: acme-backups, prefix: gesta, credentials: {secret: s3}}
+encryption: {key: {secret: backup-key}}`,
 }
 
 func TestReferencePage(t *testing.T) {

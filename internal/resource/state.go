@@ -31,6 +31,9 @@ type Resource struct {
 	PausedLanes []int `json:"paused_lanes,omitempty"`
 	// RetryForever suspends a subscription's OnError policy, so that failures are retried indefinitely.
 	RetryForever bool `json:"patient,omitempty"`
+	// Timeline is a random string that is set when an operator starts a new timeline of a backup. The timeline's ID
+	// derives from it and from the cluster ID.
+	Timeline string `json:"timeline,omitempty"`
 	// Retention records when a topic's retention policy takes effect.
 	Retention *RetentionState `json:"keeping,omitempty"`
 }
