@@ -43,6 +43,7 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Cursors_GetCursor_FullMethodName, needs: authz.Bookmark},
 	{rpc: gestav1.Cursors_SetCursor_FullMethodName, needs: authz.Bookmark},
 	{rpc: gestav1.Cursors_DeleteCursor_FullMethodName, needs: authz.Bookmark},
+	{rpc: gestav1.Handlers_ListKinds_FullMethodName, needs: authz.Find, http: "GET /v1/entities"},
 	{rpc: gestav1.Cluster_Status_FullMethodName, needs: authz.Find, http: "GET /v1/cluster"},
 	{rpc: gestav1.Cluster_Add_FullMethodName, needs: authz.Admin, http: "POST /v1/cluster/nodes"},
 	{rpc: gestav1.Cluster_GetNode_FullMethodName, needs: authz.Observe, http: "GET /v1/cluster/nodes/{node}"},

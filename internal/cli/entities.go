@@ -8,6 +8,7 @@ import (
 )
 
 type entitiesCmd struct {
+	List   entitiesListCmd   `cmd:"" name:"list" help:"List entity kinds, their attached handlers and their commands."`
 	Verify entitiesVerifyCmd `cmd:"" name:"verify" help:"Compare each entity's latest snapshot with the state replayed from its events."`
 }
 

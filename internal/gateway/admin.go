@@ -24,6 +24,11 @@ func (g *Gateway) registerAdminServers(o *Options) {
 	gestav1.RegisterCursorsServer(&g.admin, cursorsServer{
 		cursors: o.Cursors, catalog: o.Topics, log: o.Log, admission: &g.admission, auth: o.Authorizer,
 	})
+	if o.Entities != nil {
+		gestav1.RegisterHandlersServer(&g.admin, handlersServer{
+			router: &g.entityRouter, auth: o.Authorizer, self: o.Identity.NodeID, others: o.Entities.Others,
+		})
+	}
 	gestav1.RegisterNodeServer(&g.admin, nodeServer{gateway: g, catalog: o.Topics, log: o.Log, clock: o.Clock})
 }
 

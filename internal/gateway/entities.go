@@ -31,6 +31,8 @@ type EntityOptions struct {
 	Listener  *entity.Listener
 	Placement Placement // if nil, all entities run on this node
 	Nodes     Nodes     // nil if there are no other nodes
+	// Others returns the replica IDs of the other members by node ID. It may be nil if there are none.
+	Others func() map[string]uint64
 
 	// The next three functions configure the dispatcher. See the fields of entity.Config with the same names.
 	EveryState func() bool

@@ -258,11 +258,15 @@ func (er *entityRouter) callPeer(ctx context.Context, node uint64, method string
 // AnswerPeer serves an entity request from another node. It returns handled == false if method is not an entity method,
 // so that the caller can try other services.
 func (er *entityRouter) AnswerPeer(ctx context.Context, method string, body []byte) (response []byte, handled bool, err error) {
-	if method != methodState {
+	if method != methodState && method != methodKinds {
 		return nil, false, nil
 	}
 	if er.dispatcher == nil {
 		return nil, true, errNoEntities()
+	}
+	if method == methodKinds {
+		response, err = er.servePeerKinds()
+		return response, true, err
 	}
 	r, err := er.servePeerState(ctx, body)
 	if err != nil {

@@ -214,7 +214,7 @@ func (n *Node) openGate(o *options) {
 		Identity: gateway.Identity{NodeID: i.Node, ClusterID: i.Cluster, Version: o.version, Started: time.Now()},
 		Entities: &gateway.EntityOptions{
 			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
-			Placement: n.engine.host, Nodes: n.engine.entityPeers(),
+			Placement: n.engine.host, Nodes: n.engine.entityPeers(), Others: n.otherMembers,
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Kept:       n.compactionOf,
 			Migrations: func() entity.Migrations { return n.engine.schemas.Reading() },

@@ -79,6 +79,10 @@ func TestAttachAnywhere(t *testing.T) {
 
 	handler(t, c.nodes[bare[1]]) // half of the entities move and are reloaded remotely
 	c.awaitServed("account", 2)
+	c.until("both handlers are listed", func() bool {
+		kinds, _, err := anyNode.Kinds(testContext(t), "")
+		return err == nil && len(kinds) == 1 && len(kinds[0].Handlers) == 2 && kinds[0].Handlers[0].Node != kinds[0].Handlers[1].Node
+	})
 	deposits(t, anyNode, rounds+1, entities)
 	deposits(t, anyNode, rounds+1, entities)
 	for i := range entities {

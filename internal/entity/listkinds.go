@@ -1,0 +1,42 @@
+package entity
+
+import (
+	"maps"
+	"slices"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+)
+
+// Kinds returns one entry for each kind of each attached handler. The caller merges them and fills in the node. It
+// returns nil after Close.
+func (d *Dispatcher) Kinds() []*gestav1.ServedKind {
+	got := make(chan []*gestav1.ServedKind, 1)
+	if !d.runOnLoop(func(c *Core) { got <- c.servedKinds() }) {
+		return nil
+	}
+	select {
+	case kinds := <-got:
+		return kinds
+	case <-d.ctx.Done():
+		return nil
+	}
+}
+
+func (p *handlerPool) servedKinds() (kinds []*gestav1.ServedKind) {
+	for _, a := range p.attachments {
+		state := "ready"
+		switch {
+		case a.draining:
+			state = "draining"
+		case a.unresponsive:
+			state = "unresponsive"
+		}
+		for _, b := range a.bindings {
+			kinds = append(kinds, &gestav1.ServedKind{Name: b.kind.name, Handlers: []*gestav1.AttachedHandler{{
+				Service: a.hello.Service, Process: a.name, Build: a.hello.Build, State: state,
+				Commands: slices.Sorted(maps.Keys(b.conf.Commands)),
+			}}})
+		}
+	}
+	return kinds
+}
