@@ -66,7 +66,7 @@ func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 	var tried attempts
 	for {
 		if err := l.submit(ctx, k); err != nil {
-			return Result{}, tried.finalError(err)
+			return Result{}, l.failure(k, tried.finalError(err))
 		}
 		l.wait(ctx, k)
 		res, err := k.res, k.err
@@ -76,13 +76,13 @@ func (l *lane) do(ctx context.Context, k *call) (Result, error) {
 		}
 		tried.failed(err)
 		if !err.retryable() || l.client.wrongServer(err, tried.n) {
-			return Result{}, tried.finalError(err)
+			return Result{}, l.failure(k, tried.finalError(err))
 		}
 		if time.Until(k.deadline) < last {
-			return Result{}, tried.finalError(err.withDeadlineExceeded())
+			return Result{}, l.failure(k, tried.finalError(err.withDeadlineExceeded()))
 		}
 		if err := l.backOff(ctx, k, tried.n); err != nil {
-			return Result{}, tried.finalError(err)
+			return Result{}, l.failure(k, tried.finalError(err))
 		}
 		k.state, k.err = callNew, nil
 	}

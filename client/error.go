@@ -41,6 +41,9 @@ type Error struct {
 	Code    Code
 	Message string            // human-readable
 	Details map[string]string // machine-readable, for example field, limit or actual_revision
+	// IDs identifies a write with CodeUnknownOutcome, so that the caller can repeat it. It lists the event IDs of an
+	// append in order, or the ID of a command or deletion. An ID that the server derives from a [CommandID] is empty.
+	IDs []string
 
 	cause         error // the context or transport error, for errors.Is
 	final         bool  // do not retry, even if the code is retryable

@@ -2,6 +2,7 @@ package client
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 	"unsafe"
@@ -188,12 +189,11 @@ func (c *Client) DeleteEntity(ctx context.Context, d Deletion) (Outcome, error) 
 	if d.Expect.rule != ruleAny {
 		req.ExpectedRevision = &d.Expect.revision
 	}
-	// The ID makes the deletion idempotent, so it can be retried like a read.
-	m, err := unary(ctx, c, readCall, func(ctx context.Context, conn Conn) (*gestav1.DeleteResponse, error) {
+	m, err := unary(ctx, c, idempotentCall, func(ctx context.Context, conn Conn) (*gestav1.DeleteResponse, error) {
 		return gestav1.NewEntitiesClient(conn).Delete(ctx, req)
 	})
-	if err != nil {
-		return Outcome{}, err
+	if e := (*Error)(nil); errors.As(err, &e) {
+		return Outcome{}, e.withIDs(func() []string { return []string{req.GetId()} })
 	}
 	return Outcome{Revision: m.GetRevision(), Position: m.GetPosition(), Repeated: m.GetRepeated(), Events: 1}, nil
 }

@@ -50,6 +50,8 @@ type streamRPC struct {
 	failsOver func(e *Error) bool
 	// read decodes the response to a successful call.
 	read func(k *call, response []byte) (Result, error)
+	// ids returns the IDs in an encoded request.
+	ids func(request []byte) []string
 }
 
 var (
@@ -59,6 +61,7 @@ var (
 		silence:   1500 * time.Millisecond,
 		failsOver: func(*Error) bool { return true },
 		read:      func(_ *call, response []byte) (Result, error) { return decodeResult(response) },
+		ids:       eventIDs,
 	}
 	executeRPC = streamRPC{
 		method:  gestav1.Entities_ExecuteStream_FullMethodName,
@@ -67,6 +70,7 @@ var (
 		// a missing handler must not disrupt other kinds
 		failsOver: func(e *Error) bool { return e.Details["reason"] == "draining" },
 		read:      func(k *call, response []byte) (Result, error) { return Result{}, decodeOutcome(response, k.into) },
+		ids:       commandIDs,
 	}
 )
 

@@ -394,7 +394,7 @@ func (l *lane) finish(p *Pending, res Result, err *Error) {
 	}
 	p.result = res
 	if err != nil {
-		p.err = err
+		p.err = l.failure(&p.call, err)
 	}
 	close(p.done)
 }

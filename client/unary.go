@@ -122,7 +122,10 @@ func (c *Client) failure(ctx context.Context, addr string, kind callKind, err er
 		c.markResponded()
 		return e
 	}
-	if kind == writeCall && !neverSent(err) {
+	if connectionBroke(err) {
+		c.everConnected.Store(true)
+	}
+	if kind != readCall && !neverSent(err) {
 		e = writeErrorOf(addr, err)
 	}
 	if cause := ctx.Err(); cause != nil {
@@ -137,6 +140,13 @@ func (c *Client) failure(ctx context.Context, addr string, kind callKind, err er
 func neverSent(err error) bool {
 	st, _ := status.FromError(err)
 	return st.Code() == codes.Unavailable && strings.HasPrefix(st.Message(), connectionErrorPrefix)
+}
+
+// connectionBroke reports whether err means that an established connection broke during a call. The address is then
+// correct, so even a client's first call is retried.
+func connectionBroke(err error) bool {
+	st, _ := status.FromError(err)
+	return st.Code() == codes.Unavailable && strings.HasPrefix(st.Message(), "error reading from server")
 }
 
 // connectionErrorPrefix is the prefix of gRPC's message for a failed connection.
