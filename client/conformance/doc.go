@@ -20,7 +20,8 @@
 // JSON members are named as in the .proto files. The value of a "data" member is the JSON that the bytes contain; other
 // bytes are written as {"base64": "…"}. A result matches if it has all expected members with the same values.
 // Additional members are allowed, lists must have the same length, "*" matches any value that is present, and "*text*"
-// matches a string that contains the text. A script that does not finish with drain or end has an implicit end.
+// matches a string that contains the text. {"$any": [A, B]} matches what A or B matches. A script that does not finish
+// with drain or end has an implicit end.
 //
 // # Client drivers
 //
@@ -80,4 +81,50 @@
 //
 // execute, state, delete_entity and serve use the kind "account" of the handler scripts. command is the name of one of
 // its commands, and data, reply and state are JSON values.
+//
+// # Client scripts
+//
+// [Driver.Play] runs a client script, which directs one client of the driver and three servers named a, b and c. JSON
+// is written and matched as in handler scripts, and an omitted object is {}. These steps direct the driver:
+//
+//	connect FIELDS    creates the client; by default with the address of a and a timeout of 5 minutes (null omits one)
+//	call FIELDS       starts a call, which is the current one until it ends or another starts
+//	item PATTERN      the current call must print this item
+//	result PATTERN    the current call must succeed without sending another request
+//	error PATTERN     the current call must fail without sending another request
+//	release           calls release
+//
+// These steps check requests and respond to the latest one:
+//
+//	expect SERVER METHOD PATTERN   the next message from the client must be this one
+//	repeat SERVER     the next message must equal the previous one
+//	reply RESPONSE    sends a response; a streaming call stays open
+//	finish            ends a streaming call without an error
+//	fail CODE DETAILS fails the call with a Gesta error
+//	status NAME       fails the call with a gRPC status, such as UNAVAILABLE, that has no ErrorInfo
+//	cut               closes the server's connections
+//	hang              does not respond
+//	always N          repeats the response until the call ends; the client may repeat its request at most N times
+//	eventually SERVER METHOD PATTERN          repeats the last call and reply until the request matches
+//	steadily SERVER METHOD DURATION PATTERN   repeats them for a duration; each request must match
+//	quiet DURATION    the client must send nothing, and the current call must print nothing
+//	flood RESPONSE    sends a response until flow control blocks it, which must happen within 128 MiB
+//	canceled          the client must cancel the streaming call
+//
+// METHOD is Append, Read, Head, GetCursor, SetCursor, Execute, State, Delete, Consume or Attach. The calls in an
+// AppendStream or ExecuteStream count as Append and Execute. A request has the additional members "headers", "deadline"
+// (whether it has one) and "certificate" (the client's common name). The servers answer Cluster.Status and Node.Status
+// themselves, with the cluster ID "cluster-1". These steps change the environment:
+//
+//	members b a@c     the servers report the members b and a, with the first as leader; a advertises the address of c
+//	down SERVER       the server closes its current and new connections
+//	drop SERVER       its current connections discard all data, and new ones work
+//	freeze SERVER     its current and new connections discard all data
+//	up SERVER         its new connections work again
+//	token TEXT        writes the file $token_file
+//	certificate NAME  writes a client certificate to $cert and $key; the servers use TLS and accept only the newest
+//
+// A string that starts with $ is a variable. The first pattern that has it binds it, and later patterns require the
+// same value. $a, $b and $c are the servers' addresses. $ca is the file of the servers' CA, and $other_ca that of an
+// unrelated one. "$filler(N)" is a string of N bytes.
 package conformance

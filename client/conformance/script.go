@@ -6,11 +6,10 @@ import (
 	"encoding/json"
 	"fmt"
 	"io/fs"
+	"iter"
 	"path"
 	"strconv"
 	"strings"
-
-	"google.golang.org/protobuf/encoding/protojson"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 )
@@ -20,8 +19,9 @@ var scripts embed.FS
 
 // Script is a sequence of frames to send and results to expect.
 type Script struct {
-	Name  string
-	steps []step
+	Name     string
+	steps    []step
+	requires []string // the optional commands that the script uses
 }
 
 type step struct {
@@ -44,18 +44,21 @@ const (
 )
 
 // Scripts returns the built-in scripts for the kind "account", in the recommended reading order.
-func Scripts() ([]Script, error) {
-	files, err := fs.Glob(scripts, "scripts/*.txt")
+func Scripts() ([]Script, error) { return parseAll(scripts, "scripts/*.txt", Parse) }
+
+// parseAll parses the embedded scripts that match a pattern.
+func parseAll[S any](files embed.FS, pattern string, parse func(name, text string) (S, error)) ([]S, error) {
+	names, err := fs.Glob(files, pattern)
 	if err != nil {
 		return nil, err
 	}
-	var all []Script
-	for _, name := range files {
-		text, err := scripts.ReadFile(name)
+	var all []S
+	for _, name := range names {
+		text, err := files.ReadFile(name)
 		if err != nil {
 			return nil, err
 		}
-		s, err := Parse(strings.TrimSuffix(path.Base(name), ".txt"), string(text))
+		s, err := parse(strings.TrimSuffix(path.Base(name), ".txt"), string(text))
 		if err != nil {
 			return nil, err
 		}
@@ -64,19 +67,30 @@ func Scripts() ([]Script, error) {
 	return all, nil
 }
 
-// Parse parses a script. Errors include the line number.
+// scriptLines yields the lines of a script with their numbers, except for blank lines and comments.
+func scriptLines(text string) iter.Seq2[int, string] {
+	return func(yield func(int, string) bool) {
+		for i, line := range strings.Split(strings.TrimPrefix(text, "\ufeff"), "\n") {
+			if line = strings.TrimSpace(line); line != "" && line[0] != '#' && !yield(i+1, line) {
+				return
+			}
+		}
+	}
+}
+
+// Parse parses a handler script. Errors include the line number.
 func Parse(name, text string) (Script, error) {
 	s := Script{Name: name}
-	for i, line := range strings.Split(text, "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' {
+	for number, line := range scriptLines(text) {
+		if command, ok := strings.CutPrefix(line, "requires "); ok {
+			s.requires = append(s.requires, strings.TrimSpace(command))
 			continue
 		}
 		st, err := parseStep(line)
 		if err != nil {
-			return s, fmt.Errorf("%s:%d: %w", name, i+1, err)
+			return s, fmt.Errorf("%s:%d: %w", name, number, err)
 		}
-		st.line = i + 1
+		st.line = number
 		s.steps = append(s.steps, st)
 	}
 	if n := len(s.steps); n == 0 || s.steps[n-1].kind < stepDrain {
@@ -118,15 +132,8 @@ func parseFrame(text string) (*gestav1.ServerFrame, error) {
 	if err := d.Decode(&v); err != nil {
 		return nil, err
 	}
-	if err := toBytes(v); err != nil {
-		return nil, err
-	}
-	plain, err := json.Marshal(v)
-	if err != nil {
-		return nil, err
-	}
 	frame := &gestav1.ServerFrame{}
-	return frame, protojson.Unmarshal(plain, frame)
+	return frame, fromJSON(v, frame)
 }
 
 // toBytes replaces the values of "data" members with the base64 strings that protojson expects.

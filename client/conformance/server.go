@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -23,6 +24,8 @@ type Server struct {
 	//
 	// Deprecated: Use Timeout.
 	Patience time.Duration
+	// OnSkip, if not nil, is called when Play skips a script because the handler does not declare a command.
+	OnSkip func(script Script, command string)
 
 	addr     string
 	server   *grpc.Server
@@ -34,14 +37,19 @@ const defaultStepTimeout = 10 * time.Second
 
 // New starts a server on a free port.
 func New() (*Server, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := listenLoopback()
 	if err != nil {
 		return nil, err
 	}
+	return NewServer(l), nil
+}
+
+// NewServer starts a server on l.
+func NewServer(l net.Listener) *Server {
 	s := &Server{Patience: defaultStepTimeout, addr: l.Addr().String(), server: grpc.NewServer(), attached: make(chan *attachment)}
 	gestav1.RegisterRuntimeServer(s.server, &runtime{Server: s})
 	s.served.Go(func() { _ = s.server.Serve(l) }) // returns on Close
-	return s, nil
+	return s
 }
 
 // Addr returns the HOST:PORT to which the handler must attach.
@@ -160,6 +168,14 @@ func (s *Server) Play(ctx context.Context, script Script) error {
 		return fmt.Errorf("%s: %w", script.Name, err)
 	}
 	defer close(a.done)
+	for _, command := range script.requires {
+		if !declares(a.hello, command) {
+			if s.OnSkip != nil {
+				s.OnSkip(script, command)
+			}
+			return nil
+		}
+	}
 	for _, st := range script.steps {
 		err := s.do(ctx, a, st)
 		if err != nil {
@@ -167,6 +183,13 @@ func (s *Server) Play(ctx context.Context, script Script) error {
 		}
 	}
 	return nil
+}
+
+// declares reports whether one of the handler's kinds lists a command.
+func declares(h *gestav1.Hello, command string) bool {
+	return slices.ContainsFunc(h.GetKinds(), func(k *gestav1.EntityKind) bool {
+		return slices.ContainsFunc(k.GetCommands(), func(c *gestav1.CommandType) bool { return c.GetName() == command })
+	})
 }
 
 // wait waits for the next attachment and sends its Welcome.

@@ -63,7 +63,7 @@ type commands struct {
 	Send     sendCmd     `cmd:"" name:"send" group:"entities" help:"Send a command to an entity (aggregate)."`
 	State    stateCmd    `cmd:"" name:"state" group:"entities" help:"Show an entity's current state, or its state at a past revision or time."`
 	Entities entitiesCmd `cmd:"" name:"entities" group:"entities" help:"List entity kinds and their handlers, and verify snapshots."`
-	Conform  conformCmd  `cmd:"" name:"conform" group:"entities" help:"Run the protocol conformance tests against a command handler."`
+	Conform  conformCmd  `cmd:"" name:"conform" group:"entities" help:"Run the protocol conformance tests against a command handler or a client library."`
 
 	Login      loginCmd      `cmd:"" name:"login" group:"other" help:"Save an authentication token for a server."`
 	Whoami     whoamiCmd     `cmd:"" name:"whoami" group:"other" help:"Show your identity and permissions on a server."`

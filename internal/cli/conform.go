@@ -8,15 +8,15 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/client/conformance"
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
 type conformCmd struct {
+	Client  bool          `name:"client" help:"Test a client library through its driver program, instead of a handler."`
 	Script  []string      `name:"script" sep:"none" placeholder:"FILE" help:"Test script to run instead of the built-in scripts, which use the account entity kind. Repeatable."`
 	Timeout time.Duration `name:"timeout" default:"10s" placeholder:"DURATION" help:"Time limit for each step (default 10s)."`
-	Command []string      `arg:"" name:"command" passthrough:"" help:"Handler executable and its arguments."`
+	Command []string      `arg:"" name:"command" passthrough:"" help:"Handler or driver executable and its arguments."`
 }
 
 // Help returns the detailed help for gesta conform.
@@ -25,13 +25,21 @@ func (conformCmd) Help() string {
 must connect to the address in GESTA_ADDR and reconnect whenever the connection closes. The built-in scripts use the account entity
 kind described in docs/guides/testing-handlers.md. The exit code is 1 if a response differs from the script.
 
-Example:
+With --client, the program is a driver that calls a client library as directed by JSON lines on its standard input. Scripted servers
+check the library's retries, failover, resumption and authentication. The built-in scripts run concurrently and take about 20 seconds,
+and each step may take 20 seconds longer than --timeout. See docs/guides/testing-clients.md.
 
-    gesta conform -- python3 handler.py`
+Examples:
+
+    gesta conform -- python3 handler.py
+    gesta conform --client -- python3 driver.py`
 }
 
 func (c *conformCmd) Run(a *app) error {
-	scripts, err := c.scripts()
+	if c.Client {
+		return c.runClient(a)
+	}
+	scripts, err := loadScripts(c.Script, conformance.Scripts, conformance.Parse)
 	if err != nil {
 		return err
 	}
@@ -53,18 +61,18 @@ func (c *conformCmd) Run(a *app) error {
 	return err
 }
 
-// scripts returns the scripts named by --script, or the built-in ones.
-func (c *conformCmd) scripts() ([]conformance.Script, error) {
-	if len(c.Script) == 0 {
-		return conformance.Scripts()
+// loadScripts returns the scripts in the named files, or the built-in ones if there are none.
+func loadScripts[S any](files []string, builtIn func() ([]S, error), parse func(name, text string) (S, error)) ([]S, error) {
+	if len(files) == 0 {
+		return builtIn()
 	}
-	var all []conformance.Script
-	for _, name := range c.Script {
+	var all []S
+	for _, name := range files {
 		text, err := readFile(name)
 		if err != nil {
 			return nil, err
 		}
-		s, err := conformance.Parse(strings.TrimSuffix(filepath.Base(name), ".txt"), string(text))
+		s, err := parse(strings.TrimSuffix(filepath.Base(name), ".txt"), string(text))
 		if err != nil {
 			return nil, errs.New(errs.Invalid, "%w", err)
 		}
@@ -73,21 +81,29 @@ func (c *conformCmd) scripts() ([]conformance.Script, error) {
 	return all, nil
 }
 
-// start starts the handler process, which is interrupted when ctx is done. The returned channel is closed when the
-// process exits.
-func (c *conformCmd) start(ctx context.Context, a *app, addr string) (ended chan struct{}, err error) {
+// command returns the program under test, which is interrupted when ctx is done.
+func (c *conformCmd) command(ctx context.Context, a *app) (*exec.Cmd, error) {
 	words := c.Command
 	if len(words) > 0 && words[0] == "--" {
 		words = words[1:]
 	}
 	if len(words) == 0 {
-		return nil, errs.New(errs.Invalid, "missing handler command; usage: gesta conform -- COMMAND")
+		return nil, errs.New(errs.Invalid, "missing program to test; usage: gesta conform -- COMMAND")
 	}
 	cmd := exec.CommandContext(ctx, words[0], words[1:]...)
-	cmd.Env = append(os.Environ(), "GESTA_ADDR="+addr)
-	cmd.Stdout, cmd.Stderr = a.Err, a.Err
+	cmd.Stderr = a.Err
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = c.Timeout
+	return cmd, nil
+}
+
+// start starts the handler process. The returned channel is closed when the process exits.
+func (c *conformCmd) start(ctx context.Context, a *app, addr string) (ended chan struct{}, err error) {
+	cmd, err := c.command(ctx, a)
+	if err != nil {
+		return nil, err
+	}
+	cmd.Env, cmd.Stdout = append(os.Environ(), "GESTA_ADDR="+addr), a.Err
 	if err := cmd.Start(); err != nil {
 		return nil, errs.New(errs.NotFound, "cannot start the handler: %w", err)
 	}
@@ -111,13 +127,17 @@ func (c *conformCmd) runScripts(ctx context.Context, a *app, server *conformance
 		}
 	}()
 	for _, s := range scripts {
+		outcome := "ok  " + s.Name
+		server.OnSkip = func(_ conformance.Script, command string) {
+			outcome = "skipped  " + s.Name + ": the handler does not declare the command " + command
+		}
 		if err := server.Play(ctx, s); err != nil {
 			if a.ctx.Err() != nil {
 				return a.ctx.Err()
 			}
-			return &client.Error{Code: client.CodeInternal, Message: "conformance test failed: " + err.Error()}
+			return conformanceFailure(err.Error())
 		}
-		a.note("ok  %s", s.Name)
+		a.note("%s", outcome)
 	}
 	return nil
 }

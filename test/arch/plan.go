@@ -252,6 +252,7 @@ var plan = map[string]rule{
 
 	// Applications that use another product's protocol, for the documentation and compatibility tests.
 	"test/apps/cosbank":    {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb", "internal/cli"}},
+	"test/apps/driver":     {layer: layerTop, imports: []string{"client", "client/conformance", "examples/bank/account"}},
 	"test/apps/goethecall": {layer: layerTop, imports: []string{"internal/compat/goethe/goethepb"}},
 	// cosjournal creates Chief of State journals for tests.
 	"test/cosjournal": {layer: layerServers, imports: []string{"internal/compat/chiefofstate/cospb"}},
