@@ -18,9 +18,9 @@
 //
 // In expected output, … matches any text within a line, or any number of lines if it is alone on a line. The ports
 // 7070, 7080 and 7090, and the three after each, are replaced with free ports. localhost:5432 is replaced with a
-// PostgreSQL server started for the page. A block after the comment <!-- file: NAME --> is saved as that file. The
-// comment <!-- run: COMMAND --> runs a hidden command that stands in for the reader's application, such as cosbank for
-// Chief of State.
+// PostgreSQL server started for the page, and /mnt/backup with a path in its directory. A block after the comment
+// <!-- file: NAME --> is saved as that file. The comment <!-- run: COMMAND --> runs a hidden command that stands in for
+// the reader's application, such as cosbank for Chief of State.
 //
 // The tests also check that relative links resolve, that Go snippets are part of a compiled program, and that the
 // metrics, flags and runbook entries used in deploy/ exist.

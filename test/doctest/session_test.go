@@ -122,7 +122,8 @@ var (
 // toActual replaces the documented addresses with the session's. toDocumented does the opposite.
 func (s *session) toActual(text string) string {
 	text = goRun.ReplaceAllString(text, "bin/$1")
-	text = strings.NewReplacer(documentedDatabase, cmp.Or(s.database, documentedDatabase), "50051", portAt(s.chief, 2), "50052", portAt(s.chief, 3)).Replace(text)
+	text = strings.NewReplacer(documentedDatabase, cmp.Or(s.database, documentedDatabase), "50051", portAt(s.chief, 2), "50052", portAt(s.chief, 3),
+		"/mnt/backup", filepath.Join(s.dir, "mnt-backup")).Replace(text)
 	return documentedPort.ReplaceAllStringFunc(text, func(m string) string {
 		host, port, _ := strings.Cut(m, ":")
 		first := map[byte]string{'7': s.grpc, '8': s.http, '9': s.peer}[port[2]]
@@ -131,7 +132,7 @@ func (s *session) toActual(text string) string {
 }
 
 func (s *session) toDocumented(text string) string {
-	pairs := []string{cmp.Or(s.database, documentedDatabase), documentedDatabase}
+	pairs := []string{cmp.Or(s.database, documentedDatabase), documentedDatabase, filepath.Join(s.dir, "mnt-backup"), "/mnt/backup"}
 	for i := range nodePorts {
 		pairs = append(pairs, ":"+portAt(s.grpc, i), fmt.Sprint(":", 7070+i), ":"+portAt(s.http, i), fmt.Sprint(":", 7080+i), ":"+portAt(s.peer, i), fmt.Sprint(":", 7090+i))
 	}
