@@ -60,6 +60,7 @@ type Conn struct {
 	// The services maintain the count and enforce its limit.
 	Waiting atomic.Int32
 
+	streams       atomic.Int32  // number of streaming calls
 	clientStreams atomic.Int32  // number of client-streaming calls
 	receiving     chan struct{} // semaphore for requests being received
 }

@@ -66,13 +66,14 @@ func (srv *Server) interceptStream(
 			return srv.status(err)
 		}
 	}
-	if info.IsClientStream {
-		leave, err := srv.admitClientStream(stream.Context())
+	if info.IsClientStream || info.IsServerStream {
+		leave, err := srv.admitStream(stream.Context(), info.IsClientStream)
 		if err != nil {
 			return srv.status(err)
 		}
 		defer leave()
-	} else {
+	}
+	if !info.IsClientStream {
 		stream = &singleRequestStream{stream, srv.limiter, srv.codec}
 	}
 	if builtin {

@@ -57,7 +57,9 @@ type Options struct {
 	Pool mem.BufferPool
 	// ReceiveTimeout is how long a client may take to send a complete request. It defaults to 30 seconds.
 	ReceiveTimeout time.Duration
-	// MaxClientStreams limits the client-streaming calls per connection. It defaults to 64. If you raise it, lower the
+	// MaxStreams limits the streaming calls per connection. It defaults to 2,048. If you raise it, lower Window.
+	MaxStreams int32
+	// MaxClientStreams limits how many of them may be client-streaming. It defaults to 64. If you raise it, lower the
 	// next two fields, because each stream can buffer that much.
 	MaxClientStreams int32
 	// Window is how many bytes a client may send on a stream before the server reads them. It defaults to 512 KiB.
@@ -92,6 +94,7 @@ type Server struct {
 func New(o Options) *Server {
 	o.ReceiveTimeout = cmp.Or(o.ReceiveTimeout, defaultReceiveTimeout)
 	o.MaxClientStreams, o.Window = cmp.Or(o.MaxClientStreams, defaultMaxClientStreams), cmp.Or(o.Window, streamWindow)
+	o.MaxStreams = cmp.Or(o.MaxStreams, defaultMaxStreams)
 	if o.Pool == nil {
 		o.Pool = defaultPool
 	}
@@ -112,7 +115,7 @@ func New(o Options) *Server {
 
 func (srv *Server) options() []grpc.ServerOption {
 	s := Settings{
-		Pool: srv.opts.Pool, MaxRecvSize: cmp.Or(srv.opts.MaxRecvSize, oversizeFactor*srv.MaxFrameSize()), Buffer: ioBuffer, Streams: streamsPerConnection,
+		Pool: srv.opts.Pool, MaxRecvSize: cmp.Or(srv.opts.MaxRecvSize, oversizeFactor*srv.MaxFrameSize()), Buffer: ioBuffer, Streams: uint32(srv.opts.MaxStreams) + unaryReserve,
 		PingAfter: pingAfter, PingWait: pingWait, MinPingInterval: minPingInterval,
 	}
 	if srv.opts.TLS != nil {

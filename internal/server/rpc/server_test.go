@@ -184,6 +184,27 @@ func TestClientStreamLimit(t *testing.T) {
 	}
 }
 
+// At the limit of streaming calls, further ones are rejected instead of waiting, and unary calls still work.
+func TestStreamLimit(t *testing.T) {
+	l := limits.Default()
+	g, conn := serve(t, Options{Limits: &l, MaxStreams: 3})
+	g.Open(newGateway(&l))
+	for i := range 3 + 2*unaryReserve {
+		watch, err := healthv1.NewHealthClient(conn).Watch(within(t, t.Context()), &healthv1.HealthCheckRequest{})
+		if err == nil {
+			_, err = watch.Recv()
+		}
+		if i >= 3 {
+			wantCode(t, err, errs.Busy)
+		} else if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if _, err := callGreet(t, conn, "ann"); err != nil {
+		t.Error(err)
+	}
+}
+
 // Shutdown does not wait for health watches or reflection streams, and reports the reason to them.
 func TestBuiltinStreamsDoNotDelayClose(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {

@@ -11,6 +11,9 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 
+// maxSubscriptions limits the streaming calls per connection. An application may subscribe to each of its entities.
+const maxSubscriptions = 16384
+
 // Server serves the gRPC API. Other services may be registered on it before Serve is called.
 type Server struct {
 	*rpc.Server
@@ -21,6 +24,7 @@ type Server struct {
 // GRPC returns a gRPC server that has not been started.
 func (w *WriteSide) GRPC(o rpc.Options) *Server {
 	o.Status, o.Foreign = statusOf, true
+	o.MaxStreams, o.Window = maxSubscriptions, 64*limits.KiB
 	d := &Server{Server: rpc.New(o), side: w, limits: o.Limits}
 	cospb.RegisterChiefOfStateServiceServer(d, &service{server: d})
 	return d
