@@ -30,6 +30,7 @@ const (
 type session struct {
 	*Server
 	stream          goethepb.Goethe_ConsumeServer
+	end             context.CancelCauseFunc
 	in              <-chan message
 	caller          gateway.Caller
 	consumer, topic string
@@ -80,11 +81,13 @@ func nextCursor(ctx context.Context, in <-chan message) (*goethepb.Cursor, error
 
 // consume serves a Consume stream until it ends or the node drains.
 func (d *Server) consume(stream goethepb.Goethe_ConsumeServer) error {
-	ctx, cancel := context.WithCancel(stream.Context())
-	defer cancel()
-	defer context.AfterFunc(d.Draining(), cancel)()
-	err := d.serve(ctx, stream)
+	ctx, end := context.WithCancelCause(stream.Context())
+	defer end(nil)
+	defer context.AfterFunc(d.Draining(), func() { end(nil) })()
+	err := d.serve(ctx, stream, end)
 	switch {
+	case errors.Is(context.Cause(ctx), errAbandoned):
+		return errAbandoned
 	case d.Draining().Err() != nil && stream.Context().Err() == nil:
 		return gateway.ErrDraining()
 	case errors.Is(err, io.EOF), errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
@@ -93,13 +96,13 @@ func (d *Server) consume(stream goethepb.Goethe_ConsumeServer) error {
 	return err
 }
 
-func (d *Server) serve(ctx context.Context, stream goethepb.Goethe_ConsumeServer) error {
+func (d *Server) serve(ctx context.Context, stream goethepb.Goethe_ConsumeServer, end context.CancelCauseFunc) error {
 	in := receive(ctx, stream)
 	first, err := nextCursor(ctx, in)
 	if err != nil {
 		return err
 	}
-	t := &session{Server: d, stream: stream, in: in, caller: d.Caller(ctx), consumer: first.GetConsumer(), topic: first.GetTopic().GetId()}
+	t := &session{Server: d, stream: stream, end: end, in: in, caller: d.Caller(ctx), consumer: first.GetConsumer(), topic: first.GetTopic().GetId()}
 	t.checkpoint = d.checkpoints.acquire(cursorOf(t.consumer, t.topic))
 	defer d.checkpoints.release(t.checkpoint)
 	err = t.run(ctx, first.GetCurrentEvent().GetId())
@@ -134,7 +137,7 @@ func (t *session) run(ctx context.Context, id string) error {
 		Scope: event.ScopeStream, Topic: []byte(topic), Key: []byte(key), From: from, Follow: true, Quiet: true,
 	}}
 	defer t.feed.release()
-	for {
+	for first := true; ; first = false {
 		e, err := t.next(ctx)
 		if err != nil {
 			return err
@@ -145,7 +148,7 @@ func (t *session) run(ctx context.Context, id string) error {
 			return err
 		}
 		t.last = e.at
-		if err := t.awaitAck(ctx); err != nil {
+		if err := t.awaitAck(ctx, first); err != nil {
 			return err
 		}
 	}
@@ -162,7 +165,10 @@ func (t *session) next(ctx context.Context) (feedEvent, error) {
 }
 
 // awaitAck receives the client's next cursor and acknowledges the event that it names, if any.
-func (t *session) awaitAck(ctx context.Context) error {
+func (t *session) awaitAck(ctx context.Context, first bool) error {
+	if first {
+		defer t.unanswered.add(t.Conn(ctx), t.end)()
+	}
 	busy := time.AfterFunc(idleTimeout, t.feed.release)
 	c, err := nextCursor(ctx, t.in)
 	busy.Stop()

@@ -10,6 +10,8 @@ import (
 
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
+
+	"github.com/gesta-db/gesta/internal/compat/goethe/goethepb"
 )
 
 // TestNumbersInOrder produces consecutive numbers while a consumer reads from the start and reconnects whenever its
@@ -81,6 +83,47 @@ func TestManyStreamsPerConnection(t *testing.T) {
 		}
 	}
 	c.produce(t, "t", "b")
+}
+
+// TestAbandonedStreams reads single events as Goethe's client does, without closing the streams. The oldest are closed,
+// and a consumer that acknowledges is unaffected.
+func TestAbandonedStreams(t *testing.T) {
+	if testing.Short() {
+		t.Skip("opens thousands of streams")
+	}
+	c := start(t, small(t))
+	c.produce(t, "t", "a")
+	c.produce(t, "t", "b")
+	c.produce(t, "t", "c")
+	next := func(stream goethepb.Goethe_ConsumeClient, want string) *goethepb.Cursor {
+		t.Helper()
+		got, err := stream.Recv()
+		if err != nil || string(got.GetCurrentEvent().GetPayload()) != want {
+			t.Fatalf("got %v, %v; want %s", got, err, want)
+		}
+		return got
+	}
+	open := func(consumer string) goethepb.Goethe_ConsumeClient {
+		t.Helper()
+		stream, err := c.open(t.Context(), consumer, "t", "")
+		if err != nil {
+			t.Fatal(err)
+		}
+		return stream
+	}
+	steady, oldest := open("steady"), open("single")
+	_ = steady.Send(next(steady, "a")) // the next Recv reports a failure
+	second := next(steady, "b")
+	next(oldest, "a")
+	for range maxStreams + 1 {
+		next(open("single"), "a")
+	}
+	if _, err := oldest.Recv(); status.Code(err) != codes.Unavailable {
+		t.Errorf("the oldest stream ended with %v", err)
+	}
+	_ = steady.Send(second)
+	next(steady, "c")
+	c.produce(t, "t", "d")
 }
 
 // BenchmarkWaiting measures sequential appends while many consumers wait at the end of a topic.

@@ -18,7 +18,7 @@ import (
 
 const (
 	// maxStreams limits concurrent streams per connection. A program may open one for each of many consumers.
-	maxStreams = 2048
+	maxStreams = 2 * maxUnanswered
 	// maxMessageBytes is Goethe's message size limit.
 	maxMessageBytes = 4 * limits.MiB
 )
@@ -29,6 +29,7 @@ type Server struct {
 	limits      *limits.Limits
 	metrics     *Metrics
 	checkpoints *checkpoints // set by Open
+	unanswered  unanswered
 	waiting     atomic.Int64 // number of consumers waiting for an event
 
 	stop  context.CancelFunc
@@ -38,7 +39,8 @@ type Server struct {
 // New returns a server that has not been started. It records its metrics in m.
 func New(o rpc.Options, m *Metrics) *Server {
 	o.Status = statusOf
-	o.MaxClientStreams, o.Window, o.MaxRecvSize = maxStreams, 64*limits.KiB, max(maxMessageBytes, o.Limits.EventBytes+8*limits.KiB)
+	o.MaxStreams, o.MaxClientStreams = maxStreams, maxStreams
+	o.Window, o.MaxRecvSize = 64*limits.KiB, max(maxMessageBytes, o.Limits.EventBytes+8*limits.KiB)
 	d := &Server{limits: o.Limits, metrics: m, Server: rpc.New(o)}
 	goethepb.RegisterGoetheServer(d, &service{server: d})
 	return d
