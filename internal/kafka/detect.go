@@ -2,20 +2,11 @@ package kafka
 
 import (
 	"context"
-	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
-
-// NoPartitioner is the error for a topic whose records match no known partitioner.
-type NoPartitioner struct{ Topic string }
-
-func (n *NoPartitioner) Error() string {
-	return fmt.Sprintf("the keys in topic %s match none of the java, librdkafka and sarama partitioners, so new records could go to the wrong partition; "+
-		"set partitioner to the one that its producers use now, or use a separate topic", n.Topic)
-}
 
 const (
 	// sampleSize is the number of recent records that are sampled per partition, and sampleTimeout limits the sampling.
@@ -27,11 +18,11 @@ const (
 )
 
 // DetectPartitioner infers from a topic's recent records which partitioner its producers use. If no record has a key,
-// it returns "java".
-func (c *Cluster) DetectPartitioner(ctx context.Context, topic string, partitions int) (string, error) {
+// it returns "java". mixed reports that even the best match does not explain where the records are.
+func (c *Cluster) DetectPartitioner(ctx context.Context, topic string, partitions int) (name string, mixed bool, err error) {
 	records, err := c.newest(ctx, topic)
 	if err != nil || partitions < 2 {
-		return "java", err
+		return "java", false, err
 	}
 	best, bestCount, keyed := "java", 0, 0
 	for _, r := range records {
@@ -44,10 +35,7 @@ func (c *Cluster) DetectPartitioner(ctx context.Context, topic string, partition
 			best, bestCount = name, n
 		}
 	}
-	if float64(bestCount) < minMatchRatio*float64(keyed) {
-		return "", &NoPartitioner{topic}
-	}
-	return best, nil
+	return best, float64(bestCount) < minMatchRatio*float64(keyed), nil
 }
 
 // Empty reports whether a topic has never had a record or does not exist.

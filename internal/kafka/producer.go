@@ -156,9 +156,8 @@ func (c *Cluster) take(ctx context.Context, id string, marked []Partition, agree
 const maxBatch = 64 << 20
 
 func errTaking(id string, err error) error {
-	if errors.Is(err, context.DeadlineExceeded) {
-		return fmt.Errorf("timed out initializing transactional ID %s; if the cluster has few brokers, check "+
-			"transaction.state.log.replication.factor and transaction.state.log.min.isr: %w", id, err)
+	if errors.Is(err, context.DeadlineExceeded) || errors.Is(err, kerr.CoordinatorNotAvailable) {
+		return fmt.Errorf("cannot initialize transactional ID %s; if the cluster has few brokers, check %s and %s: %w", id, settingReplicas, settingMinInSync, err)
 	}
 	return err
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -59,6 +60,8 @@ type Reader struct {
 	fetch        int32           // current fetch size in bytes
 	next         map[int32]int64 // next expected offset of each partition, if known
 	err          error           // arrived together with records; returned by the next call
+	topic        string
+	suspended    []int32
 }
 
 // Read returns a Reader that consumes the given partitions from their positions.
@@ -86,7 +89,7 @@ func (c *Cluster) Read(topic string, from map[int32]Position, options ...kgo.Opt
 	if err != nil {
 		return nil, err
 	}
-	return &Reader{client: client, decompressor: decompressor, fetch: fetch, next: next}, nil
+	return &Reader{client: client, decompressor: decompressor, fetch: fetch, next: next, topic: topic}, nil
 }
 
 // Next waits for records. After a *Missing error, the Reader is unusable, because the library may already have skipped
@@ -121,6 +124,18 @@ func (r *Reader) Next(ctx context.Context) ([]*kgo.Record, error) {
 		err = ctx.Err()
 	}
 	return nil, err
+}
+
+// Suspend stops fetching the given partitions and resumes all others.
+func (r *Reader) Suspend(partitions []int32) {
+	client, is := r.client.(timedClient)
+	if !is || slices.Equal(partitions, r.suspended) {
+		return
+	}
+	client.PauseFetchPartitions(map[string][]int32{r.topic: partitions})
+	resumed := slices.DeleteFunc(r.suspended, func(n int32) bool { return slices.Contains(partitions, n) })
+	client.ResumeFetchPartitions(map[string][]int32{r.topic: resumed})
+	r.suspended = partitions
 }
 
 // fetchLess halves the fetch size after a fetch could not be decompressed completely.

@@ -272,6 +272,50 @@ func TestBrokerOutage(t *testing.T) {
 	}
 }
 
+// TestKeyStaysInItsPartition checks that a record follows the key's previous one, which a producer with another
+// partitioner wrote, and that a new server accepts such a topic and agrees on the order.
+func TestKeyStaysInItsPartition(t *testing.T) {
+	const keys = 8
+	b := newBroker(t, 8)
+	first := start(t, b) // the topic is empty, so the server uses the partitioner of librdkafka
+	for i := range keys {
+		r := &kgo.Record{Key: fmt.Append(nil, "k", i), Value: []byte("opened"), Timestamp: time.Now().Add(30 * time.Minute)}
+		b.write(t, r)
+		testkit.Eventually(t, "the record is ingested", func() bool { return first.values(t, string(r.Key)) == "opened" })
+		if stored := first.mustAdd(t, string(r.Key), "closed", 1); stored.GetPartition() != r.Partition {
+			t.Errorf("%s moved from partition %d to %d", r.Key, r.Partition, stored.GetPartition())
+		}
+		first.mustAdd(t, fmt.Sprint("new", i), "opened", 0)
+	}
+	second := start(t, b)
+	for i := range keys {
+		second.mustAdd(t, fmt.Sprint("k", i), "archived", 2)
+		if got := second.values(t, fmt.Sprint("k", i)); got != "opened closed archived" {
+			t.Errorf("k%d has %q", i, got)
+		}
+	}
+}
+
+// TestBrokerWithoutTransactions uses Kafka's default settings, with which a single broker cannot run transactions.
+func TestBrokerWithoutTransactions(t *testing.T) {
+	broker, err := servers.StartKafka("transaction.state.log.replication.factor=3", "transaction.state.log.min.isr=2")
+	servers.Need(t, err)
+	defer broker.Stop()
+	s := begin(t, topicAt(t, broker.Addr, 1), t.TempDir())
+	for deadline := time.After(testTimeout); ; {
+		select {
+		case <-s.at:
+			t.Fatal("the port is open")
+		case <-deadline:
+			t.Fatal("the log does not name the setting")
+		case problem := <-s.problems:
+			if strings.Contains(problem, "transaction.state.log.replication.factor is 3") {
+				return
+			}
+		}
+	}
+}
+
 // TestSettings checks that errors name the missing or invalid variable.
 func TestSettings(t *testing.T) {
 	s, err := bkes.ParseSettings(strings.Fields("KAFKA_TOPIC=My_Topic KAFKA_BROKERS=a,b:1 RUST_LOG=bkes=debug,warn API_PORT=tcp://10.0.0.1:50030 DATA_PATH=/x"))

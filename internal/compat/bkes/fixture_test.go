@@ -115,12 +115,14 @@ type server struct {
 	cmd   *exec.Cmd
 	ended chan struct{}
 	at    chan string
+	// problems receives the errors in the first log lines that have one.
+	problems chan string
 }
 
 // begin starts a process without waiting for its port to open.
 func begin(t testing.TB, b *broker, dir string, args ...string) *server {
 	t.Helper()
-	s := &server{dir: dir, ended: make(chan struct{}), at: make(chan string, 1)}
+	s := &server{dir: dir, ended: make(chan struct{}), at: make(chan string, 1), problems: make(chan string, 64)}
 	s.cmd = exec.Command(os.Args[0], append([]string{"as", "bkes", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0"}, args...)...)
 	s.cmd.Env = append(os.Environ(), asGesta+"=1", "KAFKA_TOPIC="+b.topic, "KAFKA_BROKERS="+b.addr, "MAX_CONSUMER_THREADS=2", "API_PORT=0", "DATA_PATH="+dir)
 	log, lastLogged := io.Pipe()
@@ -134,9 +136,12 @@ func begin(t testing.TB, b *broker, dir string, args ...string) *server {
 	t.Cleanup(s.kill)
 	go func() {
 		for lines := bufio.NewScanner(log); lines.Scan(); {
-			var line struct{ Msg, Addr string }
+			var line struct{ Msg, Addr, Error string }
 			if json.Unmarshal(lines.Bytes(), &line) == nil && strings.Contains(line.Msg, "port is open") {
 				s.at <- line.Addr
+			}
+			if line.Error != "" && len(s.problems) < cap(s.problems) {
+				s.problems <- line.Error
 			}
 			if testing.Verbose() {
 				_, _ = os.Stderr.WriteString(lines.Text() + "\n")

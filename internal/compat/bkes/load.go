@@ -58,6 +58,13 @@ func (d *Server) applyTopic(ctx context.Context) error {
 	t := topicResource{Kind: "topic", Name: d.s.name(), Kafka: resource.KafkaTopic{
 		KafkaCluster: resource.KafkaCluster{Brokers: d.s.Brokers}, Topic: d.s.Topic, TransactionalID: d.s.Topic + ".bkes",
 	}}
+	cluster, err := kafka.New(&t.Kafka.KafkaCluster, func(t resource.Text) (string, error) { return t.Value, nil })
+	if err != nil {
+		return err
+	}
+	if err := cluster.CheckTransactions(ctx); err != nil {
+		return err
+	}
 	existing, err := resources.GetResource(ctx, &gestav1.GetResourceRequest{Kind: t.Kind, Name: t.Name})
 	switch errs.CodeOf(err) {
 	case "":
@@ -67,10 +74,6 @@ func (d *Server) applyTopic(ctx context.Context) error {
 		}
 		t.Kafka.Partitioner = was.Kafka.Partitioner
 	case errs.NotFound:
-		cluster, err := kafka.New(&t.Kafka.KafkaCluster, func(t resource.Text) (string, error) { return t.Value, nil })
-		if err != nil {
-			return err
-		}
 		if empty, err := cluster.Empty(ctx, d.s.Topic); err != nil {
 			return err
 		} else if empty {

@@ -3,6 +3,7 @@ package backed
 import (
 	"context"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
@@ -34,6 +35,9 @@ type Target struct {
 	// ID names the exclusive right to write the topic. It is unique across all topics and clusters.
 	ID    string
 	Topic string
+	// Newest returns a stream's newest event in the log, or an empty event if it has none. It is nil if the log cannot
+	// be read, as in simulations.
+	Newest func(key []byte) (eventwire.Event, error)
 }
 
 // Log is the leader's view of a shard during one term.

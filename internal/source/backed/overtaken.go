@@ -3,22 +3,14 @@ package backed
 import (
 	"context"
 	"crypto/rand"
-	"math"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// streamReader reads a shard's streams, to look up appends whose IDs have left the deduplication window. An append at
-// its expected revision can always be found by that revision. An overtaken append cannot, so its outcome is stored in
-// the log.
-type streamReader interface {
-	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
-	Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error)
-}
-
 // overtaken stores and looks up the outcomes of appends that ended up at a different revision than expected, because
-// another producer's write was interleaved.
+// another producer's write was interleaved. Once its ID has left the deduplication window, such an append cannot be
+// found by its expected revision.
 type overtaken struct {
 	log     Log
 	reader  streamReader // nil if the log cannot be read, as in simulations
@@ -65,17 +57,11 @@ func (o *overtaken) lookUp(ctx context.Context, c *event.Call) {
 	if !o.exist {
 		return // the common case
 	}
-	spec := event.LoadSpec{Topic: []byte(event.InterleavedWrites), Key: []byte(event.InterleavedKey(s)), After: math.MaxInt64, Bytes: 1}
-	l, err := o.reader.Load(ctx, spec)
-	if err == nil && l.Head.Revision == 0 {
-		return
+	note, err := loadNewest(ctx, o.reader, []byte(event.InterleavedWrites), []byte(event.InterleavedKey(s)))
+	switch {
+	case err != nil:
+		c.Err = err
+	case note != nil:
+		c.Outcome, c.Err = event.ReadOvertaking(note)
 	}
-	if err == nil {
-		spec.After = l.Head.Revision - 1
-		l, err = o.reader.Load(ctx, spec)
-	}
-	if err == nil && len(l.Events) > 0 {
-		c.Outcome, err = event.ReadOvertaking(l.Events[0])
-	}
-	c.Err = err
 }

@@ -310,7 +310,7 @@ func (t *Topics) start(ctx context.Context, d *resource.Resource, log Log) *runn
 
 // run runs a topic's worker until ctx is done or a panic stops it.
 func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, logger *slog.Logger) {
-	backend, err := t.open(d)
+	backend, err := t.open(ctx, d, log)
 	if err != nil {
 		logger.Error("failed to open Kafka-backed topic for writing", "error", err)
 	}
@@ -327,7 +327,7 @@ func (t *Topics) run(ctx context.Context, d *resource.Resource, log Log, logger 
 
 // open creates a topic's backend. If that fails or the topic is paused, it returns a backend that reports the reason to
 // every appender.
-func (t *Topics) open(d *resource.Resource) (Backend, error) {
+func (t *Topics) open(ctx context.Context, d *resource.Resource, log Log) (Backend, error) {
 	spec, err := d.Topic()
 	switch {
 	case err != nil:
@@ -338,7 +338,7 @@ func (t *Topics) open(d *resource.Resource) (Backend, error) {
 		err = errs.New(errs.Unsupported, "this build does not support Kafka-backed topics")
 		return unavailable{err}, err
 	}
-	backend, err := t.o.Open(Target{ID: d.ID, Topic: d.Name}, spec.Kafka)
+	backend, err := t.o.Open(Target{ID: d.ID, Topic: d.Name, Newest: newestEvents(ctx, log, d.Name)}, spec.Kafka)
 	if err != nil {
 		return unavailable{err}, err
 	}

@@ -59,6 +59,17 @@ func (b brokers) fetchExtent(ctx context.Context) (x extent, err error) {
 	return x, err
 }
 
+// stableOffsets returns the offset up to which each partition can be read without waiting for an open transaction.
+func (b brokers) stableOffsets(ctx context.Context) (map[int32]int64, error) {
+	listed, err := b.ListCommittedOffsets(ctx, b.topic)
+	if err == nil {
+		err = listed.Error()
+	}
+	ends := map[int32]int64{}
+	listed.Each(func(end kadm.ListedOffset) { ends[end.Partition] = end.Offset })
+	return ends, err
+}
+
 // describe returns the topic's ID and its partitions, without offsets.
 func (b brokers) describe(ctx context.Context) (id string, parts map[int32]span, err error) {
 	found, err := b.Metadata(ctx, b.topic)

@@ -17,6 +17,7 @@ type feed struct {
 	connector *Connector
 	brokers   brokers
 	reader    *kafka.Reader
+	next      func(context.Context) ([]*kgo.Record, error) // returns the reader's records in the order of ingestion
 	converter converter
 	at        position // position after the last returned batch
 
@@ -85,7 +86,7 @@ func (f *feed) resume(ctx context.Context, x *extent) (events []source.Event, er
 
 // read starts a reader at the current positions. It rereads the last record of each partition to verify that it has not
 // changed.
-func (f *feed) read() (err error) {
+func (f *feed) read() error {
 	if f.reader != nil {
 		f.reader.Close()
 	}
@@ -96,9 +97,15 @@ func (f *feed) read() (err error) {
 			from[n] = kafka.Position{Offset: at.Last, Epoch: at.Epoch}
 		}
 	}
-	f.reader, err = f.connector.cluster.Read(f.connector.topic, from)
-	f.fetched = nil
-	return err
+	reader, err := f.connector.cluster.Read(f.connector.topic, from)
+	if err != nil {
+		return err
+	}
+	f.reader, f.next, f.fetched = reader, reader.Next, nil
+	if f.connector.backed && len(from) > 1 { // revisions must not depend on which cluster reads the topic, or when
+		f.next = kafka.NewMerger(reader, from, f.brokers.stableOffsets).Next
+	}
+	return nil
 }
 
 // Next implements source.Feed.
@@ -151,7 +158,7 @@ func (f *feed) poll(ctx context.Context) (idle bool, err error) {
 	}
 	within, cancel := context.WithDeadline(ctx, f.refreshedAt.Add(f.connector.refreshInterval))
 	defer cancel()
-	f.fetched, err = f.reader.Next(within)
+	f.fetched, err = f.next(within)
 	f.recordOversized(err)
 	if errors.Is(err, context.DeadlineExceeded) && within.Err() != nil && ctx.Err() == nil {
 		return true, nil

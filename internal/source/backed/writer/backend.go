@@ -2,8 +2,9 @@
 // the event's attributes and expected revision. [Connector] reads the records back.
 //
 // The exclusive right to write is a Kafka transactional ID. Acquiring it aborts the previous holder's open transaction,
-// and the new holder leaves an aborted transaction in every partition as a mark. Keys are assigned to partitions with
-// the same partitioner as the topic's other producers, using the partition count at the time the ID was acquired. If
+// and the new holder leaves an aborted transaction in every partition as a mark. A record follows its key's
+// previous record into the same partition if that is known. Other keys are assigned with the same partitioner as the
+// topic's other producers, using the partition count at the time the ID was acquired. If
 // partitions are added, the ID is acquired again, so that the log has all records of the old partitions before any
 // append is validated.
 package writer
@@ -36,6 +37,7 @@ type Backend struct {
 	target      backed.Target
 	spec        *resource.KafkaTopic
 	partitioner string // empty until it has been detected
+	acquired    bool   // the brokers have granted the transactional ID before
 }
 
 // New returns a Backend. It does not connect to Kafka.
@@ -53,10 +55,17 @@ func (t *Backend) Acquire(ctx context.Context) (backed.Writer, []source.Mark, er
 	if err != nil {
 		return nil, nil, err
 	}
-	if t.partitioner == "" {
-		if t.partitioner, err = t.cluster.DetectPartitioner(ctx, t.spec.Topic, n); err != nil {
+	if !t.acquired {
+		if err := t.cluster.CheckTransactions(ctx); err != nil {
 			return nil, nil, err
 		}
+	}
+	if t.partitioner == "" {
+		name, _, err := t.cluster.DetectPartitioner(ctx, t.spec.Topic, n)
+		if err != nil {
+			return nil, nil, err
+		}
+		t.partitioner = name
 	}
 	parts := make([]kafka.Partition, n)
 	for i := range parts {
@@ -68,6 +77,7 @@ func (t *Backend) Acquire(ctx context.Context) (backed.Writer, []source.Mark, er
 	if err != nil {
 		return nil, nil, err
 	}
+	t.acquired = true
 	marks := make([]source.Mark, n)
 	for i := range marks {
 		marks[i] = source.Mark{Part: int32(i), Writer: mark.ProducerID, Epoch: mark.Epoch}
@@ -165,7 +175,9 @@ func (w *writer) write(all []*event.Commit) error {
 	records := make([]*kgo.Record, len(all))
 	store := make([]kgo.Record, len(all))
 	for i, c := range all {
-		if err := w.record(&store[i], &c.Streams[0]); err != nil {
+		if err := w.record(&store[i], &c.Streams[0]); errors.Is(err, errPrevious) {
+			return errors.New(err.Error()) // Write reports it as unavailable, whatever its code
+		} else if err != nil {
 			return errs.New(errs.Invalid, "cannot convert the event to a Kafka record; nothing was written: %w", err)
 		}
 		records[i] = &store[i]
@@ -188,11 +200,31 @@ func (w *writer) record(r *kgo.Record, s *event.Append) error {
 	r.Headers = append(headers, kgo.RecordHeader{Key: "ce_" + kafka.ExpectsName, Value: []byte(expected(s.Expect))})
 	key, partition := kafka.Bytes(string(s.Key))
 	if r.Key = key; partition < 0 {
-		partition = int32(w.partitioner.Partition(r, w.partitions))
+		if partition, err = w.partition(r, s); err != nil {
+			return err
+		}
 	}
 	r.Partition = kafka.In(partition)
 	return w.checkReadBack(r, partition, &of)
 }
+
+// partition returns the partition of the key's previous record if its event states it, so that Kafka keeps the two in
+// order whichever partitioner placed that record. Otherwise the topic's partitioner decides.
+func (w *writer) partition(r *kgo.Record, s *event.Append) (int32, error) {
+	if w.partitions > 1 && w.backend.target.Newest != nil && s.Expect.Kind != event.None {
+		previous, err := w.backend.target.Newest(s.Key)
+		if err != nil {
+			return 0, fmt.Errorf("%w: %w", errPrevious, err)
+		}
+		_, located := previous.Metadata["kafka_offset"] // an appender may have copied kafka_partition from another event
+		if n, err := strconv.Atoi(previous.Metadata["kafka_partition"]); located && err == nil && n >= 0 && n < w.partitions {
+			return int32(n), nil
+		}
+	}
+	return int32(w.partitioner.Partition(r, w.partitions)), nil
+}
+
+var errPrevious = errors.New("cannot read the stream's newest event")
 
 // checkReadBack returns an error if a record would be read back into another stream or with another source. Its append
 // would then never complete, and would block the stream.

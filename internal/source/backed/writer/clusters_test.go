@@ -2,13 +2,16 @@ package writer_test
 
 import (
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestTwoClustersTakeTurns lets two clusters increment a counter in the same stream. No number may be used twice, and
@@ -93,4 +96,34 @@ func TestEventReportsKafkaPosition(t *testing.T) {
 			return
 		}
 	}
+}
+
+// TestKeysInSeveralPartitions scatters each key's records over the partitions. A cluster that reads them all at once must
+// order them as one that followed the topic, and must accept appends although no partitioner matches.
+func TestKeysInSeveralPartitions(t *testing.T) {
+	const partitions, keys, records = 4, 3, 24
+	k := newRig(t)
+	k.make(partitions, "retention.ms=-1")
+	_, live := start(t, t.TempDir())
+	_, err := k.declare(live, "")
+	must(t, err)
+	_, err = k.append(live, "first", "first", client.None())
+	must(t, err)
+	producer, random := k.client(kgo.RecordPartitioner(kgo.ManualPartitioner())), rand.New(rand.NewPCG(1, 1))
+	written := time.Now()
+	for i := range records {
+		r := &kgo.Record{Topic: k.topic, Partition: random.Int32N(partitions), Key: fmt.Append(nil, i%keys), Value: fmt.Append(nil, i)}
+		r.Timestamp = written.Add(time.Duration(i+1) * time.Millisecond)
+		must(t, producer.ProduceSync(within(t), r).FirstErr())
+		testkit.Eventually(t, "the record is ingested", func() bool { return len(k.read(live, client.ReadOptions{})) == i+2 })
+	}
+	_, late := start(t, t.TempDir())
+	_, err = k.declare(late, "")
+	must(t, err)
+	testkit.Eventually(t, "the late cluster has caught up", func() bool { return len(k.read(late, client.ReadOptions{})) == 1+records })
+	if got, want := k.read(late, client.ReadOptions{}), k.read(live, client.ReadOptions{}); !slices.Equal(got, want) {
+		t.Errorf("the late cluster has %q, the other %q", got, want)
+	}
+	_, err = k.append(late, "0", "last", client.Revision(records/keys))
+	must(t, err)
 }

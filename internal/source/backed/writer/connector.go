@@ -2,7 +2,6 @@ package writer
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"sync"
 	"time"
@@ -87,6 +86,9 @@ func stop(err error) error {
 // Check implements source.Checker. It does not modify the Kafka topic.
 func (f *Connector) Check(ctx context.Context) (notes []string, err error) {
 	found, err := describe(ctx, f.cluster, f.spec.Topic)
+	if err == nil {
+		err = f.cluster.CheckTransactions(ctx)
+	}
 	switch {
 	case err != nil:
 		return nil, err
@@ -99,15 +101,18 @@ func (f *Connector) Check(ctx context.Context) (notes []string, err error) {
 	if err := CheckRetention(f.spec.Topic, found); err != nil {
 		return nil, errs.New(errs.Invalid, "%w", err)
 	}
-	place, err := f.cluster.DetectPartitioner(ctx, f.spec.Topic, found.Partitions)
-	if err == nil && f.spec.Partitioner == "" {
-		notes = append(notes, "keys are assigned with the "+place+" partitioner")
+	if f.spec.Partitioner != "" {
+		return nil, nil
 	}
-	var none *kafka.NoPartitioner
-	if errors.As(err, &none) && f.spec.Partitioner == "" {
-		return nil, errs.New(errs.Invalid, "%w", err)
+	name, mixed, err := f.cluster.DetectPartitioner(ctx, f.spec.Topic, found.Partitions)
+	switch {
+	case err != nil: // the writer detects it again
+		return nil, nil
+	case mixed:
+		return []string{"the producers of Kafka topic " + f.spec.Topic + " use several partitioners or a custom one; new keys are assigned with the " + name +
+			" partitioner, and the records of a key that is in several partitions are ordered by their timestamps"}, nil
 	}
-	return notes, nil
+	return []string{"keys are assigned with the " + name + " partitioner"}, nil
 }
 
 // verifyInterval is how often the topic's configuration is verified while it is being read.
