@@ -8,6 +8,7 @@ import (
 type bkesCmd struct {
 	ReplyBytes int `name:"reply-bytes" default:"4194304" placeholder:"BYTES" help:"Maximum total size of the records in a response to the BKES Retrieve call. Before raising it, raise the clients' message limit, which is 4 MiB in Java (default 4194304)."`
 
+	modeBinding
 	serveCmd
 }
 
@@ -23,13 +24,16 @@ func (c *bkesCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	if err := c.rebind(&s.Addr); err != nil {
+		return err
+	}
 	s.ReplyBytes = c.ReplyBytes
 	config, err := c.settings(a, &s)
 	if err != nil {
 		return err
 	}
 	log := config.NewLogger(a.Err)
-	log.Warn("serving BKES clients without TLS; anyone who can reach the port can read and write the topic", "grpc", s.Addr, "topic", s.Topic)
+	logPlaintext(log, "BKES", s.Addr)
 	topic := bkes.New(&s, log)
 	return a.serve(config, log, node.WithCheck(topic.Check),
 		node.WithServer(node.ExtraServer{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, New: func(p *node.Parts) node.Server {

@@ -19,6 +19,7 @@ type chiefOfStateCmd struct {
 
 	Probes string `name:"probes" placeholder:"HOST:PORT" default:"0.0.0.0:8558" env:"GESTA_PROBES" help:"Listen address for the /ready and /alive probes (default 0.0.0.0:8558)."`
 
+	modeBinding
 	serveCmd
 }
 
@@ -35,6 +36,9 @@ func (c *chiefOfStateCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	if err := c.rebind(&s.GRPC, &s.HTTP, &c.Probes); err != nil {
+		return err
+	}
 	config, err := c.settings(a, &s)
 	if err != nil {
 		return err
@@ -43,7 +47,7 @@ func (c *chiefOfStateCmd) Run(a *app) error {
 		_ = os.Setenv("OTEL_SDK_DISABLED", "true") // disables all OTLP exporters
 	}
 	log := config.NewLogger(a.Err)
-	log.Warn("serving Chief of State clients and handlers without TLS; anyone who can reach the port can read and write all data", "grpc", s.GRPC, "http", s.HTTP)
+	logPlaintext(log, "Chief of State", s.GRPC, s.HTTP)
 	if len(ignored) > 0 {
 		log.Warn("ignoring unsupported environment variables", "names", ignored)
 	}

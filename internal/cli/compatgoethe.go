@@ -8,6 +8,7 @@ import (
 )
 
 type goetheCmd struct {
+	modeBinding
 	serveCmd
 }
 
@@ -23,12 +24,15 @@ func (c *goetheCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
+	if err := c.rebind(&s.GRPC, &s.Metrics); err != nil {
+		return err
+	}
 	config, err := c.settings(a, &s)
 	if err != nil {
 		return err
 	}
 	log := config.NewLogger(a.Err)
-	log.Warn("serving Goethe clients without TLS; anyone who can reach the port can read and write every topic", "grpc", s.GRPC, "metrics", s.Metrics)
+	logPlaintext(log, "Goethe", s.GRPC)
 	m := goethe.NewMetrics(config.Web.MetricsPrivate)
 	return a.serve(config, log,
 		node.WithServer(node.ExtraServer{Name: "goethe", Setting: "PORT", Addr: s.GRPC, New: func(p *node.Parts) node.Server {

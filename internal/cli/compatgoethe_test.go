@@ -17,7 +17,7 @@ func TestSettingsOfGoethe(t *testing.T) {
 		if err != nil || s.GRPC != ":1337" || s.Metrics != ":5000" {
 			t.Fatalf("%+v, %v", s, err)
 		}
-		c := goetheCmd{serveCmd{Plugins: serveFlags(nil)}}
+		c := goetheCmd{serveCmd: serveCmd{Plugins: serveFlags(nil)}}
 		config, err := c.settings(&app{ctx: t.Context(), World: World{Environ: vars}}, &s)
 		if err != nil || config.Data != want || config.LogLevel != "debug" || config.Limits.EventBytes <= 4<<20 {
 			t.Errorf("%s: %+v, %v", environ, config, err)

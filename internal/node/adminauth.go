@@ -50,7 +50,7 @@ func (n *Node) initAdminAuth(o *options) error {
 // loopbackOnly reports whether the node listens only on loopback addresses.
 func (c *Config) loopbackOnly(o *options) bool {
 	all := append(c.addresses(), o.addresses()...)
-	return !slices.ContainsFunc(all, func(a address) bool { return a.addr != "" && !isLoopback(a.addr) })
+	return !slices.ContainsFunc(all, func(a address) bool { return a.addr != "" && !IsLoopback(a.addr) })
 }
 
 // minTokenLength is the minimum length of an operator-supplied token. It makes guessing impractical.
@@ -117,7 +117,7 @@ func constantTimeEqual(a, b string) bool {
 // checkExternal returns an error unless the caller may apply resources that connect to external systems.
 func (a *adminAuth) checkExternal(caller gateway.Caller) error {
 	switch {
-	case a.insecure, a.isAdmin(caller), caller.Local, a.loopbackOnly && isLoopback(caller.Addr) && !caller.Forwarded:
+	case a.insecure, a.isAdmin(caller), caller.Local, a.loopbackOnly && IsLoopback(caller.Addr) && !caller.Forwarded:
 		return nil
 	case caller.Token != "":
 		return errs.New(errs.Forbidden, "applying a resource that connects to an external system requires this node's admin token, and the token sent does not match; use the file %s in the data directory, which changes at every start, or set admin_token_file for a permanent token", TokenName)

@@ -23,7 +23,7 @@ const secretEnv = "GESTA_SECRET_"
 
 // otherEnv lists the GESTA_ variables that are not server settings, because other commands use them.
 var otherEnv = []string{
-	"GESTA_ADDR", "GESTA_CONFIG", "GESTA_CREDENTIALS", "GESTA_DEV_GRPC", "GESTA_DEV_HTTP", "GESTA_DEV_PEER", "GESTA_PROBES",
+	"GESTA_ADDR", "GESTA_BIND", "GESTA_CONFIG", "GESTA_CREDENTIALS", "GESTA_DEV_GRPC", "GESTA_DEV_HTTP", "GESTA_DEV_PEER", "GESTA_PROBES",
 	"GESTA_TLS_CA", "GESTA_TOKEN", "GESTA_TOKEN_FILE",
 }
 

@@ -121,7 +121,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	o.onListen(n)
-	n.logStartup(c.exposed(append(c.clientAddresses(), o.addresses()...)))
+	n.logStartup(c.exposed(c.clientAddresses()))
 	n.startPush(ctx, o.version)
 	n.serve(stageClients)
 	if err := n.awaitSpace(ctx, o.fs); err != nil {

@@ -34,7 +34,7 @@ func (c *Config) checkAdmin() error {
 	if err := checkAddress("admin", c.Admin); err != nil {
 		return err
 	}
-	if !isLoopback(c.Admin) && !c.Insecure {
+	if !IsLoopback(c.Admin) && !c.Insecure {
 		return invalidSetting("admin", "is %s, which is reachable from other hosts, but profiles are served without TLS; listen on 127.0.0.1, or pass --insecure to accept the risk", c.Admin)
 	}
 	if (c.Admin == c.GRPC || c.Admin == c.HTTP) && !freePort(c.Admin) {

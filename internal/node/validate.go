@@ -136,10 +136,10 @@ func (c *Config) acceptsPlaintextPeers() bool { return c.Cluster.PeerCA == "" ||
 
 // checkExposure rejects non-loopback listeners that accept plaintext, unless the operator has set insecure.
 func (c *Config) checkExposure() error {
-	if k := c.Cluster; c.prefersTLS() && !c.Insecure && k.PeerListen != "" && !isLoopback(k.PeerListen) {
+	if k := c.Cluster; c.prefersTLS() && !c.Insecure && k.PeerListen != "" && !IsLoopback(k.PeerListen) {
 		return c.plaintextExposedError("peer_listen", k.PeerListen)
 	}
-	if k := c.Cluster; k.PeerListen != "" && k.PeerCA == "" && !c.Insecure && !isLoopback(k.PeerListen) {
+	if k := c.Cluster; k.PeerListen != "" && k.PeerCA == "" && !c.Insecure && !IsLoopback(k.PeerListen) {
 		return invalidSetting("peer_listen", "is %s, which is reachable from other hosts, but peer authentication is not configured; set --tls-cert, --tls-key and --tls-peer-ca, listen on 127.0.0.1, or pass --insecure to accept that anyone can impersonate a node", k.PeerListen)
 	}
 	return c.checkSecured(c.clientAddresses())
@@ -151,10 +151,10 @@ func (c *Config) plaintextExposedError(setting, addr string) error {
 
 func (c *Config) checkSecured(all []address) error {
 	for _, a := range all {
-		if c.prefersTLS() && !c.Insecure && !isLoopback(a.addr) {
+		if c.prefersTLS() && !c.Insecure && !IsLoopback(a.addr) {
 			return c.plaintextExposedError(a.setting, a.addr)
 		}
-		if c.TLSCert == "" && !c.Insecure && !isLoopback(a.addr) {
+		if c.TLSCert == "" && !c.Insecure && !IsLoopback(a.addr) {
 			return invalidSetting(a.setting, "is %s, which is reachable from other hosts, but TLS is not configured; set --tls-cert and --tls-key, listen on 127.0.0.1, or pass --insecure to accept that anyone can read and write all data", a.addr)
 		}
 	}
@@ -171,13 +171,13 @@ func (c *Config) checkClients(all []address) error {
 
 // exposed reports whether other hosts can connect to the server without TLS.
 func (c *Config) exposed(clients []address) bool {
-	open := c.acceptsPlaintext() && slices.ContainsFunc(clients, func(a address) bool { return !isLoopback(a.addr) })
-	return open || c.Cluster.PeerListen != "" && c.acceptsPlaintextPeers() && !isLoopback(c.Cluster.PeerListen)
+	open := c.acceptsPlaintext() && slices.ContainsFunc(clients, func(a address) bool { return !IsLoopback(a.addr) })
+	return open || c.Cluster.PeerListen != "" && c.acceptsPlaintextPeers() && !IsLoopback(c.Cluster.PeerListen)
 }
 
-// isLoopback reports whether addr is a loopback IP address or localhost. It does not resolve other host names, because
+// IsLoopback reports whether addr is a loopback IP address or localhost. It does not resolve other host names, because
 // their addresses may change after the check.
-func isLoopback(addr string) bool {
+func IsLoopback(addr string) bool {
 	host, _, err := net.SplitHostPort(addr)
 	if err != nil {
 		return false
