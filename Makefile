@@ -23,8 +23,11 @@ CHAOS := /test/chaos
 
 # Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
 # minutes to compile for it.
-NO_RACE := /api/|/examples/|/internal/(cli|cli/demo|cli/scripts|errs|event|inspect|limits|sim|sim/whole|subscription/sink/sqlite|testrun|vfs/crashfs)$$
+NO_RACE := /api/|/examples/|/internal/(cli|cli/demo|cli/scripts|errs|event|filter|inspect|limits|schema|sim|sim/whole|subscription/sink/sqlite|testrun|vfs/crashfs)$$
 NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|compat|doctest|sdk)$$
+
+# Deterministic simulations in other packages. They run all their seeds only without the race detector (testkit.Seeds).
+SIMULATIONS := -run '^TestSimulation' $(addprefix ./internal/,source source/backed subscription subscription/sink/kafka)
 
 # If Go is missing or too old, tools/golang downloads it into bin/tools/go.
 ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)
@@ -70,6 +73,7 @@ test-race: ## run the quick tests of the concurrent packages under the race dete
 test-integration: ## test clusters, real databases, Kafka, docs, examples, upgrades and all simulator seeds
 	@failed=0; \
 	  $(TEST) $$(go list ./... | grep -E '$(NO_RACE)') || failed=1; \
+	  $(TEST) $(SIMULATIONS) || failed=1; \
 	  $(RACE_TEST) $(RACE_PACKAGES) || failed=1; \
 	  exit $$failed
 

@@ -334,7 +334,7 @@ func (w *world) run() {
 // TestSimulation runs the core against random faults. Every transaction must reach the log once and in order, and nothing
 // may be confirmed before it is committed.
 func TestSimulation(t *testing.T) {
-	first, count := uint64(1), testkit.Scale(*seeds)
+	first, count := uint64(1), testkit.Seeds(*seeds)
 	if *seed != 0 {
 		first, count = *seed, 1
 	}

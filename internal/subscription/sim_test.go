@@ -20,7 +20,7 @@ var (
 	seed      = flag.Uint64("seed", 0, "run only this seed and log every step")
 )
 
-func seeds() int { return cmp.Or(*seedsFlag, testkit.Scale(400)) }
+func seeds() int { return cmp.Or(*seedsFlag, testkit.Seeds(400)) }
 
 // simulation models a shard's log, a sink, and the workers of an old and a new leader, each of which believes that it
 // is the only one. A seed decides the order of all events: responses are lost or late, workers crash, the sink goes

@@ -5,6 +5,8 @@ package testkit
 import (
 	"math/rand/v2"
 	"os"
+	"runtime/debug"
+	"slices"
 	"strconv"
 	"sync"
 	"testing"
@@ -32,6 +34,15 @@ func Scale(n int) int {
 		return max(n/10, 1)
 	}
 	return n
+}
+
+// Seeds is like Scale for deterministic simulations. They also run a tenth of their seeds under the race detector, which
+// slows them down severalfold. The Makefile runs all seeds without it.
+func Seeds(n int) int {
+	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+		return max(n/10, 1)
+	}
+	return Scale(n)
 }
 
 // Eventually polls until condition returns true, and fails the test after Timeout.

@@ -409,7 +409,7 @@ func check(t *testing.T, w *kafkatest.World, s *shard, callers []*caller) {
 // TestSimulation checks the package's guarantees in simulations with leader changes, broker failures, lost responses and
 // another producer.
 func TestSimulation(t *testing.T) {
-	first, count := uint64(1), testkit.Scale(*seeds)
+	first, count := uint64(1), testkit.Seeds(*seeds)
 	if *seed != 0 {
 		first, count = *seed, 1
 	}

@@ -23,7 +23,7 @@ var (
 	seed      = flag.Uint64("seed", 0, "run only this seed and log every step")
 )
 
-func seeds() int { return cmp.Or(*seedsFlag, testkit.Scale(200)) }
+func seeds() int { return cmp.Or(*seedsFlag, testkit.Seeds(200)) }
 
 // inMemory is a simulated cluster in which all topics exist.
 type inMemory struct {
