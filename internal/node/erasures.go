@@ -60,7 +60,8 @@ func (n *Node) topicPlacement(ctx context.Context, topic string) (retention.Plac
 	if err != nil {
 		return retention.Place{}, err
 	}
-	return retention.Place{ShardOf: func(key string) uint32 { return t.ShardOf([]byte(key)) }, Kafka: t.Kafka, Reads: n.readableStates(topic)}, nil
+	shardOf := func(key string) uint32 { return t.ShardOf([]byte(key)) }
+	return retention.Place{ShardOf: shardOf, Shards: t.Shards(), Kafka: t.Kafka, Reads: n.readableStates(topic)}, nil
 }
 
 // readableStates returns the snapshot type and versions from which a topic's entities are loaded, or nil if they are

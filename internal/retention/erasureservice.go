@@ -21,6 +21,8 @@ import (
 type Place struct {
 	// ShardOf returns the shard of a stream.
 	ShardOf func(key string) uint32
+	// Shards lists all of the topic's shards.
+	Shards []uint32
 	// Kafka is the Kafka topic that backs this topic, or empty if there is none.
 	Kafka string
 	// Reads lists the states from which handlers can load the topic's entities, or is nil if no handler is known.
@@ -128,6 +130,8 @@ type eraseResult struct {
 	// Deleted is the recorded time of the tombstone, which precedes Requested if the request was repeated. It is set
 	// only in listings, and only until the tombstone expires.
 	Deleted time.Time `json:",omitzero"`
+	// Listed is not nil in the first result of a listing with Coverage. That result is not an erasure.
+	Listed []uint32 `json:",omitzero"`
 
 	offset uint64 // offset of the request in the log, or 0 if nothing was written
 }
@@ -375,10 +379,17 @@ func reply[Q any](ctx context.Context, body []byte, serve func(context.Context, 
 
 // fanOut runs a request on this node and all others. It skips unreachable nodes; any other error fails the call.
 func fanOut[Q any](ctx context.Context, s *Erasures, method string, q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([]eraseResult, error) {
-	all, err := serve(ctx, q)
+	answers, err := askAll(ctx, s, method, q, serve)
+	return slices.Concat(answers...), err
+}
+
+// askAll is like fanOut, but returns each node's results separately.
+func askAll[Q any](ctx context.Context, s *Erasures, method string, q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([][]eraseResult, error) {
+	local, err := serve(ctx, q)
 	if err != nil {
 		return nil, err
 	}
+	all := [][]eraseResult{local}
 	body, err := json.Marshal(q)
 	if err != nil {
 		return nil, err
@@ -392,7 +403,7 @@ func fanOut[Q any](ctx context.Context, s *Erasures, method string, q Q, serve f
 		if err := cmp.Or(a.Err, json.Unmarshal(a.Body, &some)); err != nil {
 			return nil, err
 		}
-		all = append(all, some...)
+		all = append(all, some)
 	}
 	return all, nil
 }

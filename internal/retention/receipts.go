@@ -13,6 +13,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/usertext"
 )
 
@@ -36,6 +37,8 @@ type listRequest struct {
 	Keys  []string `json:",omitempty"`
 	After string   `json:",omitempty"`
 	Limit int
+	// Coverage asks for a result that names the shards which the node has listed.
+	Coverage bool `json:",omitempty"`
 }
 
 const (
@@ -45,14 +48,15 @@ const (
 
 // ListErasures returns erasure receipts.
 func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequest) (*gestav1.ListErasuresResponse, error) {
-	if _, err := s.topic(ctx, q.GetTopic()); err != nil {
+	place, err := s.topic(ctx, q.GetTopic())
+	if err != nil {
 		return nil, err
 	}
 	if q.GetLimit() > maxPage || len(q.GetKeys()) > maxErasuresPerCall {
 		return nil, errs.New(errs.TooLarge, "cannot list erasures: limit must be at most %d, and at most %d keys can be given", maxPage, maxErasuresPerCall)
 	}
-	p := listRequest{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage)}
-	all, err := fanOut(ctx, s, methodList, p, s.handleList)
+	p := listRequest{Topic: q.GetTopic(), Keys: q.GetKeys(), After: q.GetAfter(), Limit: cmp.Or(int(q.GetLimit()), defaultPage), Coverage: true}
+	all, err := s.listShards(ctx, p, place.Shards)
 	if err != nil {
 		return nil, err
 	}
@@ -71,10 +75,45 @@ func (s *Erasures) ListErasures(ctx context.Context, q *gestav1.ListErasuresRequ
 	return list, nil
 }
 
+// listShards lists the erasures of all nodes. It retries until the leader of each given shard has responded, because a
+// partial list would deny that an erasure exists.
+func (s *Erasures) listShards(ctx context.Context, q listRequest, shards []uint32) ([]eraseResult, error) {
+	ctx, cancel := context.WithTimeout(ctx, leaderWait)
+	defer cancel()
+	for {
+		answers, err := askAll(ctx, s, methodList, q, s.handleList)
+		if err != nil {
+			return nil, err
+		}
+		var all []eraseResult
+		missing := slices.Clone(shards)
+		for _, some := range answers {
+			if len(some) == 0 || some[0].Listed == nil { // an earlier release, which may have listed any shard
+				all, missing = append(all, some...), nil
+				continue
+			}
+			all = append(all, some[1:]...)
+			missing = slices.DeleteFunc(missing, func(n uint32) bool { return slices.Contains(some[0].Listed, n) })
+		}
+		if len(missing) == 0 {
+			return all, nil
+		}
+		if retry.Sleep(ctx, leaderRetryInterval) != nil {
+			return nil, errs.New(errs.NoLeader, "cannot list the erasures of topic %s because shard %d has no reachable leader; retry", q.Topic, missing[0])
+		}
+	}
+}
+
 // handleList lists the erasures of the shards that this node leads. It returns at least one more than the limit if
 // there is a next page.
 func (s *Erasures) handleList(ctx context.Context, q listRequest) (all []eraseResult, err error) {
+	if q.Coverage {
+		all = []eraseResult{{Listed: []uint32{}}}
+	}
 	for _, w := range s.r.workers.all() {
+		if q.Coverage {
+			all[0].Listed = append(all[0].Listed, w.Number)
+		}
 		some, err := w.list(ctx, &q)
 		if err != nil {
 			return nil, err

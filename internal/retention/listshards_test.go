@@ -1,0 +1,40 @@
+package retention
+
+import (
+	"context"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// A listing is complete or fails: it waits for the leader of each of the topic's shards.
+func TestListingWaitsForEveryShard(t *testing.T) {
+	unreachable := Answer{Err: errs.New(errs.Unavailable, "no connection")}
+	starting := Answer{Body: []byte(`[{"Listed":[]}]`)}
+	first, second := Answer{Body: []byte(`[{"Listed":[1]},{"Shard":1}]`)}, Answer{Body: []byte(`[{"Listed":[2]},{"Shard":2}]`)}
+	for name, c := range map[string]struct {
+		rounds [][]Answer // the last one repeats
+		want   int
+		code   errs.Code
+	}{
+		"both leaders respond":     {rounds: [][]Answer{{first, second}}, want: 2},
+		"a leader is starting":     {rounds: [][]Answer{{first, starting}, {first, unreachable}, {first, second}}, want: 2},
+		"a leader is unreachable":  {rounds: [][]Answer{{first, unreachable}}, code: errs.NoLeader},
+		"an earlier release leads": {rounds: [][]Answer{{first, {Body: []byte(`[{"Shard":2}]`)}}}, want: 2},
+	} {
+		t.Run(name, func(t *testing.T) {
+			testkit.VirtualTime(t, func(t *testing.T) {
+				round := -1
+				s := NewErasures(&Retention{}, ErasureOptions{Others: func(context.Context, string, []byte) []Answer {
+					round = min(round+1, len(c.rounds)-1)
+					return c.rounds[round]
+				}})
+				all, err := s.listShards(t.Context(), listRequest{Topic: "people", Coverage: true}, []uint32{1, 2})
+				if len(all) != c.want || errs.CodeOf(err) != c.code {
+					t.Errorf("%d erasures, %v", len(all), err)
+				}
+			})
+		})
+	}
+}
