@@ -6,11 +6,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/node"
 )
@@ -73,12 +71,9 @@ func useTokenFile(o *client.Options, file string) error {
 	return nil
 }
 
-// randomToken matches the usual forms of a token from admin_token_file: random bytes in hexadecimal or padded Base64.
-var randomToken = regexp.MustCompile(`^(?:[[:alnum:]]{32,}|[[:alnum:]+/]{30,}={1,2})$`)
-
 // checkTokenFileName rejects a token that was given in place of a file name, which a file error would reveal.
 func checkTokenFileName(file string) error {
-	if _, err := os.Stat(file); err == nil || authz.FindSecret(file) == "" && !randomToken.MatchString(strings.TrimSpace(file)) {
+	if _, err := os.Stat(file); err == nil || !node.LooksLikeToken(file) {
 		return nil
 	}
 	return errs.New(errs.NotFound, "the token file does not exist, and its name looks like a token; give a file name, or set GESTA_TOKEN to the token").

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -55,6 +56,14 @@ func (c *Config) loopbackOnly(o *options) bool {
 
 // minTokenLength is the minimum length of an operator-supplied token. It makes guessing impractical.
 const minTokenLength = 20
+
+// randomToken matches the usual forms of a token from admin_token_file: random bytes in hexadecimal or padded Base64.
+var randomToken = regexp.MustCompile(`^(?:[[:alnum:]]{32,}|[[:alnum:]+/]{30,}={1,2})$`)
+
+// LooksLikeToken reports whether text that should be a file name has the form of a token, so that it must not be printed.
+func LooksLikeToken(text string) bool {
+	return authz.FindSecret(text) != "" || randomToken.MatchString(strings.TrimSpace(text))
+}
 
 // readToken reads an operator-supplied token. The file is read on every call, so it can be rotated at run time.
 func readToken(file string) (string, error) {

@@ -75,6 +75,10 @@ func TestAdminTokenFile(t *testing.T) {
 	if _, err := Start(t.Context(), conf); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "admin_token_file" {
 		t.Errorf("a missing file: %v", err)
 	}
+	conf.AdminTokenFile = strings.Repeat("3f", 32)
+	if _, err := Start(t.Context(), conf); errs.CodeOf(err) != errs.Invalid || strings.Contains(err.Error(), conf.AdminTokenFile) {
+		t.Errorf("a token instead of a file name: %v", err)
+	}
 }
 
 func TestAdminTokenIsRegeneratedAndPrivate(t *testing.T) {

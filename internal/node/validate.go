@@ -2,6 +2,7 @@ package node
 
 import (
 	"net"
+	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -41,6 +42,9 @@ func invalidSetting(name, format string, args ...any) error {
 func (c *Config) checkPaths() error {
 	if strings.TrimSpace(c.Data) == "" {
 		return invalidSetting("data", "is empty; set it to a directory, for example ./gesta-data")
+	}
+	if _, err := os.Stat(c.AdminTokenFile); err != nil && LooksLikeToken(c.AdminTokenFile) {
+		return invalidSetting("admin_token_file", "does not exist, and its name looks like a token; write the token to a file and give that file's name")
 	}
 	return nil
 }
