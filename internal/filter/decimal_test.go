@@ -84,6 +84,7 @@ func TestNumbersAndFunctions(t *testing.T) {
 		`data.name.substring(3, 6)`: `"ë Å"`, `key.substring(2)`: `"7"`, `key.substring(0, 99)`: `"o-7"`, `key.substring(99)`: `""`,
 		`data.name.indexOf("Å")`: `5`, `key.indexOf("x")`: `-1`, `key.replace("-", "::")`: `"o::7"`, `key.split("-")`: `["o","7"]`, `key.split("-")[1]`: `"7"`,
 		`tags.join(", ")`: `"eu, vip"`, `tags.join()`: `"euvip"`, `data.none.join(",")`: `""`,
+		`string(base64Decode("aGVsbG8="))`: `"hello"`, `base64Decode(null)`: `null`, `parseJSON('["a","b"]')[1]`: `"b"`, `parseJSON("null")`: `null`,
 	} {
 		got, err := compiled(t, text).Eval(s)
 		if got := string(got.AppendJSON(nil)); err != nil || got != want {
@@ -98,6 +99,7 @@ func TestFunctionsRejectBadArguments(t *testing.T) {
 		`round(data.name)`, `round(1.0 / 0.0)`, `round(1.5, 1000000000)`, `round(1.5, data.name)`, `abs(null)`, `sum(data.items)`, `sum(data.n.map(x, 1e300))`, `sum([1, null])`,
 		`sum(data.items.map(i, i.n * i.absent))`, `round(data.items.filter(i, i.absent > 0).map(i, i.n).sum(), 2)`,
 		`data.n.trim()`, `key.substring(-1)`, `key.substring(2, 1)`, `key.replace("-", data.n)`, `["a", 1].join()`, `data.name.join()`,
+		`base64Decode("*")`, `base64Decode(data.n)`, `parseJSON("[")`,
 		`data.price / 0`, `1e308 * 10`, `data.id * data.id`, `int(data.wei * 1e30)`, `int(data.price * 5e17)`, `uint(-data.price)`, `int(data.none)`, `double(data.none)`, `double(data.name)`, `data.none * 2`, `data.none < 2`,
 	} {
 		if got, err := compiled(t, text).Eval(s); errs.CodeOf(err) != errs.Invalid {

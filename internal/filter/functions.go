@@ -43,6 +43,9 @@ var functions = map[string]function{
 	"replace":    {params(cel.StringType, cel.StringType, cel.StringType), 0, cel.StringType, replace, replaceSteps},
 	"split":      {params(cel.StringType, cel.StringType), 0, cel.ListType(cel.StringType), split, replaceSteps},
 	"join":       {params(cel.ListType(cel.DynType), cel.StringType), 1, cel.StringType, join, joinSteps},
+
+	"base64Decode": {params(cel.DynType), 0, cel.DynType, base64Decode, scanSteps},
+	"parseJSON":    {params(cel.StringType), 0, cel.DynType, parseJSON, parseSteps},
 }
 
 // declareFunctions declares the functions. Each checks its cost before it runs, because its result can be far larger
