@@ -19,6 +19,8 @@ const maxSecretBytes = 64 << 10
 type Store struct {
 	Dir string                           // empty if no directory is configured
 	Env func(name string) (string, bool) // like os.LookupEnv
+	// Derived, if set, supplies the secrets that a compatibility mode defines. It returns false for any other name.
+	Derived func(name string) (value string, defined bool, err error)
 }
 
 // Variable returns the environment variable for a secret, for example GESTA_SECRET_ORDERS_DB for orders-db.
@@ -29,6 +31,11 @@ func Variable(name string) string {
 // Get returns the current value of a secret, without a trailing newline. The name must consist of a-z, 0-9 and dashes.
 // If the secret does not exist, the NotFound error explains where to put it.
 func (s Store) Get(name string) (string, error) {
+	if s.Derived != nil {
+		if value, defined, err := s.Derived(name); defined {
+			return value, err
+		}
+	}
 	if s.Dir != "" {
 		text, err := os.ReadFile(filepath.Join(s.Dir, name))
 		switch {
