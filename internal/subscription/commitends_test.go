@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -127,6 +128,49 @@ func TestPerCommitSkipsWholeCommit(t *testing.T) {
 					t.Errorf("accepted %v", accepted)
 				}
 			})
+		})
+	}
+}
+
+// A parked commit is one dead letter. It is replayed whole, and stays parked if that fails.
+func TestPerCommitParksWholeCommit(t *testing.T) {
+	for _, fault := range []Fault{FaultPark, FaultEvent, FaultSink} {
+		synctest.Test(t, func(t *testing.T) {
+			d, log := &fakeResources{}, newMemLog()
+			for _, keys := range []string{"ab", "cxd", "ef"} {
+				commitKeys(t, log, keys)
+			}
+			var repaired atomic.Bool
+			sink := &requestLog{reject: func(request string) error {
+				if strings.Contains(request, "x") && !repaired.Load() {
+					return &Failure{Fault: fault}
+				}
+				return nil
+			}}
+			d.set(hook("mails", 1, false, perCommit("park_event")))
+			m := lead(t, d, log, sink)
+			<-time.After(5*time.Minute + time.Millisecond)
+			if err := m.ParkFailing(t.Context(), "mails", 0); (err == nil) != (fault == FaultSink) {
+				t.Fatalf("fault %d: ParkFailing returned %v", fault, err)
+			}
+			for _, want := range []int{1, 0} {
+				repaired.Store(want == 0)
+				if err := m.Replay(t.Context(), "mails", HoldKey{Topic: "orders", Key: "d"}); err != nil {
+					t.Fatal(err)
+				}
+				<-time.After(time.Minute)
+				lanes, err := m.Lanes(t.Context(), "mails")
+				if err != nil || len(lanes[0].Held) != want || want == 1 && !lanes[0].Held[0].Parked() {
+					t.Fatalf("fault %d: lanes %+v, error %v; want %d dead letters", fault, lanes, err, want)
+				}
+			}
+			accepted, rejected := sink.requests()
+			if got := strings.ReplaceAll(strings.Join(accepted, " "), ".", ""); got != "ab ef cxd" {
+				t.Errorf("fault %d: accepted %s", fault, got)
+			}
+			if slices.ContainsFunc(rejected, func(r string) bool { return !strings.HasPrefix(r, "cxd") }) {
+				t.Errorf("fault %d: rejected %v", fault, rejected)
+			}
 		})
 	}
 }

@@ -52,6 +52,8 @@ type Hold struct {
 	Revision uint64 `json:"revision"`
 	Offset   uint64 `json:"offset"`
 	Recorded int64  `json:"recorded,omitempty"`
+	// First is set only for a parked commit, whose hold is on its last event. It is the offset of its first event.
+	First uint64 `json:"first,omitempty"`
 	// Tries counts how often this event has failed on its own, and Since is the time of the first failure.
 	Tries int   `json:"tries,omitempty"`
 	Since int64 `json:"since,omitempty"`

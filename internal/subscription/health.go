@@ -89,6 +89,10 @@ func (c *Core) failed(d *Delivery, f *Failure) {
 	alone := h.failures == d.failures // no other delivery failed in the meantime
 	h.failures++
 	c.counts.Failures++
+	if d.isLate() && c.cursor.Holds[d.replay.key].First != 0 { // a parked commit is neither split nor retried
+		c.parkFailedReplay(d, f)
+		return
+	}
 	if h.last = f; len(d.items) > 0 {
 		v := &d.items[0].event.View
 		h.at, h.revision = d.items[0].stream.key, v.Revision

@@ -41,12 +41,17 @@ func (m *Subscriptions) Skip(ctx context.Context, name string, at HoldKey, revis
 
 // SkipFailing skips whichever event is failing in the lane.
 func (m *Subscriptions) SkipFailing(ctx context.Context, name string, lane uint32) error {
+	return m.onFailing(ctx, name, lane, (*Core).SkipFailing)
+}
+
+// onFailing runs a command that makes a lane continue past its failing event.
+func (m *Subscriptions) onFailing(ctx context.Context, name string, lane uint32, command func(*Core, time.Time) error) error {
 	skipped := false
 	err := m.applyToAny(ctx, name, &lane, func(r *laneRunner) error {
 		if r.sub.paused {
 			return errs.New(errs.NotFound, "lane %d of subscription %s is paused and has no failing event to skip", lane, name)
 		}
-		err := r.executeOnce(ctx, func(c *Core) error { return c.SkipFailing(time.Now()) })
+		err := r.executeOnce(ctx, func(c *Core) error { return command(c, time.Now()) })
 		skipped = skipped || err == nil
 		return err
 	})

@@ -21,6 +21,10 @@ type StreamRead struct {
 	replay   *replay           // the replay that requested the read
 	replays  int               // the number of replays that share the lane's memory
 	retained position.Position // for a deferred stream, the position after which no event may have been trimmed
+	// For a parked commit, before is the position that precedes it, and last is the offset of its last event. last is 0
+	// for any other hold.
+	before position.Position
+	last   uint64
 }
 
 // Replayed supplies the result of a StreamRead. more is true if the stream has further events up to the offset.

@@ -40,6 +40,10 @@ func (w *worker) replay(ctx context.Context, ask StreamRead, units *unitReader, 
 
 // readStream reads one batch of a held stream's events. more is true if the requested range has further events.
 func (w *worker) readStream(ctx context.Context, ask StreamRead, units *unitReader) (events []Event, more bool, err error) {
+	if ask.last != 0 {
+		events, err = w.readParkedCommit(ctx, ask)
+		return events, false, err
+	}
 	spec := w.src.Spec
 	spec.Scope, spec.Topic, spec.Key = event.ScopeStream, []byte(ask.HoldKey.Topic), []byte(ask.HoldKey.Key)
 	spec.KeyPrefix, spec.Stale = nil, true

@@ -43,6 +43,10 @@ func (c *Core) replaysDue() (reads []StreamRead) {
 		h := q.holds[r.key]
 		r.read, r.upTo = ioPending, position.Offset
 		read := StreamRead{HoldKey: r.key, Revision: h.Revision, UpTo: r.upTo, Epoch: c.epoch, replay: r, replays: len(q.replays)}
+		if h.First != 0 {
+			read.before, read.last = position, h.Offset
+			read.before.Offset = h.First - 1
+		}
 		if h.deferred() {
 			read.retained = position
 			read.retained.Offset = h.Offset - 1
@@ -117,6 +121,9 @@ func (q *retries) pickReplay(batchSize int, strict, mayRetry bool) ([]*item, *re
 		n := min(len(r.queue), batchSize)
 		if q.holds[r.key].Tries > 0 || strict {
 			n = 1
+		}
+		if q.holds[r.key].First != 0 {
+			n = len(r.queue)
 		}
 		return r.queue[:n:n], r
 	}

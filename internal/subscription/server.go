@@ -224,13 +224,16 @@ func (s *Server) ReplaySubscription(ctx context.Context, q *gestav1.ReplaySubscr
 
 // replay retries the blocked events of the lanes on this node.
 func (s *Server) replay(ctx context.Context, q *gestav1.ReplaySubscriptionRequest) (*gestav1.ReplaySubscriptionResponse, error) {
-	return &gestav1.ReplaySubscriptionResponse{}, s.local.Replay(ctx, q.GetName(), HoldKey{Topic: q.GetTopic(), Key: q.GetKey()})
+	return &gestav1.ReplaySubscriptionResponse{}, s.local.Replay(ctx, q.GetName(), HoldKey{Topic: q.GetTopic(), Key: q.GetKey(), Alone: q.GetRevision()})
 }
 
 // SkipEvent skips a failing event on the node whose lane it blocks.
 func (s *Server) SkipEvent(ctx context.Context, q *gestav1.SkipEventRequest) (*gestav1.SkipEventResponse, error) {
 	if (q.Lane != nil) == (q.GetTopic() != "" || q.GetRevision() > 0) {
 		return nil, errs.New(errs.Invalid, "specify either a stream and revision, or the lane with the failing event").With("field", "lane")
+	}
+	if q.GetPark() && q.Lane == nil {
+		return nil, errs.New(errs.Invalid, "park requires the lane with the failing event").With("field", "park")
 	}
 	if err := s.hasLane(ctx, q.GetName(), q.Lane); err != nil {
 		return nil, err
@@ -241,6 +244,9 @@ func (s *Server) SkipEvent(ctx context.Context, q *gestav1.SkipEventRequest) (*g
 
 // skip skips a failing event if it belongs to a lane on this node.
 func (s *Server) skip(ctx context.Context, q *gestav1.SkipEventRequest) (*gestav1.SkipEventResponse, error) {
+	if q.GetPark() {
+		return &gestav1.SkipEventResponse{}, s.local.ParkFailing(ctx, q.GetName(), q.GetLane())
+	}
 	if q.Lane != nil {
 		return &gestav1.SkipEventResponse{}, s.local.SkipFailing(ctx, q.GetName(), q.GetLane())
 	}

@@ -47,8 +47,11 @@ func (c *Core) giveUpStrict(it *item, f *Failure) bool {
 	return false
 }
 
-// parkSingle parks one event, so that an operator can inspect and replay it, and continues past it.
-func (c *Core) parkSingle(it *item, f *Failure) bool {
+// parkSingle parks one event, so that an operator can inspect and replay it, and continues past it. With
+// Settings.PerCommit, it parks the event's whole commit.
+func (c *Core) parkSingle(first *item, f *Failure) bool {
+	parked := c.withRestOfCommit(first)
+	it := parked[len(parked)-1]
 	at := HoldKey{Topic: it.stream.key.Topic, Key: it.stream.key.Key, Alone: it.event.View.Revision}
 	if !c.cursor.canHold(at) {
 		c.tooManyHolds(f)
@@ -59,14 +62,26 @@ func (c *Core) parkSingle(it *item, f *Failure) bool {
 	if tries > 1 {
 		since = c.health.since
 	}
-	c.cursor.Holds[at] = Hold{
-		Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Tries: tries, Since: since.UnixMilli(),
+	hold := Hold{Revision: it.event.View.Revision, Offset: it.offset(), Recorded: it.event.View.Recorded, Tries: tries, Since: since.UnixMilli()}
+	if c.set.PerCommit {
+		hold.First = first.offset()
 	}
+	c.cursor.Holds[at] = hold
 	c.explainHold(at, it.event, f)
 	c.counts.Parked++
 	c.writes.must = true // store the hold before delivering later events
-	c.passItem(it)
+	for _, it := range parked {
+		c.passItem(it)
+	}
 	return true
+}
+
+// withRestOfCommit returns an event and, with Settings.PerCommit, the later events of its commit.
+func (c *Core) withRestOfCommit(it *item) []*item {
+	if i := slices.Index(c.window.items, it); c.set.PerCommit && i >= 0 {
+		return c.window.pickUnit(i)
+	}
+	return []*item{it}
 }
 
 // isLate reports whether d replays an individually parked event.
@@ -104,11 +119,7 @@ func (c *Core) parkStrict(d *Delivery, f *Failure) {
 
 // skipFirst skips the first event of a failed delivery. With Settings.PerCommit, it also skips the rest of its commit.
 func (c *Core) skipFirst(it *item) {
-	skipped := []*item{it}
-	if i := slices.Index(c.window.items, it); c.set.PerCommit && i >= 0 {
-		skipped = c.window.pickUnit(i)
-	}
-	for _, it := range skipped {
+	for _, it := range c.withRestOfCommit(it) {
 		c.skipItem(it)
 	}
 }

@@ -855,7 +855,9 @@ type ReplaySubscriptionRequest struct {
 	// The topic of the stream to replay. Empty replays all held streams.
 	Topic string `protobuf:"bytes,2,opt,name=topic,proto3" json:"topic,omitempty"`
 	// The stream's key.
-	Key           string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	Key string `protobuf:"bytes,3,opt,name=key,proto3" json:"key,omitempty"`
+	// Replay only the individually parked event with this revision. Requires `topic`.
+	Revision      uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -911,6 +913,13 @@ func (x *ReplaySubscriptionRequest) GetKey() string {
 	return ""
 }
 
+func (x *ReplaySubscriptionRequest) GetRevision() uint64 {
+	if x != nil {
+		return x.Revision
+	}
+	return 0
+}
+
 type ReplaySubscriptionResponse struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	unknownFields protoimpl.UnknownFields
@@ -959,7 +968,10 @@ type SkipEventRequest struct {
 	Revision uint64 `protobuf:"varint,4,opt,name=revision,proto3" json:"revision,omitempty"`
 	// Skip whichever event is failing in this lane, instead of naming a stream and revision. Fails with `not_found` if
 	// none is failing.
-	Lane          *uint32 `protobuf:"varint,5,opt,name=lane,proto3,oneof" json:"lane,omitempty"`
+	Lane *uint32 `protobuf:"varint,5,opt,name=lane,proto3,oneof" json:"lane,omitempty"`
+	// Move the event to the dead-letter queue, from which it can be replayed. Requires `lane`, and a subscription with
+	// `order: strict` and `on_error: park_event`. A node that predates this field skips the event instead.
+	Park          bool `protobuf:"varint,6,opt,name=park,proto3" json:"park,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1027,6 +1039,13 @@ func (x *SkipEventRequest) GetLane() uint32 {
 		return *x.Lane
 	}
 	return 0
+}
+
+func (x *SkipEventRequest) GetPark() bool {
+	if x != nil {
+		return x.Park
+	}
+	return false
 }
 
 type SkipEventResponse struct {
@@ -1578,18 +1597,20 @@ const file_gesta_v1_subscriptions_proto_rawDesc = "" +
 	"\x1bRebuildSubscriptionResponse\x12\x18\n" +
 	"\arebuild\x18\x01 \x01(\tR\arebuild\x12\x16\n" +
 	"\x06events\x18\x02 \x01(\x04R\x06events\x12\x14\n" +
-	"\x05notes\x18\x03 \x03(\tR\x05notes\"W\n" +
+	"\x05notes\x18\x03 \x03(\tR\x05notes\"s\n" +
 	"\x19ReplaySubscriptionRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x10\n" +
-	"\x03key\x18\x03 \x01(\tR\x03key\"\x1c\n" +
-	"\x1aReplaySubscriptionResponse\"\x8c\x01\n" +
+	"\x03key\x18\x03 \x01(\tR\x03key\x12\x1a\n" +
+	"\brevision\x18\x04 \x01(\x04R\brevision\"\x1c\n" +
+	"\x1aReplaySubscriptionResponse\"\xa0\x01\n" +
 	"\x10SkipEventRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05topic\x18\x02 \x01(\tR\x05topic\x12\x10\n" +
 	"\x03key\x18\x03 \x01(\tR\x03key\x12\x1a\n" +
 	"\brevision\x18\x04 \x01(\x04R\brevision\x12\x17\n" +
-	"\x04lane\x18\x05 \x01(\rH\x00R\x04lane\x88\x01\x01B\a\n" +
+	"\x04lane\x18\x05 \x01(\rH\x00R\x04lane\x88\x01\x01\x12\x12\n" +
+	"\x04park\x18\x06 \x01(\bR\x04parkB\a\n" +
 	"\x05_lane\"\x13\n" +
 	"\x11SkipEventResponse\"L\n" +
 	"\x1aWaitForSubscriptionRequest\x12\x12\n" +
