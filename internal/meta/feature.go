@@ -51,6 +51,8 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureMirrors, "a SQL sink with split"
 	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, postsCommits):
 		return FeatureMirrors, "a webhook with per_commit"
+	case c.Declare != nil && c.Declare.ServesCommitted():
+		return FeatureMirrors, "a source with committed or manage_publication"
 	case c.Declare != nil && c.Declare.ExtendsAccess():
 		return FeatureMirrors, "a limited operate permission, shared cursors or an issuer's audience expression"
 	case c.Declare != nil && c.Declare.Removes():

@@ -19,6 +19,7 @@ func TestMirrorsAndPatternsNeedFeatureLevel(t *testing.T) {
 		{resource.KindSubscription, `{"topic":"a","to":{"sqlite":{"mirror":true}}}`, FeatureMirrors},
 		{resource.KindSubscription, `{"topic":"a"}`, FeatureResources},
 		{resource.KindSubscription, `{"topic":"a","to":{"http":{"url":"http://a","per_commit":true}}}`, FeatureMirrors},
+		{resource.KindSource, `{"topic":"a","postgres":{"url":"postgres://a","tables":["a"],"publication":"p","manage_publication":true}}`, FeatureMirrors},
 		{resource.KindSubscription, `{"topic":"a","to":{"kafka":{"cloudevents":"binary"}}}`, FeatureResources},
 		{resource.KindSubscription, `{"topic":"a","to":{"kafka":{"cloudevents":"structured"}}}`, FeatureMirrors},
 		{resource.KindSubscription, `{"topic":"a","to":{"kafka":{"sasl":{"extensions":{"a":"b"}}}}}`, FeatureMirrors},

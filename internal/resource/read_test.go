@@ -178,7 +178,7 @@ func TestReadRefuses(t *testing.T) {
 		{begin + "to: {http: {url: 'ftp://a'}}", "to.http.url is not a valid URL"},
 		{begin + "to: {http: {url: 'http://a', per_commit: true}}", "to.http.per_commit requires strict order"},
 		{begin + "order: strict\nto: {http: {url: 'http://a', per_commit: true, batch: 5}}", "to.http.batch cannot be combined with per_commit"},
-		{begin + "order: strict\non_error: park_event\nto: {http: {url: 'http://a', per_commit: true}}", "would split a commit"},
+		{begin + "to: {http: {url: 'http://a', committed: {type_id: a}}}", "to.http.committed requires per_commit"},
 		{begin + "concurrency: 300\nto: {http: {url: 'http://a'}}", "f.yaml:4: concurrency is 300; the maximum for a sink is 256"},
 		{begin + "to: {entity: {kind: b, key: key, command: C}}", "types is missing; the subscription sends commands to an entity kind that it also reads"},
 		{"kind: topic\n\tname: a\n  was: b", "f.yaml:2: invalid YAML"},

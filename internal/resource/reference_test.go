@@ -122,6 +122,9 @@ func writeFieldRows(t *testing.T, page *strings.Builder, parent string, s *shape
 	if s.mapValues != nil {
 		writeFieldRows(t, page, join(parent, "NAME"), s.mapValues)
 	}
+	if s.items != nil && s.object == nil {
+		writeFieldRows(t, page, parent+"[]", s.items)
+	}
 	for _, f := range s.object {
 		path := join(parent, f.name)
 		about, fallback, _ := strings.Cut(comments()[f.goType+"."+f.goName], " Default: ")

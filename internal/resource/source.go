@@ -20,6 +20,10 @@ type Source struct {
 	MySQL *MySQLSource `json:"mysql,omitempty"`
 	// Events derives a topic by filtering, mapping or rekeying other topics.
 	Events *EventsSource `json:"events,omitempty"`
+
+	// Committed writes the captured rows as Committed entities instead of change events, with one entry for each
+	// destination topic. `gesta as committed` sets this field.
+	Committed []CommittedRows `json:"committed,omitempty"`
 }
 
 // PostgresSource configures change data capture from PostgreSQL.
@@ -42,6 +46,8 @@ type PostgresSource struct {
 	OrderBy string `json:"order_by,omitempty"`
 	// Publication is the name of an existing publication to use. Default: Gesta creates one.
 	Publication string `json:"publication,omitempty"`
+	// ManagePublication makes Gesta create, update and drop the named publication, as it does with a generated name.
+	ManagePublication bool `json:"manage_publication,omitempty"`
 	// Slot is the name of the replication slot that Gesta creates. Changing it requires a resync. Default: a generated
 	// name.
 	Slot string `json:"slot,omitempty"`

@@ -70,6 +70,9 @@ func (s *Source) Single() string {
 // that makes the names of two selected tables or schemas equal, each name that lost characters gets a hash as a suffix.
 // For a table that a pattern selects, such a name always gets the suffix, so that it does not depend on other tables.
 func (s *Source) TopicOf(names map[string]string) string {
+	if rows := s.CommittedRowsOf(names[NameSchema], names[NameTable]); rows != nil {
+		return rows.Topic
+	}
 	return placeholder.ReplaceAllStringFunc(s.Topic, func(in string) string {
 		kind := in[1 : len(in)-1]
 		name := strings.ToLower(names[kind])
@@ -116,6 +119,12 @@ var notInTopics = regexp.MustCompile(`[^a-z0-9._-]`)
 // Topics returns the destination topics that are known before any event arrives. It omits those of the tables that
 // a pattern selects; see TopicPatterns.
 func (s *Source) Topics() (all []string) {
+	for _, rows := range s.Committed {
+		all = append(all, rows.Topic)
+	}
+	if all != nil {
+		return all
+	}
 	if topic := s.Single(); topic != "" {
 		return []string{topic}
 	}
@@ -156,6 +165,10 @@ func (s *Source) check(report reportFunc) {
 		return
 	}
 	s.checkTopicName(report)
+	s.checkCommitted(report)
+	if s.Postgres != nil && s.Postgres.ManagePublication && s.Postgres.Publication == "" {
+		report("postgres.manage_publication", "requires publication, which names the publication to manage")
+	}
 	if s.Postgres != nil && !slotName.MatchString(s.Postgres.Slot) {
 		report("postgres.slot", "is %.80q; use at most 63 lowercase letters, digits and underscores", s.Postgres.Slot)
 	}

@@ -178,8 +178,8 @@ type HTTP struct {
 	URL Text `json:"url"`
 	// Batch is the maximum number of events per request. Default: one CloudEvent per request.
 	Batch int `json:"batch,omitempty" min:"1" max:"4096"`
-	// PerCommit sends the events of each commit in one request, as an array. A commit is retried and skipped as a whole.
-	// It requires `order: strict`, and cannot be combined with `batch`.
+	// PerCommit sends the events of each commit in one request, as an array. A commit is retried, parked and skipped
+	// as a whole. It requires `order: strict`, and cannot be combined with `batch`.
 	PerCommit bool `json:"per_commit,omitempty"`
 	// Timeout is the maximum time to wait for a response.
 	Timeout Duration `json:"timeout,omitempty" default:"30s"`
@@ -189,6 +189,8 @@ type HTTP struct {
 	Sign Texts `json:"sign,omitempty"`
 	// Body is an expression that computes the request body. Default: CloudEvents.
 	Body Expression `json:"body,omitempty"`
+	// Committed sends requests in Committed's format. It requires per_commit. `gesta as committed` sets this field.
+	Committed *CommittedWebhook `json:"committed,omitempty"`
 }
 
 // Entity configures a sink that sends each event as a command to an entity.

@@ -104,6 +104,9 @@ func (t *TableSelector) Selects(schema, table string) bool {
 func (t *TableSelector) Routes(schema, table, topic string, prefixed bool) bool {
 	s := t.source
 	shared := s.Single() != "" && (len(t.listed) > 1 || len(t.patterns) > 0)
+	if rows := s.CommittedRowsOf(schema, table); rows != nil {
+		shared = len(rows.Tables) > 1
+	}
 	return prefixed == shared && topic == s.TopicOf(map[string]string{NameSchema: schema, NameTable: table})
 }
 

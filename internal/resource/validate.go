@@ -292,13 +292,13 @@ func (h *HTTP) check(s *Subscription, report reportFunc) {
 		report("to.http.timeout", "is 0; it must be a positive duration such as 30s")
 	}
 	switch {
+	case h.Committed != nil && (!h.PerCommit || h.Body != "" || s.WithState):
+		report("to.http.committed", "requires per_commit, and cannot be combined with body or with_state")
 	case !h.PerCommit:
 	case h.Batch > 0:
 		report("to.http.batch", "cannot be combined with per_commit, which determines the events of each request; remove one of them")
 	case s.Order != Strict:
 		report("to.http.per_commit", "requires strict order, because a commit can span several streams; add `order: strict`")
-	case s.OnError == ParkEvent:
-		report("on_error", "is park_event, which would split a commit; with per_commit, use wait, stop or skip")
 	}
 }
 

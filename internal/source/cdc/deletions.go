@@ -102,8 +102,11 @@ func (s *Streams) Stale(ctx context.Context, rel *Relation, since uint64) iter.S
 // noRow reports whether a stream does not currently represent a row. The stream with the empty key also holds
 // table-level events.
 func noRow(s source.Stream) bool {
-	return s.Type == TypeDeleted || s.Key == "" && resource.NamesNoRow(s.Type)
+	return isDeletion(s.Type) || s.Key == "" && resource.NamesNoRow(s.Type)
 }
+
+// isDeletion reports whether events of a type delete a row.
+func isDeletion(typ string) bool { return typ == TypeDeleted || typ == resource.TypeDelete }
 
 // DeleteStale generates deletions for the rows that Stale returns, which were deleted upstream while the source was not
 // capturing. Each deletion expects the stream's current revision, so a row that reappears concurrently is kept.
@@ -175,7 +178,7 @@ func (t *Table) changed(events []source.Event) map[string]bool {
 	rows := map[string]bool{}
 	for i := range events {
 		if e := &events[i]; e.Topic == t.topic && strings.HasPrefix(e.Key, t.prefix) && !resource.NamesNoRow(e.Type) {
-			rows[e.Key] = e.Type != TypeDeleted
+			rows[e.Key] = !isDeletion(e.Type)
 		}
 	}
 	return rows

@@ -94,6 +94,8 @@ func (r *Events) Append(to []source.Event, c *Change, at Position) []source.Even
 			row = c.Old
 		}
 		return append(to, r.refuse(t, row, c.Refused, at))
+	case t.entities != nil:
+		return r.appendEntities(to, t, c, at)
 	case c.Op == Read:
 		return append(to, r.row(t, TypeRead, nil, c.New, at))
 	case c.Op == Insert:
@@ -115,6 +117,7 @@ type Table struct {
 	refused     string          // why the table's rows cannot be captured, if so
 	ambiguous   []int           // indexes of the captured columns that can have ambiguous values
 	shape       *tabledef.Table // see Events.Shape
+	entities    *entityMapping  // set if the rows become Committed entities
 }
 
 type column struct {
@@ -168,6 +171,9 @@ func (r *Events) Table(rel *Relation) *Table {
 		if c.Key && excluded {
 			t.refused = "column " + c.Name + " is part of the row key and cannot be excluded; remove it from exclude_columns"
 		}
+	}
+	if rows := r.source.CommittedRowsOf(rel.Schema, rel.Table); rows != nil {
+		t.entities = r.mapEntities(rows, rel, t)
 	}
 	t.shape = r.shapeOf(rel, t)
 	r.cache(rel, t)
@@ -239,8 +245,12 @@ func TopicOf(s *resource.Source, rel *Relation) string {
 
 // KeyPrefix returns the prefix that identifies a table in the keys of a topic shared by several tables.
 func (d *Database) KeyPrefix(s *resource.Source, rel *Relation) string {
+	tables := d.Tables
+	if rows := s.CommittedRowsOf(rel.Schema, rel.Table); rows != nil {
+		tables = rows.Tables
+	}
 	switch {
-	case s.Single() == "" || len(d.Tables) == 1 && !resource.IsPattern(d.Tables[0]):
+	case s.Single() == "" || len(tables) == 1 && !resource.IsPattern(tables[0]):
 		return ""
 	case d.isHome(rel.Schema):
 		return escapeKey(rel.Table) + "/"

@@ -59,8 +59,12 @@ func (f checker) check(ctx context.Context) (notes []string, err error) {
 	if notes = append(notes, filters...); err != nil || f.connector.rows == nil {
 		return notes, err
 	}
+	entities, err := cdc.CheckEntities(f.connector.resource, all)
+	if err != nil {
+		return nil, err
+	}
 	excluded, err := f.connector.rows.CheckExcluded(all)
-	return append(notes, excluded...), err
+	return append(append(notes, entities...), excluded...), err
 }
 
 // checkTables verifies the selected tables and returns their relations.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // form is the JSON representation of a column's values. A value that JSON cannot represent becomes a string with
@@ -64,6 +65,11 @@ func (c codec) appendTime(to, text []byte) []byte {
 		to = append(to, 'Z')
 	}
 	return append(to, '"')
+}
+
+// Kind implements cdc.KindedCodec.
+func (c codec) Kind() tabledef.Kind {
+	return map[form]tabledef.Kind{asBytes: tabledef.Bytes, asLocal: tabledef.Timestamp, asInstant: tabledef.TimestampTZ}[form(c)]
 }
 
 // CanBeAmbiguous implements cdc.AmbiguousCodec.

@@ -149,9 +149,9 @@ func (f *feed) checkExcludedTables(ctx context.Context) (notes []string, err err
 	return cdc.CheckExcludedTables(f.connector.source, "", false, existing)
 }
 
-// checkExcluded compares exclude_columns with the tables' actual columns.
+// checkExcluded compares exclude_columns and the entity mapping with the tables' actual columns.
 func (f *feed) checkExcluded(ctx context.Context) (notes []string, err error) {
-	if f.connector.rows == nil || len(f.connector.rows.Excluded) == 0 {
+	if f.connector.rows == nil || len(f.connector.rows.Excluded) == 0 && !f.connector.entities {
 		return nil, nil
 	}
 	states, err := f.openStates(ctx)
@@ -168,7 +168,12 @@ func (f *feed) checkExcluded(ctx context.Context) (notes []string, err error) {
 		}
 		all = append(all, rel)
 	}
-	return f.connector.rows.CheckExcluded(all)
+	entities, err := cdc.CheckEntities(f.connector.source, all)
+	if err != nil {
+		return nil, stop("%s", errs.As(err).Message)
+	}
+	notes, err = f.connector.rows.CheckExcluded(all)
+	return append(entities, notes...), err
 }
 
 // partitionIdentitiesSQL lists the tables with REPLICA IDENTITY FULL that have partitions without it.

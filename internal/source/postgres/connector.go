@@ -26,7 +26,9 @@ type settings struct {
 	// outbox means that the only table is a transactional outbox. orderBy is the column that orders its existing rows.
 	outbox      bool
 	orderBy     string
-	publication string // an existing publication that the source does not manage
+	publication string // the configured name of the publication, if any
+	managed     bool   // the source manages that publication
+	entities    bool   // rows become Committed entities, which need every value
 	fromEnd     bool   // skip the initial snapshot
 	walLimit    uint64 // maximum WAL that the slot may retain, or 0 for no limit
 	bounds      cdc.Bounds
@@ -65,7 +67,7 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 	set := settings{
 		url: url, secretURL: p.URL.Secret != "", name: at.ID, slot: p.Slot, publication: p.Publication, fromEnd: s.From == resource.FromEnd,
 		outbox: p.Outbox != "", orderBy: p.OrderBy, walLimit: uint64(p.WALLimit),
-		bounds: cdc.BoundsOf(at), rows: databaseOf(p),
+		bounds: cdc.BoundsOf(at), rows: databaseOf(p), managed: p.ManagePublication, entities: len(s.Committed) > 0,
 	}
 	for _, table := range append(p.Tables[:len(p.Tables):len(p.Tables)], p.Outbox) {
 		if table != "" && (set.outbox || !resource.IsPattern(table)) {
@@ -100,7 +102,7 @@ func newConnector(set settings, translate func() translator) (*Connector, error)
 		slotTimeout: slotTimeout, watchInterval: watchInterval, tablesInterval: tablesInterval, stuckAfter: readTimeout, maxCatalogAge: maxCatalogAge,
 		resnapshotInterval: resnapshotInterval}
 	if set.publication != "" {
-		o.publications = publications{name: set.publication, userManaged: true}
+		o.publications = publications{name: set.publication, userManaged: !set.managed}
 	}
 	return o, nil
 }

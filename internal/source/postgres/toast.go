@@ -12,14 +12,15 @@ import (
 )
 
 // complete fetches the unchanged TOAST values that pgoutput omitted from an update and that the row's event stream does
-// not have either. That happens after a key change, and when the source started without a snapshot. The row is read
+// not have either. That happens after a key change, and when the source started without a snapshot. A Committed entity
+// always needs them, because it replaces the previous one. The row is read
 // once the change is visible to other sessions. If the row has been updated or deleted since, the replication stream
 // delivers that change too.
 func (f *feed) complete(ctx context.Context, c *Change, at changePos) error {
 	if c.Op != opUpdate {
 		return nil
 	}
-	if c.Complete(); !f.connector.fromEnd && !c.MovesKey() {
+	if c.Complete(); !f.connector.fromEnd && !f.connector.entities && !c.MovesKey() {
 		return nil
 	}
 	missing := c.Lacks()

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/source/cdc"
+	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // form is the JSON representation of a type's values. A value that JSON cannot represent becomes a string with
@@ -128,6 +129,14 @@ func appendTime(to, text []byte) []byte {
 		to = append(to, zone...)
 	}
 	return append(to, '"')
+}
+
+// Kind implements cdc.KindedCodec.
+func (c *codec) Kind() tabledef.Kind {
+	if c.form == asList {
+		return tabledef.Array
+	}
+	return map[uint32]tabledef.Kind{bytea: tabledef.Bytes, 1114: tabledef.Timestamp, 1184: tabledef.TimestampTZ}[c.typ]
 }
 
 // CanBeAmbiguous implements cdc.AmbiguousCodec.

@@ -25,6 +25,9 @@ type message struct {
 }
 
 func (o *Sink) message(events []subscription.Event) (*message, error) {
+	if o.committed != nil {
+		return committedMessage(o.committed, events)
+	}
 	m := &message{header: http.Header{"Content-Type": {o.contentType()}}}
 	names := sha256.New()
 	if o.batch {

@@ -29,6 +29,7 @@ type Sink struct {
 	withState bool
 	strict    bool
 	body      *filter.Value
+	committed *resource.CommittedWebhook // nil unless requests have Committed's format
 	signers   []signer
 	secrets   redact.Redactor
 	client    client
@@ -52,7 +53,7 @@ const (
 func Open(s *resource.Subscription, text func(resource.Text) (string, error)) (*Sink, error) {
 	to := s.To.HTTP
 	o := &Sink{header: http.Header{}, timeout: time.Duration(to.Timeout), withState: s.WithState, strict: s.Order == resource.Strict}
-	o.batch, o.perCommit = to.Batch > 0 || to.PerCommit, to.PerCommit
+	o.batch, o.perCommit, o.committed = to.Batch > 0 || to.PerCommit, to.PerCommit, to.Committed
 	if o.timeout <= 0 {
 		o.timeout = defaultTimeout
 	}
@@ -139,6 +140,9 @@ func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	if events = o.dropUnencodable(events); len(events) == 0 {
 		return nil
 	}
+	if o.committed != nil {
+		return committedFailure(o.post(ctx, events))
+	}
 	if o.batch {
 		return o.post(ctx, events)
 	}
@@ -172,7 +176,11 @@ func (o *Sink) post(ctx context.Context, events []subscription.Event) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
-	request, err := o.request(ctx, http.MethodPost, m)
+	method := http.MethodPost
+	if o.committed != nil {
+		method = o.committed.Method
+	}
+	request, err := o.request(ctx, method, m)
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,205 @@
+package cdc
+
+import (
+	"bytes"
+	"encoding/base64"
+	"encoding/hex"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/api/jsonquote"
+	"github.com/gesta-db/gesta/api/jsonwalk"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/tabledef"
+)
+
+// This file writes rows as Committed entities instead of change events; see resource.CommittedRows. The stream key is
+// still the table's own key, so that deletions can be generated from it.
+
+// KindedCodec is a Codec that identifies the types whose values Committed formats differently.
+type KindedCodec interface {
+	// Kind returns tabledef.Bytes, Timestamp, TimestampTZ or Array, or "" for any other type. Unlike Column.SQLType, it
+	// is also available in a relation that was rebuilt from a checkpoint.
+	Kind() tabledef.Kind
+}
+
+// entityMapping is a resource.CommittedRows that has been resolved against one relation.
+type entityMapping struct {
+	fields  []entityField
+	keys    []entityField // nil if the relation lacks one of the columns
+	version uint32
+}
+
+type entityField struct {
+	member   []byte // the quoted field name followed by a colon
+	column   int
+	codec    Codec
+	kind     tabledef.Kind
+	document bool   // the column's text is JSON
+	utc      string // the suffix of a timestamp with a time zone
+}
+
+// mapEntities resolves a mapping. It omits the fields whose columns the relation lacks.
+func (r *Events) mapEntities(rows *resource.CommittedRows, rel *Relation, t *Table) *entityMapping {
+	field := func(name string, i int) entityField {
+		f := entityField{member: append(jsonquote.AppendUnvalidated(nil, []byte(name)), ':'), column: i, codec: t.columns[i].codec}
+		if codec, is := f.codec.(KindedCodec); is {
+			f.kind = codec.Kind()
+		}
+		f.document = rel.Columns[i].SQLType.Kind == tabledef.JSONText || listsColumn(rows.JSONColumns, rel, i)
+		if r.db.Engine == tabledef.Postgres {
+			f.utc = "+00"
+		}
+		return f
+	}
+	m := &entityMapping{version: uint32(rows.SchemaVersion)}
+	for _, name := range slices.Sorted(maps.Keys(rows.Fields)) {
+		if i := columnIndex(rel, rows.Fields[name]); i >= 0 && !t.columns[i].excluded {
+			m.fields = append(m.fields, field(name, i))
+		}
+	}
+	mapped := slices.AppendSeq(slices.Clone(rows.Omit), maps.Values(rows.Fields))
+	for i, c := range rel.Columns {
+		if _, taken := rows.Fields[c.Name]; rows.AllColumns && !taken && !t.columns[i].excluded && !listsColumn(mapped, rel, i) {
+			m.fields = append(m.fields, field(c.Name, i))
+		}
+	}
+	for _, name := range rows.Key {
+		i := columnIndex(rel, name)
+		if i < 0 || t.columns[i].excluded {
+			m.keys = nil
+			break
+		}
+		m.keys = append(m.keys, field(name, i))
+	}
+	return m
+}
+
+// columnIndex returns the index of the named column, or -1. It ignores case unless there is an exact match.
+func columnIndex(rel *Relation, name string) int {
+	if i := slices.IndexFunc(rel.Columns, func(c Column) bool { return c.Name == name }); i >= 0 {
+		return i
+	}
+	return slices.IndexFunc(rel.Columns, func(c Column) bool { return strings.EqualFold(c.Name, name) })
+}
+
+func listsColumn(names []string, rel *Relation, i int) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return columnIndex(rel, name) == i })
+}
+
+// appendEntities appends the events for a row change. A change of either key is a deletion followed by an upsert.
+func (r *Events) appendEntities(to []source.Event, t *Table, c *Change, at Position) []source.Event {
+	if c.Op == Delete {
+		return append(to, r.entity(t, resource.TypeDelete, c.Old, at))
+	}
+	if c.Old != nil {
+		before, known := t.entities.key(c.Old)
+		if after, _ := t.entities.key(c.New); c.MovesKey() || known && before != after {
+			to = append(to, r.entity(t, resource.TypeDelete, c.Old, at))
+		}
+	}
+	return append(to, r.entity(t, resource.TypeUpsert, c.New, at))
+}
+
+func (r *Events) entity(t *Table, typ string, row []Cell, at Position) source.Event {
+	if t.refused != "" {
+		return r.refuse(t, nil, t.refused, at)
+	}
+	key, known := t.entities.key(row)
+	if !known {
+		return r.refuse(t, row, "the change lacks a column of the entity key; use columns of the table's primary key", at)
+	}
+	r.data = r.data[:0]
+	if typ == resource.TypeUpsert {
+		r.data = append(r.data, '{')
+		for i := range t.entities.fields {
+			if f := &t.entities.fields[i]; row[f.column].Kind != Unchanged {
+				r.data = f.appendValue(append(comma(r.data), f.member...), &row[f.column])
+			}
+		}
+		r.data = append(r.data, '}')
+	}
+	if !utf8.Valid(r.data) || !utf8.ValidString(key) {
+		return r.refuse(t, row, r.db.NotUTF8, at)
+	}
+	return source.Event{
+		Topic: t.topic, Key: t.key(row), Type: typ, SchemaVersion: t.entities.version, Data: r.arena.Keep(r.data), Time: at.When(),
+		Metadata: map[string]string{resource.MetadataEntityKey: key}, Table: t.shape,
+	}
+}
+
+// key returns a row's entity key: the text of its only column, or a JSON array of the texts of several. known is false
+// if the row lacks one of them.
+func (m *entityMapping) key(row []Cell) (key string, known bool) {
+	parts := make([]string, len(m.keys))
+	for i := range m.keys {
+		f := &m.keys[i]
+		if row[f.column].Kind == Unchanged {
+			return "", false
+		}
+		value := f.appendValue(nil, &row[f.column])
+		if value[0] == '"' {
+			value = jsonwalk.Unquote(value)
+		}
+		parts[i] = string(value)
+	}
+	if len(parts) == 1 {
+		return parts[0], true
+	}
+	array, _ := json.Marshal(parts) // cannot fail for strings
+	return string(array), len(parts) > 0
+}
+
+// appendValue appends a cell as JSON, in Committed's format. The text may come from a stream key.
+func (f *entityField) appendValue(to []byte, cell *Cell) []byte {
+	text := cell.Text
+	switch {
+	case cell.Kind != Text:
+		return append(to, "null"...)
+	case f.kind == tabledef.Bytes:
+		if raw, err := hex.AppendDecode(nil, bytes.TrimPrefix(text, []byte(`\x`))); err == nil {
+			return append(base64.StdEncoding.AppendEncode(append(to, '"'), raw), '"')
+		}
+	case f.kind == tabledef.Timestamp, f.kind == tabledef.TimestampTZ:
+		value := bytes.Replace(f.codec.Append(nil, text), []byte("T"), []byte(" "), 1)
+		return append(to, bytes.Replace(value, []byte("Z"), []byte(f.utc), 1)...)
+	case f.kind == tabledef.Array:
+		return jsonquote.AppendUnvalidated(to, text)
+	case f.document && json.Valid(text):
+		return append(to, text...)
+	}
+	return f.codec.Append(to, text)
+}
+
+// CheckEntities returns an invalid error if a source's entity mapping names a column that its table lacks. The notes
+// describe the tables whose deletions cannot always be captured. The relations need only the names and Key.
+func CheckEntities(s *resource.Source, all []*Relation) (notes []string, err error) {
+	for _, rel := range all {
+		if s == nil || len(rel.Columns) == 0 {
+			continue
+		}
+		rows, table := s.CommittedRowsOf(rel.Schema, rel.Table), rel.Schema+"."+rel.Table
+		if rows == nil {
+			continue
+		}
+		for _, list := range []struct {
+			field   string
+			columns []string
+		}{{"key", rows.Key}, {"fields", slices.Sorted(maps.Values(rows.Fields))}, {"omit", rows.Omit}, {"json_columns", rows.JSONColumns}} {
+			for _, name := range list.columns {
+				if columnIndex(rel, name) < 0 {
+					return nil, errs.New(errs.Invalid, "committed.%s names the column %.80q, which table %s does not have", list.field, name, table)
+				}
+			}
+		}
+		if slices.ContainsFunc(rows.Key, func(name string) bool { return !rel.Columns[columnIndex(rel, name)].Key }) {
+			notes = append(notes, "the entity key is not part of the primary key of "+table+", so some deletions cannot be captured")
+		}
+	}
+	return notes, nil
+}
