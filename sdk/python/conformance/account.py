@@ -1,0 +1,116 @@
+"""The kind `account` of the conformance scripts, including the commands that make a handler fail."""
+
+from dataclasses import dataclass, field
+from typing import Any
+
+from gestadb import Context, Decision, Entity, Rejected
+from pydantic import BaseModel, ConfigDict, Field, create_model
+
+
+@dataclass
+class Account:
+    owner: str = ""
+    limit: int = 0
+    balance: int = 0
+    holds: dict[str, int] = field(default_factory=dict)
+
+    def available(self) -> int:
+        return self.balance + self.limit - sum(self.holds.values())
+
+
+def models(**fields_by_name: dict[str, Any]) -> dict[str, type[BaseModel]]:
+    return {
+        name: create_model(name, __config__=ConfigDict(strict=True), **fields)
+        for name, fields in fields_by_name.items()
+    }
+
+
+AMOUNT, ID, OWNER = {"amount": (int, ...)}, {"id": (str, ...)}, {"owner": (str, ...), "limit": (int, 0)}
+COMMANDS = models(
+    Open=OWNER,
+    Deposit=AMOUNT,
+    Withdraw=AMOUNT,
+    Hold=ID | AMOUNT,
+    Capture=ID,
+    Release=ID,
+    Close={},
+    DepositEach={"amounts": (list[int], ...)},
+    Crash={"where": (str, Field(alias="in"))},
+)
+EVENTS = models(
+    Opened=OWNER, Deposited=AMOUNT, Withdrawn=AMOUNT, Held=ID | AMOUNT, Captured=ID, Released=ID, Closed={}, Crashed={}
+)
+EVENT_OF = {
+    "Open": "Opened",
+    "Deposit": "Deposited",
+    "Withdraw": "Withdrawn",
+    "Hold": "Held",
+    "Capture": "Captured",
+    "Release": "Released",
+}
+
+
+def decide(account: Account, command: Any, ctx: Context) -> Decision[Any]:
+    name = ctx.command
+    if name == "DepositEach":
+        return Decision([EVENTS["Deposited"](amount=amount) for amount in command.amounts])
+    if name == "Crash":
+        if command.where == "decide":
+            raise RuntimeError("crashed in decide")
+        return Decision([EVENTS["Deposited"](amount=1), EVENTS["Crashed"]()])
+    if code := rejection(account, name, command):
+        raise Rejected(code, f"cannot execute {name}", available=account.available())
+    if name == "Close":
+        return Decision([EVENTS["Closed"]()], delete=True)
+    event = EVENTS[EVENT_OF[name]](**command.model_dump())
+    after = fold(Account(account.owner, account.limit, account.balance, dict(account.holds)), event)
+    return Decision([event], reply={"balance": after.balance, "available": after.available()})
+
+
+def rejection(account: Account, name: str, command: Any) -> str | None:
+    if name == "Open":
+        return "already_open" if account.owner else None
+    if not account.owner:
+        return "not_open"
+    if name in ("Deposit", "Withdraw", "Hold") and command.amount <= 0:
+        return "invalid_amount"
+    if name in ("Withdraw", "Hold") and command.amount > account.available():
+        return "insufficient_funds"
+    if name == "Hold" and command.id in account.holds:
+        return "hold_exists"
+    if name in ("Capture", "Release") and command.id not in account.holds:
+        return "unknown_hold"
+    if name == "Close" and (account.balance or account.holds):
+        return "not_empty"
+    return None
+
+
+def fold(account: Account, event: Any) -> Account:
+    """Modify the state in place, so that the scripts notice if a half-changed state stays cached."""
+    match type(event).__name__:
+        case "Opened":
+            account.owner, account.limit = event.owner, event.limit
+        case "Deposited":
+            account.balance += event.amount
+        case "Withdrawn":
+            account.balance -= event.amount
+        case "Held":
+            account.holds[event.id] = event.amount
+        case "Captured":
+            account.balance -= account.holds.pop(event.id)
+        case "Released":
+            del account.holds[event.id]
+        case "Crashed":
+            raise RuntimeError("crashed in fold")
+    return account
+
+
+accounts = Entity(
+    "account",
+    state=Account,
+    state_version=1,
+    commands=COMMANDS,
+    events={**EVENTS, "Opened": {1: EVENTS["Opened"], 2: EVENTS["Opened"]}},
+    decide=decide,
+    fold=fold,
+)

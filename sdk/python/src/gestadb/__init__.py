@@ -1,0 +1,56 @@
+"""Python client for Gesta, an event-sourcing database.
+
+`Client` and `AsyncClient` append, read and subscribe to events, execute commands and serve entities. `Entity` defines
+an entity kind with two pure functions, and `gestadb.testing` tests it.
+"""
+
+from gestadb._async import AsyncClient, AsyncReader
+from gestadb._credentials import TLS
+from gestadb._entity import Context, Decision, Entity, Envelope
+from gestadb._errors import ErrorCode, GestaError, Park, Rejected, RetryAfter
+from gestadb._results import (
+    AppendResult,
+    Batch,
+    CommitResult,
+    Cursor,
+    Delivery,
+    Head,
+    Outcome,
+    RecordedEvent,
+    Snapshot,
+    StateResult,
+    StreamResult,
+)
+from gestadb._sync import Client, Reader
+from gestadb._writes import Append, Event, Expect
+
+__all__ = [
+    "TLS",
+    "Append",
+    "AppendResult",
+    "AsyncClient",
+    "AsyncReader",
+    "Batch",
+    "Client",
+    "CommitResult",
+    "Context",
+    "Cursor",
+    "Decision",
+    "Delivery",
+    "Entity",
+    "Envelope",
+    "ErrorCode",
+    "Event",
+    "Expect",
+    "GestaError",
+    "Head",
+    "Outcome",
+    "Park",
+    "Reader",
+    "RecordedEvent",
+    "Rejected",
+    "RetryAfter",
+    "Snapshot",
+    "StateResult",
+    "StreamResult",
+]

@@ -1,0 +1,528 @@
+"""The client for asyncio. It performs the I/O for the state machines."""
+
+import asyncio
+import contextlib
+import inspect
+from collections.abc import AsyncGenerator, AsyncIterator, Callable, Coroutine, Iterable, Mapping
+from datetime import datetime
+from typing import Any, Literal, Self, TypeVar, overload
+
+import grpc
+import grpc.aio
+from gestadb import _consumer, _handler, _read
+from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
+from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options
+from gestadb._entity import Entity, has_not_run
+from gestadb._errors import AttemptFailed, GestaError, failure_of
+from gestadb._results import (
+    AppendResult,
+    Batch,
+    CommitResult,
+    Cursor,
+    Delivery,
+    Head,
+    Outcome,
+    RecordedEvent,
+    StateResult,
+)
+from gestadb._retry import Call, Reconnect
+from gestadb._writes import Append, Event, Expect
+
+S = TypeVar("S")
+C = TypeVar("C")
+T = TypeVar("T")
+
+
+class _Tasks:
+    """Opens channels and runs the background work of one client, in the event loop of its first call."""
+
+    cluster: Cluster
+
+    def __init__(self) -> None:
+        self._loop: asyncio.AbstractEventLoop | None = None
+        self._discovery: asyncio.Task[None] | None = None
+        self._closing: set[asyncio.Task[None]] = set()
+
+    def enter(self) -> None:
+        """Bind the client to the running loop. It moves to a new loop only if the previous one has been closed."""
+        self.cluster.check_process()
+        loop = asyncio.get_running_loop()
+        if loop is self._loop:
+            return
+        if self._loop is not None:
+            if not self._loop.is_closed():
+                raise GestaError("invalid", "the client is in use in another event loop; create one for each loop")
+            self._discovery, self._closing = None, set()
+            self.cluster.reset()
+        self._loop = loop
+
+    def open_channel(self, target: str, credentials: grpc.ChannelCredentials | None, options: Options) -> Any:
+        if credentials:
+            return grpc.aio.secure_channel(target, credentials, options)
+        return grpc.aio.insecure_channel(target, options)
+
+    def close_channel(self, channel: Any) -> None:
+        with contextlib.suppress(RuntimeError):  # a read may be finalized after its loop has stopped
+            task = asyncio.get_running_loop().create_task(channel.close())
+            self._closing.add(task)
+            task.add_done_callback(self._closing.discard)
+
+    async def close(self) -> None:
+        self.cluster.close()
+        if self._loop is asyncio.get_running_loop() and self._discovery:
+            self._discovery.cancel()
+            await asyncio.wait([self._discovery])
+        if self._closing:
+            await asyncio.wait(self._closing)
+
+    def run_discovery(self, steps: Discovery) -> None:
+        self._discovery = asyncio.create_task(self._discover(steps), name="gestadb-discovery")
+
+    async def _discover(self, steps: Discovery) -> None:
+        result: bytes | AttemptFailed | None = None
+        with contextlib.suppress(StopIteration):
+            while True:
+                step, result = steps.send(result), None
+                if not isinstance(step, tuple):
+                    await asyncio.sleep(step)
+                    continue
+                try:
+                    with self.cluster.connect(step[0]) as attempt:
+                        result = await _unary(attempt, step[1], b"", PROBE_TIMEOUT)
+                except AttemptFailed as failure:
+                    result = failure
+
+
+_GRPC_ERRORS = (grpc.RpcError, grpc.aio.BaseError, asyncio.CancelledError)
+
+
+async def _unary(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
+    try:
+        response: bytes = await attempt.connection.unary(method)(request, timeout=timeout, metadata=attempt.metadata)
+    except _GRPC_ERRORS as e:
+        raise _failure(attempt, e, attempt.connection.closed) from None
+    return response
+
+
+async def _stream(
+    attempt: Attempt, method: str, request: "bytes | asyncio.Queue[bytes | None]", must_cancel: Callable[[], bool]
+) -> AsyncGenerator[bytes, None]:
+    """Yield the responses of a streaming call. It is canceled when `must_cancel`, which is polled, returns True."""
+    connection, loop = attempt.connection, asyncio.get_running_loop()
+    call: Any = None
+    writer = None
+    canceled = False
+    timer: asyncio.TimerHandle
+
+    def poll() -> None:
+        nonlocal timer, canceled
+        timer = loop.call_later(POLL_INTERVAL, poll)
+        if must_cancel() or connection.closed:
+            canceled = True
+            call.cancel()
+
+    timer = loop.call_later(POLL_INTERVAL, poll)
+    try:
+        if isinstance(request, bytes):
+            call = connection.channel.unary_stream(method)(request, metadata=attempt.metadata)
+        else:
+            call = connection.channel.stream_stream(method)(metadata=attempt.metadata)
+            writer = loop.create_task(_write(call, request))
+        while (frame := await call.read()) is not grpc.aio.EOF:
+            yield frame
+    except _GRPC_ERRORS as e:
+        raise _failure(attempt, e, canceled or connection.closed) from None
+    finally:
+        timer.cancel()
+        if writer:
+            writer.cancel()
+        if call is not None:
+            call.cancel()
+
+
+async def _write(call: Any, outbox: "asyncio.Queue[bytes | None]") -> None:
+    with contextlib.suppress(grpc.RpcError, grpc.aio.BaseError, asyncio.InvalidStateError):  # the reader reports it
+        while (frame := await outbox.get()) is not None:
+            await call.write(frame)
+        await call.done_writing()
+
+
+def _failure(attempt: Attempt, error: BaseException, canceled_by_client: bool) -> BaseException:
+    if isinstance(error, grpc.RpcError):
+        return failure_of(attempt.node.addr, error)
+    # gRPC raises CancelledError both when the task is canceled and when only the call is.
+    task = asyncio.current_task()
+    if isinstance(error, asyncio.CancelledError) and (not canceled_by_client or (task and task.cancelling())):
+        return error
+    return AttemptFailed(GestaError("unavailable", f"the connection to {attempt.node.addr} was closed"))
+
+
+async def _sleep(seconds: float, interrupted: Callable[[], bool]) -> None:
+    loop = asyncio.get_running_loop()
+    until = loop.time() + seconds
+    while not interrupted() and (rest := until - loop.time()) > 0:  # noqa: ASYNC110
+        await asyncio.sleep(min(rest, POLL_INTERVAL))
+
+
+class AsyncReader:
+    """An async iterator over the events of a read. Iterating again after `break` resumes after the last event."""
+
+    def __init__(self, tasks: _Tasks, read: _read.Read) -> None:
+        self._tasks, self._read = tasks, read
+        self._iterator: AsyncIterator[RecordedEvent] | None = None
+
+    def __aiter__(self) -> AsyncIterator[RecordedEvent]:
+        # The loop owns the generator, so that leaving the loop cancels the call.
+        iterator, self._iterator = self._iterator or _events(self._tasks, self._read), None
+        return iterator
+
+    async def __anext__(self) -> RecordedEvent:
+        iterator = aiter(self)
+        event = await anext(iterator)
+        self._iterator = iterator
+        return event
+
+    async def batches(self) -> AsyncIterator[Batch]:
+        """Yield the events in batches, each with a position to store. A batch may have no events."""
+        self._iterator = None
+        if (rest := self._read.batch()).events:
+            yield rest
+        async for _ in _frames(self._tasks, self._read):
+            yield self._read.batch()
+
+    def close(self) -> None:
+        """End the read after its current batch."""
+        self._read.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        self.close()
+
+
+async def _frames(tasks: _Tasks, read: _read.Read) -> AsyncIterator[None]:
+    """Yield whenever a frame has arrived in `read.pending`. The event loop closes abandoned generators."""
+    tasks.enter()
+    read.resume()
+    while not read.done:
+        try:
+            request = read.request()
+            with read.policy.begin() as attempt:
+                async for frame in _stream(attempt, _read.METHOD, request, read.overdue):
+                    read.received(frame)
+                    yield
+                    if read.closed:
+                        break
+            read.ended()
+        except AttemptFailed as failure:
+            await _sleep(read.failed(failure), read.overdue)
+
+
+async def _events(tasks: _Tasks, read: _read.Read) -> AsyncIterator[RecordedEvent]:
+    frames = _frames(tasks, read)
+    while True:
+        for message in read.pending:
+            event = RecordedEvent()
+            event._pb = message
+            yield event
+        if await anext(frames, True):
+            return
+
+
+class AsyncClient(BaseClient[AsyncReader]):
+    """A connection to a Gesta cluster for asyncio, with the same methods as `Client`.
+
+    It can be created outside an event loop. Canceling a write does not undo it.
+    """
+
+    def _new_driver(self) -> _Tasks:
+        self._tasks = _Tasks()
+        return self._tasks
+
+    def _reader(self, read: _read.Read) -> AsyncReader:
+        return AsyncReader(self._tasks, read)
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
+
+    async def close(self) -> None:
+        """Close the connections. Calls and reads in progress fail, and `subscribe` and `serve` return."""
+        await self._tasks.close()
+
+    async def append(
+        self,
+        topic: str,
+        key: str,
+        events: Event | Iterable[Event],
+        *,
+        expect: Expect = "any",
+        id: str | None = None,
+        no_create: bool = False,
+        timeout: float | None = None,
+    ) -> AppendResult:
+        """Append events to one stream, and return when they are durable.
+
+        It fails with `conflict` if `expect` is not met. `id` is an idempotency key for the whole append. With
+        `no_create`, a missing topic is an error instead of being created.
+        """
+        return await self._call(self._append(topic, key, events, expect, id, no_create, timeout))
+
+    async def commit(
+        self, appends: Iterable[Append], *, id: str | None = None, no_create: bool = False, timeout: float | None = None
+    ) -> CommitResult:
+        """Append atomically to several streams of one shard. The options are those of `append`."""
+        return await self._call(self._commit(appends, id, no_create, timeout))
+
+    async def head(self, topic: str, key: str, *, timeout: float | None = None) -> Head:
+        """Return the latest revision of a stream."""
+        return await self._call(self._head(topic, key, timeout))
+
+    async def cursor(self, name: str, *, timeout: float | None = None) -> Cursor:
+        """Return a stored position. It fails with `not_found` if the cursor does not exist."""
+        return await self._call(self._cursor(name, timeout))
+
+    async def set_cursor(
+        self, name: str, position: str, *, expect: str | None = None, timeout: float | None = None
+    ) -> Cursor:
+        """Store a position. With `expect`, the cursor must be at that position, or not exist if it is empty."""
+        return await self._call(self._set_cursor(name, position, expect, timeout))
+
+    @overload
+    async def execute(
+        self,
+        entity: Entity[S, C, Any],
+        key: str,
+        command: C,
+        *,
+        name: str | None = None,
+        id: str | None = None,
+        expect: int | Literal["any", "none"] = "any",
+        metadata: Mapping[str, str] | None = None,
+        return_state: bool = False,
+        timeout: float | None = None,
+    ) -> Outcome[S]: ...
+
+    @overload
+    async def execute(
+        self,
+        entity: Entity[Any, Any, Any] | str,
+        key: str,
+        command: object = None,
+        *,
+        name: str,
+        id: str | None = None,
+        expect: int | Literal["any", "none"] = "any",
+        metadata: Mapping[str, str] | None = None,
+        return_state: bool = False,
+        timeout: float | None = None,
+    ) -> Outcome[Any]: ...
+
+    async def execute(
+        self,
+        entity: Entity[Any, Any, Any] | str,
+        key: str,
+        command: object = None,
+        *,
+        name: str | None = None,
+        id: str | None = None,
+        expect: int | Literal["any", "none"] = "any",
+        metadata: Mapping[str, str] | None = None,
+        return_state: bool = False,
+        timeout: float | None = None,
+    ) -> Outcome[Any]:
+        """Send a command to an entity, and return when its outcome is durable. A refusal raises `Rejected`.
+
+        `id` is an idempotency key: a duplicate returns the first outcome. To send a command without its class, pass
+        the kind as a string, the command's `name`, and any JSON value.
+        """
+        return await self._call(self._execute(entity, key, command, name, id, expect, metadata, return_state, timeout))
+
+    @overload
+    async def state(
+        self,
+        entity: Entity[S, Any, Any],
+        key: str,
+        *,
+        at: int | str | datetime | None = None,
+        from_events: bool = False,
+        timeout: float | None = None,
+    ) -> StateResult[S]: ...
+
+    @overload
+    async def state(
+        self,
+        entity: str,
+        key: str,
+        *,
+        at: int | str | datetime | None = None,
+        from_events: bool = False,
+        timeout: float | None = None,
+    ) -> StateResult[Any]: ...
+
+    async def state(
+        self,
+        entity: Entity[Any, Any, Any] | str,
+        key: str,
+        *,
+        at: int | str | datetime | None = None,
+        from_events: bool = False,
+        timeout: float | None = None,
+    ) -> StateResult[Any]:
+        """Return an entity's state, now or `at` a revision or time. For a kind given as a string, it is parsed JSON.
+
+        It fails with `not_found` if the entity had no events, and with `gone` if it was deleted. With `from_events`,
+        the handler ignores snapshots.
+        """
+        return await self._call(self._state(entity, key, at, from_events, timeout))
+
+    async def delete_entity(
+        self,
+        entity: Entity[Any, Any, Any] | str,
+        key: str,
+        *,
+        id: str | None = None,
+        expect: int | Literal["any", "none"] = "any",
+        metadata: Mapping[str, str] | None = None,
+        timeout: float | None = None,
+    ) -> AppendResult:
+        """Delete an entity by appending a tombstone. Its events remain, and later commands fail with `gone`."""
+        return await self._call(self._delete_entity(entity, key, id, expect, metadata, timeout))
+
+    async def subscribe(
+        self,
+        name: str,
+        callback: Callable[[Delivery], object],
+        *,
+        concurrency: int = 1,
+        stop: asyncio.Event | None = None,
+    ) -> None:
+        """Join a subscription's consumer group, and await `callback` for each event, at least once.
+
+        An event is acknowledged when the callback returns, and redelivered if it raises; see also `Park` and
+        `RetryAfter`. A callback is canceled if the server takes its event back or the connection is lost.
+
+        The call reconnects without limit. When `stop` is set, it finishes the events in progress and returns.
+        Canceling it cancels them.
+        """
+        check_concurrency(concurrency)
+        running: dict[str, asyncio.Task[None]] = {}
+
+        def cancel(attempts: Iterable[str]) -> None:
+            for attempt in attempts:
+                if attempt in running:
+                    running[attempt].cancel()
+
+        async def handle(consumer: _consumer.Consumer, attempt: str, delivery: Delivery) -> None:
+            try:
+                result = callback(delivery)
+                if inspect.isawaitable(result):
+                    await result
+                elif has_not_run(result):
+                    raise TypeError("a subscription callback must not be a generator")
+            except Exception as e:
+                consumer.settle(attempt, delivery, e)
+            else:
+                consumer.settle(attempt, delivery, None)
+
+        def start(consumer: _consumer.Consumer, attempt: str, delivery: Delivery) -> None:
+            def finished(_: object) -> None:
+                consumer.abandon(attempt)
+                running.pop(attempt, None)
+
+            running[attempt] = asyncio.create_task(handle(consumer, attempt, delivery))
+            running[attempt].add_done_callback(finished)
+
+        async def consume(attempt: Attempt, policy: Reconnect, stopping: Callable[[], bool]) -> None:
+            outbox: asyncio.Queue[bytes | None] = asyncio.Queue()
+            consumer = _consumer.Consumer(name, concurrency, outbox.put_nowait)
+            try:
+                async for frame in _stream(attempt, _consumer.METHOD, outbox, lambda: consumer.poll(stopping())):
+                    policy.responded()
+                    consumer.poll(stopping())
+                    deliveries, late = consumer.receive(frame)
+                    cancel(late)
+                    for attempt_id, delivery in deliveries.items():
+                        start(consumer, attempt_id, delivery)
+            finally:
+                cancel(running)
+                if running:
+                    await asyncio.wait(running.values())
+
+        await self._reconnect(f"subscriber {name}", consume, stop, on_cancel=lambda: cancel(running))
+
+    async def serve(
+        self,
+        *entities: Entity[Any, Any, Any],
+        service: str,
+        build: str = "",
+        process: str = "",
+        cache_size: int = 100_000,
+        stop: asyncio.Event | None = None,
+    ) -> None:
+        """Decide the commands of these entity kinds in the event loop. All processes of a `service` share them.
+
+        `build` and `process` are shown to operators. `cache_size` limits the number of states in memory.
+
+        The call reconnects without limit. When `stop` is set or the call is canceled, it first finishes the commands
+        in progress.
+        """
+        served = _handler.Service(entities, service, build, process, cache_size)
+
+        async def attach(attempt: Attempt, policy: Reconnect, stopping: Callable[[], bool]) -> None:
+            outbox: asyncio.Queue[bytes | None] = asyncio.Queue()
+            handler = _handler.Handler(served, outbox.put_nowait)
+            async for frame in _stream(attempt, _handler.METHOD, outbox, lambda: handler.poll(stopping())):
+                policy.responded()
+                handler.receive(frame)
+
+        await self._reconnect(f"handler {service}", attach, stop, any_cluster=True)
+
+    async def _call(self, call: Call[T]) -> T:
+        self._tasks.enter()
+        while True:
+            try:
+                with call.begin() as attempt:
+                    response = await _unary(attempt, call.method, call.request, call.remaining())
+                return call.succeeded(response)
+            except AttemptFailed as e:
+                failure = e
+            await asyncio.sleep(call.failed(failure))
+
+    async def _reconnect(
+        self,
+        name: str,
+        run: Callable[[Attempt, Reconnect, Callable[[], bool]], Coroutine[Any, Any, None]],
+        stop: asyncio.Event | None,
+        any_cluster: bool = False,
+        on_cancel: Callable[[], None] = lambda: None,
+    ) -> None:
+        self._tasks.enter()
+        policy = Reconnect(self._cluster, name, any_cluster)
+        canceled = False
+
+        def ending() -> bool:
+            return canceled or self._cluster.closed or (stop is not None and stop.is_set())
+
+        async def loop() -> None:
+            while not ending():
+                failure = None
+                try:
+                    with policy.begin() as attempt:
+                        await run(attempt, policy, ending)
+                except AttemptFailed as e:
+                    failure = e
+                if not ending():
+                    await _sleep(policy.failed(failure) if failure else policy.ended(), ending)
+
+        task = asyncio.create_task(loop())
+        try:
+            await asyncio.shield(task)
+        except asyncio.CancelledError:
+            canceled = True
+            on_cancel()
+            await task  # a second cancellation is not graceful
+            raise

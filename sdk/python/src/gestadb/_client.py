@@ -1,0 +1,300 @@
+"""What the sync and async clients share: their options, and the encoding of each call and its result."""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterable, Mapping, Sequence
+from datetime import UTC, datetime
+from typing import Any, Generic, Literal, TypeVar
+
+from gestadb import _codec
+from gestadb._cluster import Cluster, Driver
+from gestadb._credentials import TLS, Token
+from gestadb._entity import Entity
+from gestadb._errors import invalid
+from gestadb._handler import AnyEntity
+from gestadb._pb import cursors_pb2, entities_pb2, log_pb2
+from gestadb._read import Read
+from gestadb._results import (
+    AppendResult,
+    CommitResult,
+    Cursor,
+    Head,
+    Outcome,
+    Snapshot,
+    StateResult,
+    StreamResult,
+    snapshot_of,
+)
+from gestadb._retry import Call
+from gestadb._writes import Append, Event, Expect, add_stream, aware, is_revision, new_id, strings
+
+R = TypeVar("R")
+
+POLL_INTERVAL = 0.1  # how often streaming calls check for a shutdown or an overdue response
+
+
+class BaseClient(ABC, Generic[R]):
+    """A client whose `read` returns an R."""
+
+    def __init__(
+        self,
+        addrs: str | Sequence[str] | None = None,
+        *,
+        token: Token | None = None,
+        tls: TLS | bool | None = None,
+        timeout: float = 10.0,
+    ) -> None:
+        """Create a client, which connects on first use.
+
+        Args:
+            addrs: HOST:PORT of one or more nodes of a cluster. The default is GESTA_ADDR, or 127.0.0.1:7070.
+            token: A bearer token, the `Path` of a token file, or a function that returns a token. The default is
+                GESTA_TOKEN, or the file in GESTA_TOKEN_FILE.
+            tls: Whether to use TLS, or its files. By default, TLS is used if GESTA_TLS_CA is set.
+            timeout: The default limit of a call in seconds, including its retries.
+        """
+        driver = self._new_driver()
+        self._cluster = driver.cluster = Cluster(driver, addrs, token, tls)
+        self._timeout = self._limit(timeout)
+
+    @abstractmethod
+    def _new_driver(self) -> Driver: ...
+
+    @abstractmethod
+    def _reader(self, read: Read) -> R: ...
+
+    def read(
+        self,
+        topic: str | None = None,
+        key: str | None = None,
+        *,
+        shard: int | None = None,
+        start: int | str | datetime | None = None,
+        after: str | None = None,
+        follow: bool = False,
+        backwards: bool = False,
+        limit: int | None = None,
+        types: Iterable[str] = (),
+        key_prefix: str = "",
+        tags: Iterable[str] = (),
+        where: str = "",
+        stale: bool = False,
+        by_time: bool = False,
+        latest: bool = False,
+        json: bool = False,
+        timeout: float | None = None,
+    ) -> R:
+        """Iterate over the events of a stream, of a topic if there is no key, or of a shard.
+
+        If the connection breaks, the read resumes without gaps or duplicates. Leaving the loop cancels the call.
+
+        Args:
+            start: The first revision of a stream or offset of a shard, a time, "start", "end", "id:ID" or "-2h".
+            after: A position to resume from. If it is not empty, start is ignored.
+            follow: Wait for new events, and reconnect without limit.
+            types, key_prefix, tags, where: Filters that an event must all match. where is a CEL expression.
+            stale: Read from the node's own replica, which may miss recent events.
+            by_time: Merge the partitions of a topic by recorded time.
+            latest: Apply schema migrations.
+            json: Convert Protobuf data that a schema describes to JSON.
+            timeout: How long a read without follow waits for a server to respond.
+        """
+        if (topic is None) == (shard is None) or (topic is None and key is not None):
+            raise invalid("topic", "read needs a topic, a topic and a key, or a shard")
+        if limit is not None and limit < 0:
+            raise invalid("limit", f"limit must not be negative, got {limit}")
+        request = log_pb2.ReadRequest(follow=follow, backwards=backwards, stale=stale, latest=latest, json=json)
+        if shard is not None:
+            request.shard = shard
+        elif key is not None:
+            request.stream.CopyFrom(log_pb2.StreamRef(topic=topic, key=key))
+        elif topic is not None:
+            request.topic = topic
+        if after:
+            setattr(request, "from", "pos:" + after)
+        elif start is not None:
+            setattr(request, "from", _point("start", start))
+        if by_time:
+            request.order = log_pb2.READ_ORDER_RECORDED
+        only = log_pb2.Filter(
+            types=strings("types", types), key_prefix=key_prefix, tags=strings("tags", tags), where=where
+        )
+        if only.ByteSize():
+            request.filter.CopyFrom(only)
+        return self._reader(Read(self._cluster, request, limit, self._limit(timeout)))
+
+    def _limit(self, timeout: float | None) -> float:
+        if timeout is None:
+            return self._timeout
+        if not timeout > 0:
+            raise invalid("timeout", f"timeout must be a positive number of seconds, got {timeout}")
+        return timeout
+
+    def _append(
+        self,
+        topic: str,
+        key: str,
+        events: Event | Iterable[Event],
+        expect: Expect,
+        id: str | None,
+        no_create: bool,
+        timeout: float | None,
+    ) -> Call[AppendResult]:
+        request = log_pb2.AppendRequest(command_id=id, no_create=no_create)
+        ids = add_stream(request, topic, key, events, expect)
+        data, limit = request.SerializeToString(), self._limit(timeout)
+        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, _appended, [id] if id else ids)
+
+    def _commit(
+        self, appends: Iterable[Append], id: str | None, no_create: bool, timeout: float | None
+    ) -> Call[CommitResult]:
+        request = log_pb2.AppendRequest(command_id=id, no_create=no_create)
+        ids = [event_id for a in appends for event_id in add_stream(request, a.topic, a.key, a.events, a.expect)]
+        data, limit = request.SerializeToString(), self._limit(timeout)
+        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, _committed, [id] if id else ids)
+
+    def _head(self, topic: str, key: str, timeout: float | None) -> Call[Head]:
+        data = log_pb2.HeadRequest(stream={"topic": topic, "key": key}).SerializeToString()
+        return Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Log/Head", data, _head)
+
+    def _cursor(self, name: str, timeout: float | None) -> Call[Cursor]:
+        data = cursors_pb2.GetCursorRequest(name=name).SerializeToString()
+
+        def parse(response: bytes) -> Cursor:
+            return _cursor(cursors_pb2.GetCursorResponse.FromString(response).cursor)
+
+        return Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Cursors/GetCursor", data, parse)
+
+    def _set_cursor(self, name: str, position: str, expect: str | None, timeout: float | None) -> Call[Cursor]:
+        data = cursors_pb2.SetCursorRequest(name=name, position=position, expected_position=expect).SerializeToString()
+
+        def parse(response: bytes) -> Cursor:
+            return _cursor(cursors_pb2.SetCursorResponse.FromString(response).cursor)
+
+        return Call(self._cluster, self._limit(timeout), "write", "/gesta.v1.Cursors/SetCursor", data, parse)
+
+    def _execute(
+        self,
+        entity: AnyEntity | str,
+        key: str,
+        command: object,
+        name: str | None,
+        id: str | None,
+        expect: int | Literal["any", "none"],
+        metadata: Mapping[str, str] | None,
+        return_state: bool,
+        timeout: float | None,
+    ) -> Call[Outcome[Any]]:
+        content_type, data = _codec.encode(command)
+        if isinstance(entity, Entity):
+            name = name or entity._command_name(command)
+        elif not name:
+            raise invalid("name", "a command for a kind that is given as a string needs a name")
+        request = entities_pb2.ExecuteRequest(
+            kind=_kind(entity),
+            key=key,
+            command=name,
+            payload={"content_type": content_type, "data": data},
+            id=id or new_id(),
+            expected_revision=_expected_revision(expect),
+            return_state=return_state,
+            metadata=metadata,
+            as_json=True,
+        )
+
+        def parse(response: bytes) -> Outcome[Any]:
+            return Outcome(entities_pb2.ExecuteResponse.FromString(response), _state_decoder(entity))
+
+        data, limit = request.SerializeToString(), self._limit(timeout)
+        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Execute", data, parse, [request.id])
+
+    def _state(
+        self,
+        entity: AnyEntity | str,
+        key: str,
+        at: int | str | datetime | None,
+        from_events: bool,
+        timeout: float | None,
+    ) -> Call[StateResult[Any]]:
+        request = entities_pb2.StateRequest(kind=_kind(entity), key=key, as_json=True, from_events=from_events)
+        if isinstance(at, int) and is_revision(at):
+            request.revision = at
+        elif at is not None:
+            request.at = _point("at", at)
+
+        def parse(response: bytes) -> StateResult[Any]:
+            found = entities_pb2.StateResponse.FromString(response)
+            return StateResult(_state_decoder(entity)(snapshot_of(found.state)), found.revision, found.position)
+
+        data = request.SerializeToString()
+        return Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Entities/State", data, parse)
+
+    def _delete_entity(
+        self,
+        entity: AnyEntity | str,
+        key: str,
+        id: str | None,
+        expect: int | Literal["any", "none"],
+        metadata: Mapping[str, str] | None,
+        timeout: float | None,
+    ) -> Call[AppendResult]:
+        request = entities_pb2.DeleteRequest(
+            kind=_kind(entity),
+            key=key,
+            id=id or new_id(),
+            expected_revision=_expected_revision(expect),
+            metadata=metadata,
+        )
+        data, limit = request.SerializeToString(), self._limit(timeout)
+        return Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Delete", data, _deleted, [request.id])
+
+
+def check_concurrency(concurrency: int) -> None:
+    if not 1 <= concurrency <= 1000:
+        raise invalid("concurrency", f"concurrency must be between 1 and 1000, got {concurrency}")
+
+
+def _kind(entity: AnyEntity | str) -> str:
+    return entity if isinstance(entity, str) else entity.kind
+
+
+def _state_decoder(entity: AnyEntity | str) -> Callable[[Snapshot], Any]:
+    return (lambda snapshot: snapshot.data) if isinstance(entity, str) else entity.decode_state
+
+
+def _expected_revision(expect: int | str) -> int | None:
+    if isinstance(expect, int) and is_revision(expect):
+        return expect
+    if expect not in ("any", "none"):
+        raise invalid("expect", f'expect must be a revision, "any" or "none", not {expect!r}')
+    return 0 if expect == "none" else None
+
+
+def _point(field: str, point: int | str | datetime) -> str:
+    return "time:" + aware(field, point).astimezone(UTC).isoformat() if isinstance(point, datetime) else str(point)
+
+
+def _appended(data: bytes) -> AppendResult:
+    response = log_pb2.AppendResponse.FromString(data)
+    return AppendResult(response.streams[0].last_revision, response.position, response.repeated, response.overtaken)
+
+
+def _committed(data: bytes) -> CommitResult:
+    response = log_pb2.AppendResponse.FromString(data)
+    streams = (StreamResult(s.first_revision, s.last_revision, s.first_offset, s.last_offset) for s in response.streams)
+    return CommitResult(tuple(streams), response.position, response.repeated, response.overtaken)
+
+
+def _deleted(data: bytes) -> AppendResult:
+    response = entities_pb2.DeleteResponse.FromString(data)
+    return AppendResult(response.revision, response.position, response.repeated, overtaken=False)
+
+
+def _head(data: bytes) -> Head:
+    head = log_pb2.HeadResponse.FromString(data)
+    return Head(
+        head.revision, head.offset, head.position, head.recorded_time.ToDatetime(UTC) if head.revision else None
+    )
+
+
+def _cursor(cursor: cursors_pb2.Cursor) -> Cursor:
+    return Cursor(cursor.name, cursor.position, cursor.updated.ToDatetime(UTC))

@@ -1,0 +1,317 @@
+"""The nodes that a client knows, their connections, and leader discovery. The drivers perform the I/O."""
+
+import os
+import threading
+import time
+from collections import Counter
+from collections.abc import Generator, Sequence
+from pathlib import Path
+from typing import Any, Protocol, TypeAlias
+
+import grpc
+from gestadb._credentials import TLS, Token, TokenCache, is_loopback, load_credentials
+from gestadb._errors import AttemptFailed, GestaError, invalid
+from gestadb._pb import cluster_pb2, node_pb2
+
+DEFAULT_ADDR = "127.0.0.1:7070"
+CLUSTER_HEADER = "gesta-cluster"
+CLUSTER_SWITCH_TIMEOUT = 3.0  # how long a client looks for its own cluster; longer than an election or a restart
+DISCOVERY_INTERVAL = 2.0
+DISCOVERY_RETRY_INTERVAL = 0.1
+DISCOVERY_LINGER = 15.0  # discovery pauses this long after the last call; keepalive then detects a silent node
+PROBE_TIMEOUT = 2.0
+MAX_NODES = 64
+
+CHANNEL_OPTIONS: dict[str, int] = {
+    "grpc.enable_retries": 0,
+    "grpc.service_config_disable_resolution": 1,
+    "grpc.max_receive_message_length": 64 << 20,
+    # The server allows one ping every 5 seconds.
+    "grpc.keepalive_time_ms": 10_000,
+    "grpc.keepalive_timeout_ms": 5_000,
+    "grpc.http2.ping_timeout_ms": 5_000,
+    "grpc.keepalive_permit_without_calls": 1,
+    "grpc.http2.max_pings_without_data": 0,
+    "grpc.min_reconnect_backoff_ms": 5_000,  # despite its name, the timeout of a connection attempt
+    "grpc.use_local_subchannel_pool": 1,  # a new channel must not inherit the backoff of the one that it replaces
+}
+
+Options: TypeAlias = list[tuple[str, int]]
+
+
+class Driver(Protocol):
+    """The I/O that a cluster needs, on threads or in an event loop."""
+
+    cluster: "Cluster"
+
+    def open_channel(self, target: str, credentials: grpc.ChannelCredentials | None, options: Options) -> Any: ...
+    def close_channel(self, channel: Any) -> None: ...
+    def run_discovery(self, steps: "Discovery") -> None: ...
+
+
+class Connection:
+    """A gRPC channel. It is replaced when it fails, which resolves the name and reads the certificates again."""
+
+    def __init__(self, channel: Any) -> None:
+        self.channel = channel
+        self.users = 0
+        self.closed = False
+        self._unary: dict[str, Any] = {}
+
+    def unary(self, method: str) -> Any:
+        """Return a callable that sends and receives bytes."""
+        stub = self._unary.get(method)
+        if stub is None:
+            stub = self._unary[method] = self.channel.unary_unary(method)
+        return stub
+
+
+class Node:
+    """A seed address, which is always usable, or a discovered one, which is usable once it has answered."""
+
+    def __init__(self, addr: str, *, seed: bool) -> None:
+        self.addr = addr
+        self.seed = seed
+        self.usable = seed
+        self.connection: Connection | None = None
+
+
+class Attempt:
+    """One use of a connection. Leaving its `with` block releases the connection."""
+
+    __slots__ = ("_cluster", "connection", "metadata", "node")
+
+    def __init__(
+        self, cluster: "Cluster", node: Node, connection: Connection, metadata: tuple[tuple[str, str], ...]
+    ) -> None:
+        self._cluster, self.node, self.connection, self.metadata = cluster, node, connection, metadata
+
+    def __enter__(self) -> "Attempt":
+        return self
+
+    def __exit__(self, _: object, error: BaseException | None, __: object) -> None:
+        self._cluster.release(self, isinstance(error, AttemptFailed) and error.disconnected)
+
+
+Probe: TypeAlias = tuple[Node, str]
+Discovery: TypeAlias = Generator[float | Probe, bytes | AttemptFailed | None, None]
+"""Yields a time to sleep, or a node and a method to call with an empty request. It receives the call's result."""
+
+
+def closed_error() -> GestaError:
+    return GestaError("unavailable", "the client is closed")
+
+
+class Cluster:
+    """Chooses the node for each attempt. It is safe for concurrent use."""
+
+    def __init__(
+        self, driver: Driver, addrs: str | Sequence[str] | None, token: Token | None, tls: TLS | bool | None
+    ) -> None:
+        env = os.environ.get
+        if addrs is None:
+            addrs = env("GESTA_ADDR") or DEFAULT_ADDR
+        if token is None:
+            token = env("GESTA_TOKEN", "").strip() or (Path(name) if (name := env("GESTA_TOKEN_FILE")) else None)
+        if tls is True or (tls is None and env("GESTA_TLS_CA")):
+            tls = TLS(ca=env("GESTA_TLS_CA") or None)
+        self._driver = driver
+        self._tls = tls or None
+        self.tokens = TokenCache(token) if token else None
+        seeds = [addr.strip() for addr in (addrs.split(",") if isinstance(addrs, str) else addrs)]
+        for addr in seeds or [""]:
+            if problem := self._check_addr(addr):
+                raise invalid("addrs", problem)
+        self._nodes = [Node(addr, seed=True) for addr in dict.fromkeys(seeds)]
+        self._current = self._nodes[0]
+        self._lock = threading.RLock()  # reentrant, because the garbage collector may end a read at any point
+        self._connections: set[Connection] = set()
+        self._pid: int | None = None
+        self._id: str | None = None
+        self._rejected_since: float | None = None
+        self._discovering = False
+        self._discover_at = 0.0
+        self._last_used = 0.0
+        self.closed = False
+
+    def _check_addr(self, addr: str) -> str | None:
+        host, _, port = addr.rpartition(":")
+        if not host or "/" in host or not (port.isascii() and port.isdigit() and 0 < int(port) < 65536):
+            return f"invalid address {addr!r}: expected HOST:PORT"
+        if self.tokens and not self._tls and not is_loopback(addr):
+            return f"refusing to send a token to {addr} without TLS; pass tls or set GESTA_TLS_CA"
+        return None
+
+    def check_process(self) -> None:
+        """Fail in the child of a process in which the client has connected, where gRPC would hang."""
+        pid = os.getpid()
+        if self._pid is None:
+            self._pid = pid
+        elif self._pid != pid:
+            raise GestaError(
+                "invalid",
+                "the client was used before this process was forked, and gRPC connections do not survive a fork; "
+                "make the first call after forking, or use the spawn start method",
+            )
+
+    def choose(self) -> Node:
+        """Return the node for a caller's next attempt, and keep discovery running."""
+        self._last_used = time.monotonic()
+        if not self._discovering:
+            with self._lock:
+                start, self._discovering = not self._discovering, True
+            if start:
+                self._driver.run_discovery(self._discover())
+        return self._current
+
+    def connect(self, node: Node) -> Attempt:
+        metadata: tuple[tuple[str, str], ...] = ((CLUSTER_HEADER, self._id),) if self._id else ()
+        try:
+            if self.tokens and (token := self.tokens.current()):
+                metadata += (("authorization", "Bearer " + token),)
+            with self._lock:
+                if self.closed:
+                    raise closed_error()
+                connection = node.connection = node.connection or self._open(node.addr)
+                connection.users += 1
+        except GestaError as e:
+            raise AttemptFailed(e, sent=False) from e
+        return Attempt(self, node, connection, metadata)
+
+    def _open(self, addr: str) -> Connection:
+        options = [*CHANNEL_OPTIONS.items(), ("grpc.enable_http_proxy", int(not is_loopback(addr)))]
+        credentials = load_credentials(self._tls) if self._tls else None
+        connection = Connection(self._driver.open_channel("dns:///" + addr, credentials, options))
+        self._connections.add(connection)
+        return connection
+
+    def release(self, attempt: Attempt, disconnected: bool) -> None:
+        """End an attempt. A failed connection gets no new calls, and is closed when its last call has ended."""
+        node, connection = attempt.node, attempt.connection
+        with self._lock:
+            connection.users -= 1
+            if disconnected and node.connection is connection:
+                node.connection = None
+            unused = node.connection is not connection and not connection.users
+        if unused:
+            self._close(connection)
+
+    def _close(self, connection: Connection) -> None:
+        with self._lock:
+            was_open, connection.closed = not connection.closed, True
+            self._connections.discard(connection)
+        if was_open and self._pid == os.getpid():
+            self._driver.close_channel(connection.channel)
+
+    def _disconnect(self, node: Node) -> None:
+        """Close the node's connection, which fails the calls in flight."""
+        with self._lock:
+            connection, node.connection = node.connection, None
+        if connection:
+            self._close(connection)
+
+    def reset(self) -> None:
+        """Close all connections. The next call connects again."""
+        if self._pid != os.getpid():
+            return  # never connected, or the connections and the lock belong to the parent process
+        with self._lock:
+            connections, self._discovering = list(self._connections), False
+            for node in self._nodes:
+                node.connection = None
+        for connection in connections:
+            self._close(connection)
+
+    def close(self) -> None:
+        self.closed = True
+        self.reset()
+
+    def size(self) -> int:
+        return sum(node.usable for node in self._nodes)
+
+    def succeeded(self) -> None:
+        self._rejected_since = None
+
+    def failed(self, node: Node) -> None:
+        """Move calls from a node to the next usable one, and look for the leader."""
+        self._discover_at = 0.0
+        with self._lock:
+            if self._current is node:
+                at = self._nodes.index(node) + 1
+                self._current = next(n for n in self._nodes[at:] + self._nodes[:at] if n.usable)
+
+    def switch_cluster(self) -> bool:
+        """Record a rejection by a node of another cluster. If they have lasted too long, unpin and return True."""
+        now = time.monotonic()
+        since = self._rejected_since = self._rejected_since or now
+        if now - since < CLUSTER_SWITCH_TIMEOUT:
+            return False
+        self._id = self._rejected_since = None
+        return True
+
+    def _discover(self) -> Discovery:
+        """Refresh the view of the cluster periodically and after failures, for as long as the client is in use."""
+        while not self.closed and (now := time.monotonic()) - self._last_used < DISCOVERY_LINGER:
+            if now >= self._discover_at:
+                self._discover_at = now + DISCOVERY_INTERVAL
+                yield from self._refresh()
+            yield DISCOVERY_RETRY_INTERVAL
+        self._discovering = False
+
+    def _refresh(self) -> Discovery:
+        asked, started = self._current, time.monotonic()
+        response = yield asked, "/gesta.v1.Cluster/Status"
+        if isinstance(response, AttemptFailed):
+            if not response.answered and time.monotonic() - started >= PROBE_TIMEOUT:
+                yield from self._abandon(asked)
+            return
+        status = cluster_pb2.ClusterStatusResponse.FromString(response or b"")
+        self._id = self._id or status.cluster_id
+        if len(status.nodes) < 2:
+            return  # the address of a single node is more reliable as configured than as advertised
+        members = {member.grpc_address: member for member in status.nodes}
+        self._set_members(list(members))
+        for node in self._nodes:
+            member = members.get(node.addr)
+            if not node.usable and member and member.state != "silent":
+                # From the client's network, an advertised address may lead nowhere, or to another server.
+                response = yield node, "/gesta.v1.Node/Status"
+                if isinstance(response, bytes):
+                    found = node_pb2.StatusResponse.FromString(response)
+                    node.usable = (found.cluster_id, found.node_id) == (status.cluster_id, member.node_id)
+        leader = _main_leader(status)
+        for node in self._nodes:
+            if node.addr == leader and node.usable and node is not self._current:
+                response = yield node, "/gesta.v1.Node/Status"
+                if isinstance(response, bytes):
+                    self._current = node
+
+    def _abandon(self, silent: Node) -> Discovery:
+        """Move the calls of a frozen or partitioned node to one that answers."""
+        for node in self._nodes:
+            if node.usable and node is not silent and isinstance((yield node, "/gesta.v1.Node/Status"), bytes):
+                self._current = node
+                self._disconnect(silent)
+                return
+
+    def _set_members(self, addrs: list[str]) -> None:
+        with self._lock:
+            removed = [node for node in self._nodes if not node.seed and node.addr not in addrs]
+            nodes = [node for node in self._nodes if node not in removed]
+            known = {node.addr for node in nodes}
+            for addr in addrs:
+                if addr not in known and not addr.startswith(("0.0.0.0:", "[::]:")) and not self._check_addr(addr):
+                    nodes.append(Node(addr, seed=False))
+            self._nodes = nodes[: max(MAX_NODES, len(known))]
+            if self._current in removed:
+                self._current = nodes[0]
+        for node in removed:
+            self._disconnect(node)
+
+
+def _main_leader(status: cluster_pb2.ClusterStatusResponse) -> str | None:
+    """Return the address of the node that leads the most shards. The report with the highest term counts."""
+    addrs = {node.node_id: node.grpc_address for node in status.nodes if node.state != "silent"}
+    replicas = (replica for node in status.nodes for replica in node.replicas if replica.shard)
+    leaders = {r.shard: r.leader for r in sorted(replicas, key=lambda r: (r.shard, r.term, bool(r.leader)))}
+    counts = Counter(addrs[leader] for leader in leaders.values() if leader in addrs)
+    return counts.most_common(1)[0][0] if counts else None

@@ -1,0 +1,64 @@
+"""The consumer's side of Subscriptions.Consume. It performs no I/O."""
+
+import logging
+import threading
+import time
+from collections.abc import Callable
+
+from gestadb._errors import Park, RetryAfter, describe, truncate
+from gestadb._pb import consumers_pb2
+from gestadb._results import Delivery
+
+log = logging.getLogger("gestadb")
+
+METHOD = "/gesta.v1.Subscriptions/Consume"
+FINAL_ACK_TIMEOUT = 2.0  # how long the server has to process the last verdicts
+MAX_REASON_BYTES = 200
+
+
+class Consumer:
+    """One connection of a consumer. `send` queues an encoded request, or None to close the stream."""
+
+    def __init__(self, name: str, concurrency: int, send: Callable[[bytes | None], None]) -> None:
+        self._send = send
+        self._lock = threading.Lock()
+        self._running: set[str] = set()
+        self._leaving = False
+        self._deadline: float | None = None
+        send(consumers_pb2.ConsumeRequest(name=name, max=concurrency).SerializeToString())
+
+    def receive(self, data: bytes) -> tuple[dict[str, Delivery], list[str]]:
+        """Return the deliveries to handle, by attempt, and the attempts that the server has taken back."""
+        response = consumers_pb2.ConsumeResponse.FromString(data)
+        with self._lock:
+            deliveries = {} if self._leaving else {d.attempt: Delivery(d) for d in response.deliveries}
+            self._running.update(deliveries)
+        return deliveries, list(response.late)
+
+    def settle(self, attempt: str, delivery: Delivery, error: Exception | None) -> None:
+        """Send the verdict on a delivery whose callback has returned, or has raised error."""
+        verdict = consumers_pb2.Verdict(attempt=attempt)
+        if isinstance(error, Park):
+            verdict.park, verdict.reason = True, truncate(error.reason, MAX_REASON_BYTES)
+        elif isinstance(error, RetryAfter):
+            verdict.retry, verdict.reason = True, truncate(error.reason, MAX_REASON_BYTES)
+            verdict.after.FromNanoseconds(round(min(max(error.delay, 0), 1e9) * 1e9))
+        elif error is not None:
+            log.error("subscription callback failed; %r will be redelivered", delivery, exc_info=error)
+            verdict.retry, verdict.reason = True, truncate(describe(error), MAX_REASON_BYTES)
+        self._send(consumers_pb2.ConsumeRequest(verdicts=[verdict]).SerializeToString())
+        self.abandon(attempt)
+
+    def abandon(self, attempt: str) -> None:
+        """End an attempt. Without a verdict, its event is redelivered and no failure is counted."""
+        with self._lock:
+            self._running.discard(attempt)
+
+    def poll(self, stopping: bool) -> bool:
+        """Advance a graceful shutdown, and report whether the driver must cancel the call."""
+        with self._lock:
+            self._leaving = self._leaving or stopping
+            if self._leaving and not self._running and self._deadline is None:
+                self._deadline = time.monotonic() + FINAL_ACK_TIMEOUT
+                self._send(None)
+            return self._deadline is not None and time.monotonic() >= self._deadline

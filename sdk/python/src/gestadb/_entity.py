@@ -1,0 +1,232 @@
+"""Entity definitions: the user's types and functions, and their stored names."""
+
+import inspect
+from collections.abc import Callable, Collection, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass
+from datetime import datetime
+from typing import Any, Generic, TypeVar
+
+from gestadb._codec import codec_for
+from gestadb._errors import GestaError, invalid
+from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
+from gestadb._results import RecordedEvent, Snapshot
+from gestadb._writes import set_attributes
+
+S = TypeVar("S")
+C = TypeVar("C")
+E = TypeVar("E")
+E_co = TypeVar("E_co", covariant=True)
+
+TOMBSTONE = "gesta.deleted"
+
+
+@dataclass(frozen=True, slots=True)
+class Context:
+    """What `decide` knows about a command, apart from its data."""
+
+    kind: str
+    key: str
+    command: str
+    """The command's name."""
+    id: str
+    revision: int
+    """The revision of the state on which the command is decided."""
+    metadata: Mapping[str, str]
+    now: datetime
+    """The time at which the server received the command. Use it instead of the clock."""
+
+
+@dataclass(frozen=True, slots=True)
+class Decision(Generic[E_co]):
+    """An accepted command: the events to append atomically, a reply, and whether to delete the entity afterwards."""
+
+    events: Sequence[E_co] = ()
+    _: KW_ONLY
+    reply: object = None
+    delete: bool = False
+
+
+@dataclass(kw_only=True, slots=True)
+class Envelope:
+    """The attributes that an entity's `envelope` function sets on an emitted event."""
+
+    id: str | None = None
+    time: datetime | None = None
+    source: str | None = None
+    metadata: Mapping[str, str] | None = None
+    tags: Sequence[str] = ()
+
+
+def has_not_run(result: object) -> bool:
+    """Report whether a function returned a coroutine or a generator instead of running, and dispose of it."""
+    if inspect.iscoroutine(result):
+        result.close()
+        return True
+    return inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result)
+
+
+class Entity(Generic[S, C, E]):
+    """An entity kind with the state S, the commands C and the events E.
+
+    `decide` returns a `Decision` or raises `Rejected`, and must not modify the state. `fold` returns the state after
+    an event. Both are synchronous and pure: they may be called again with the same arguments, in any process.
+
+    `commands` and `events` map stored names to classes. An event with schema versions maps to {version: class}.
+    """
+
+    def __init__(
+        self,
+        kind: str,
+        *,
+        state: type[S],
+        commands: Mapping[str, type[Any]],
+        events: Mapping[str, type[Any] | Mapping[int, type[Any]]],
+        decide: Callable[[S, C, Context], Decision[E]],
+        fold: Callable[[S, E], S],
+        initial: Callable[[], S] | None = None,
+        envelope: Callable[[E, Context], Envelope] | None = None,
+        ignored: Mapping[str, Collection[int]] | None = None,
+        state_type: str | None = None,
+        state_version: int = 0,
+        old_states: Mapping[int, Callable[[Snapshot], S]] | None = None,
+        snapshot_every: int | None = 100,
+        idle: float | None = None,
+        new_life: bool = False,
+        check_replay: bool = False,
+        timeout: float | None = None,
+        concurrency: int | None = None,
+        queue: int | None = None,
+        entity_queue: int | None = None,
+    ) -> None:
+        self.kind = kind
+        self.decide = decide
+        self.fold = fold
+        self.initial: Callable[[], S] = initial or state
+        self._envelope = envelope
+        self._state = codec_for(state)
+        self._old_states = dict(old_states or {})
+        self._ignored = {name: sorted(versions) for name, versions in (ignored or {}).items()}
+        self._command_classes = dict(commands)
+        self._commands = {name: codec_for(cls) for name, cls in commands.items()}
+        self._events: dict[tuple[str, int], type[Any]] = {}
+        self._emitted: dict[type[Any], tuple[str, int]] = {}
+        self._kind = runtime_pb2.EntityKind(
+            name=kind,
+            commands=[{"name": name} for name in commands],
+            ignored=[{"name": name, "versions": versions} for name, versions in self._ignored.items()],
+            state={"name": state_type or kind, "version": state_version, "reads": sorted(self._old_states)},
+            snapshots={"every": snapshot_every} if snapshot_every else {"never": True},
+            new_life=new_life,
+            check_replay=check_replay,
+            concurrency=concurrency,
+            queue=queue,
+            entity_queue=entity_queue,
+        )
+        for duration, seconds in ((self._kind.idle, idle), (self._kind.timeout, timeout)):
+            if seconds is not None:
+                duration.FromNanoseconds(round(seconds * 1e9))
+        for name, versions in events.items():
+            self._add_event(name, versions if isinstance(versions, Mapping) else {0: versions})
+        for name, function in (("decide", decide), ("fold", fold)):
+            if inspect.iscoroutinefunction(function):
+                raise self._invalid(name, f"{name} must be synchronous and pure, not an async function")
+        try:
+            self.initial()
+        except (TypeError, ValueError) as e:
+            raise self._invalid("initial", f"give every field of the state a default, or pass initial: {e}") from e
+
+    def __repr__(self) -> str:
+        return f"<Entity {self.kind!r}>"
+
+    def decode_event(self, event: RecordedEvent) -> E:
+        """Return a stored event as its registered class. It fails for a tombstone and for ignored events."""
+        return self._read_event(event._pb.event)
+
+    def decode_state(self, snapshot: Snapshot) -> S:
+        """Return an encoded state, of the current version or one in `old_states`, as the state class."""
+        own = self._kind.state
+        if snapshot.type != own.name:
+            raise invalid("state", f"cannot decode a state of type {snapshot.type!r} as {own.name!r}")
+        if snapshot.version == own.version:
+            state: S = self._state.decode(snapshot.content_type, snapshot.raw)
+            return state
+        if snapshot.version not in self._old_states:
+            raise invalid("state", f"state version {snapshot.version} of {self.kind} is not in old_states")
+        return self._old_states[snapshot.version](snapshot)
+
+    def _invalid(self, field: str, message: str) -> GestaError:
+        return invalid(field, f"invalid entity {self.kind!r}: {message}")
+
+    def _add_event(self, name: str, versions: Mapping[int, type[Any]]) -> None:
+        if name.startswith("gesta."):
+            raise self._invalid("events", f"event {name}: the prefix gesta. is reserved")
+        for version, cls in sorted(versions.items()):
+            other, _ = self._emitted.get(cls, (name, 0))
+            if other != name:
+                raise self._invalid("events", f"the events {other} and {name} need separate classes")
+            codec_for(cls)  # fails now for a class that cannot be encoded
+            self._events[name, version] = cls
+            self._emitted[cls] = name, version
+        self._kind.events.add(name=name, versions=sorted(versions))
+
+    def _command_name(self, command: object) -> str:
+        names = [name for name, cls in self._command_classes.items() if cls is type(command)]
+        if len(names) != 1:
+            cls = type(command).__name__
+            raise invalid("command", f"{cls} is not registered as exactly one command of {self.kind}; pass its name")
+        return names[0]
+
+    def _ignores(self, event: event_pb2.Event) -> bool:
+        versions = self._ignored.get(event.type)
+        if versions is None or (event.type, event.schema_version) in self._events:
+            return False
+        return not versions or event.schema_version in versions
+
+    def _read_event(self, event: event_pb2.Event) -> E:
+        cls = self._events.get((event.type, event.schema_version))
+        if cls is None:
+            raise invalid("type", f"event {event.type} version {event.schema_version} is not registered in {self.kind}")
+        decoded: E = codec_for(cls).decode(event.content_type, event.data)
+        return decoded
+
+    def _write_event(self, event: E, context: Context | None = None) -> event_pb2.Event:
+        if type(event) not in self._emitted:
+            raise invalid("type", f"{type(event).__name__} is not a registered event of {self.kind}")
+        name, version = self._emitted[type(event)]
+        codec = codec_for(type(event))
+        written = event_pb2.Event(
+            type=name, schema_version=version, content_type=codec.content_type, data=codec.encode(event)
+        )
+        if self._envelope and context:
+            set_attributes(written, self._envelope(event, context))
+        return written
+
+    def _write_state(self, state: S, revision: int) -> entities_pb2.EntityState:
+        data, _ = self._state.round_trip(state)  # a snapshot that cannot be read would make the entity unavailable
+        own = self._kind.state
+        return entities_pb2.EntityState(
+            type=own.name, version=own.version, content_type=self._state.content_type, data=data, revision=revision
+        )
+
+    def _decide(self, state: S, command: C, context: Context) -> Decision[E]:
+        decision: object = self.decide(state, command, context)
+        if not isinstance(decision, Decision):
+            hint = "be synchronous" if has_not_run(decision) else f"return a Decision, not {type(decision).__name__}"
+            raise TypeError(f"decide must {hint}")
+        return decision
+
+    def _fold(self, state: S, event: E) -> S:
+        after = self.fold(state, event)
+        if type(after) is not type(state):
+            if has_not_run(after):
+                raise TypeError("fold must be synchronous")
+            if after is None and not self._is_state(after):
+                raise TypeError(f"fold returned None for {type(event).__name__}; it must return the state")
+        return after
+
+    def _is_state(self, value: object) -> bool:
+        try:
+            self._state.round_trip(value)
+        except GestaError:
+            return False
+        return True

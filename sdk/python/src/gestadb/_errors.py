@@ -1,0 +1,156 @@
+"""The error type, the exceptions that user code raises, and the conversion of gRPC failures."""
+
+from collections.abc import Mapping
+from datetime import timedelta
+from typing import Any, Literal, TypeAlias, cast
+
+import grpc
+from google.protobuf.message import DecodeError
+from google.rpc import error_details_pb2, status_pb2
+
+ErrorCode: TypeAlias = Literal[
+    "invalid",
+    "unauthenticated",
+    "forbidden",
+    "not_found",
+    "gone",
+    "exists",
+    "conflict",
+    "rejected",
+    "too_large",
+    "busy",
+    "no_space",
+    "trimmed",
+    "no_leader",
+    "unavailable",
+    "unknown_outcome",
+    "corrupt",
+    "unsupported",
+    "internal",
+]
+
+
+class GestaError(Exception):
+    """A failed call. `code` classifies it, and `details` has values such as `field` or `actual_revision`.
+
+    After `unknown_outcome`, repeat the write with the same `ids`: the IDs of its events in order or, if it had one,
+    the ID of the whole command or commit.
+    """
+
+    def __init__(self, code: ErrorCode, message: str, details: Mapping[str, str] | None = None) -> None:
+        super().__init__(code, message)
+        self.code: ErrorCode = code
+        self.message = message
+        self.details = dict(details or {})
+        self.ids: tuple[str, ...] = ()
+
+    def __str__(self) -> str:
+        return f"{self.code}: {self.message}"
+
+
+class Rejected(GestaError):
+    """A command that was refused by a business rule. `decide` raises it, and `execute` raises it again for the caller.
+
+    Its `code` is always "rejected"; the handler's own code is `rejection_code`.
+    """
+
+    def __init__(self, code: str, message: str = "", /, **details: object) -> None:
+        super().__init__("rejected", message, {name: str(value) for name, value in details.items()})
+        self.details["rejection_code"] = self.rejection_code = code
+        self.args = (code, message)  # pickle passes them to __init__
+
+    def __str__(self) -> str:
+        return f"{self.rejection_code}: {self.message}" if self.message else self.rejection_code
+
+
+class RetryAfter(Exception):
+    """Raised by `decide` or a subscription callback to receive the command or event again after a delay in seconds."""
+
+    def __init__(self, delay: float | timedelta, reason: str = "") -> None:
+        super().__init__(delay, reason)
+        self.delay = delay.total_seconds() if isinstance(delay, timedelta) else float(delay)
+        self.reason = reason
+
+
+class Park(Exception):
+    """Raised by a subscription callback to stop the event's stream until an operator replays or skips the event."""
+
+    def __init__(self, reason: str = "") -> None:
+        super().__init__(reason)
+        self.reason = reason
+
+
+def invalid(field: str, message: str) -> GestaError:
+    return GestaError("invalid", message, {"field": field})
+
+
+def truncate(text: object, max_bytes: int) -> str:
+    """Return text as valid UTF-8 of at most max_bytes."""
+    return str(text).encode(errors="replace")[:max_bytes].decode(errors="ignore")
+
+
+def describe(error: BaseException) -> str:
+    return f"{type(error).__name__}: {error}"
+
+
+class AttemptFailed(Exception):
+    """The failure of one attempt of a call. The retry policy decides whether the caller sees `error`."""
+
+    def __init__(self, error: GestaError, *, answered: bool = False, sent: bool = True) -> None:
+        super().__init__(error)
+        self.error = error
+        self.answered = answered  # the error is from a Gesta server, not from the transport
+        self.sent = sent  # the server may have received the request
+        self.disconnected = False  # the connection has failed, not only this call
+
+
+_CODES: dict[grpc.StatusCode, ErrorCode] = {
+    grpc.StatusCode.INVALID_ARGUMENT: "invalid",
+    grpc.StatusCode.NOT_FOUND: "not_found",
+    grpc.StatusCode.UNAUTHENTICATED: "unauthenticated",
+    grpc.StatusCode.PERMISSION_DENIED: "forbidden",
+    grpc.StatusCode.RESOURCE_EXHAUSTED: "too_large",
+    grpc.StatusCode.UNIMPLEMENTED: "unsupported",
+    grpc.StatusCode.UNAVAILABLE: "unavailable",
+    grpc.StatusCode.CANCELLED: "unavailable",
+    grpc.StatusCode.DEADLINE_EXCEEDED: "unavailable",
+}
+# gRPC reports these conditions only in the text of a status.
+_NOT_CONNECTED = ("failed to connect to all addresses", "DNS resolution failed", "errors resolving")
+_INTERRUPTED = ("RST_STREAM", "Stream removed", "http2 header with status", "error from Core", "ping timeout")
+
+
+def failure_of(addr: str, rpc_error: Any) -> AttemptFailed:
+    """Convert the grpc.RpcError of a sync or async call to addr."""
+    if error := _server_error(rpc_error):
+        return AttemptFailed(error, answered=True)
+    status, text = rpc_error.code(), rpc_error.details() or ""
+    code = _CODES.get(status, "internal")
+    if code == "internal" and any(part in text for part in _INTERRUPTED):
+        code = "unavailable"
+    failure = AttemptFailed(GestaError(code, f"call to {addr} failed: {text or status.name}"))
+    failure.disconnected = status == grpc.StatusCode.UNAVAILABLE
+    if failure.disconnected and text.startswith(_NOT_CONNECTED):
+        failure.sent = False
+        reason = text.rpartition("last error: ")[2]
+        failure.error = GestaError(code, f"cannot connect to {addr}; check the address and TLS settings: {reason}")
+    return failure
+
+
+def _server_error(rpc_error: Any) -> GestaError | None:
+    for name, value in rpc_error.trailing_metadata() or ():
+        if name != "grpc-status-details-bin":
+            continue
+        try:
+            status = status_pb2.Status.FromString(value)
+            for detail in status.details:
+                info = error_details_pb2.ErrorInfo()
+                if not detail.Unpack(info) or info.domain != "gesta":
+                    continue
+                details = dict(info.metadata)
+                if info.reason == "rejected":
+                    return Rejected(details.pop("rejection_code", ""), status.message, **details)
+                return GestaError(cast(ErrorCode, info.reason), status.message, details)
+        except DecodeError:
+            return None
+    return None

@@ -1,0 +1,278 @@
+"""The handler's side of Runtime.Attach. It performs no I/O."""
+
+import logging
+import time
+from collections import OrderedDict
+from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass
+from typing import Any, TypeAlias
+
+from gestadb import _codec
+from gestadb._entity import TOMBSTONE, Context, Entity
+from gestadb._errors import GestaError, Rejected, RetryAfter, describe, invalid, truncate
+from gestadb._pb import event_pb2
+from gestadb._pb import runtime_pb2 as pb
+from gestadb._results import snapshot_of, time_of
+
+log = logging.getLogger("gestadb")
+
+AnyEntity: TypeAlias = Entity[Any, Any, Any]
+
+METHOD = "/gesta.v1.Runtime/Attach"
+PROTOCOL_VERSION = 1
+CREDIT = 1024
+DRAIN_TIMEOUT = 10.0
+DRAIN_QUIET_PERIOD = 0.5  # how long a draining handler waits for further tasks if the server does not confirm the end
+MAX_TEXT_BYTES = 4 << 10
+MAX_STATE_BYTES = 4 << 20  # of the optional states in one result
+RESULT_TARGET_BYTES = 256 << 10  # results are sent at this size, even if their frame has more tasks
+
+
+class Service:
+    """The entity kinds that a process serves."""
+
+    def __init__(self, entities: Sequence[AnyEntity], name: str, build: str, process: str, cache_size: int) -> None:
+        self.entities = {entity.kind: entity for entity in entities}
+        if not entities or len(self.entities) < len(entities):
+            raise invalid("entities", "serve needs at least one entity, and their kinds must be distinct")
+        self.cache_size = cache_size
+        kinds = [entity._kind for entity in entities]
+        hello = pb.Hello(
+            service=name, build=build, process=process, protocol=PROTOCOL_VERSION, credit=CREDIT, kinds=kinds
+        )
+        self.hello = pb.HandlerFrame(hello=hello).SerializeToString()
+
+
+@dataclass(slots=True)
+class _Session:
+    """The cached state of one entity."""
+
+    entity: AnyEntity
+    id: int
+    revision: int
+    state: Any
+
+    def replay(self, events: Iterable[event_pb2.RecordedEvent]) -> None:
+        entity = self.entity
+        for recorded in events:
+            if recorded.revision <= self.revision:
+                continue
+            event = recorded.event
+            if event.type == TOMBSTONE:
+                self.state = entity.initial()
+            elif not entity._ignores(event):
+                self.state = entity._fold(self.state, entity._read_event(event))
+            self.revision = recorded.revision
+
+
+@dataclass(slots=True)
+class _Task:
+    """A task whose parts are arriving. Without a session or an error, the handler lacks the state that it needs."""
+
+    first: pb.Task
+    session: _Session | None = None
+    error: Exception | None = None
+
+
+class Handler:
+    """One attachment and its cache. `send` queues an encoded frame, or None to close the stream.
+
+    `poll` may be called concurrently with `receive`. A result that loses the race with Goodbye is not sent, and the
+    server reassigns its task.
+    """
+
+    def __init__(self, service: Service, send: Callable[[bytes | None], None]) -> None:
+        self._service = service
+        self._send = send
+        self._sessions: OrderedDict[tuple[str, str], _Session] = OrderedDict()
+        self._tasks: dict[int, _Task] = {}
+        self._idle_since: float | None = None  # None while a frame is being processed
+        self._deadline: float | None = None  # set while draining
+        self._finished = False
+        self.attached = False
+        send(service.hello)
+
+    def receive(self, data: bytes) -> None:
+        self._idle_since = None
+        frame = pb.ServerFrame.FromString(data)
+        if frame.HasField("welcome"):
+            self.attached = True
+            log.info("handler attached to node %s as %s", frame.welcome.node_id, frame.welcome.process)
+        for evict in frame.evicts:
+            self._evict(evict)
+        reply, size = pb.HandlerFrame(), 0
+        for part in frame.tasks:
+            result = self._process(part)
+            if result is not None:
+                reply.results.append(result)
+                reply.credit += max(1, len(part.commands))
+                size += result.ByteSize()
+            if size >= RESULT_TARGET_BYTES:
+                self._send(reply.SerializeToString())
+                reply, size = pb.HandlerFrame(), 0
+        if reply.results:
+            self._send(reply.SerializeToString())
+        for fault in frame.faults:
+            log.error("server rejected a result for %s/%s: %s: %s", fault.kind, fault.key, fault.code, fault.message)
+        if frame.HasField("drain"):
+            self._goodbye()
+        self._idle_since = time.monotonic()
+
+    def poll(self, stopping: bool) -> bool:
+        """Advance a graceful shutdown, and report whether the driver must cancel the call."""
+        now, idle_since = time.monotonic(), self._idle_since
+        if self._deadline is None:
+            if stopping and self.attached:
+                self._deadline = now + DRAIN_TIMEOUT
+                self._send(pb.HandlerFrame(drain={"reason": "process is shutting down"}).SerializeToString())
+            return stopping and not self.attached
+        started = self._deadline - DRAIN_TIMEOUT
+        if idle_since is not None and not self._tasks and now - max(idle_since, started) >= DRAIN_QUIET_PERIOD:
+            self._goodbye()
+        return now >= self._deadline
+
+    def _goodbye(self) -> None:
+        if not self._finished:
+            self._finished = True
+            self._deadline = time.monotonic() + 2 * DRAIN_QUIET_PERIOD
+            self._send(pb.HandlerFrame(goodbye={"reason": "drained"}).SerializeToString())
+            self._send(None)
+
+    def _evict(self, evict: pb.Evict) -> None:
+        name = evict.kind, evict.key
+        session = self._sessions.get(name)
+        if session and session.id == evict.session:
+            del self._sessions[name]
+        for task_id, task in list(self._tasks.items()):
+            if (task.first.kind, task.first.key, task.first.session) == (*name, evict.session):
+                del self._tasks[task_id]
+
+    def _process(self, part: pb.Task) -> pb.Result | None:
+        """Process a task or one of its parts, and return the result after the last part."""
+        task = self._tasks.pop(part.id, None)
+        try:
+            if task is None:
+                task = _Task(part)
+                task.session = self._take_session(part)
+            if task.session:
+                task.session.replay(part.events)
+                if not part.more:
+                    return self._finish(task.first, part, task.session)
+        except Exception as e:
+            assert task
+            log.exception("task for %s/%s failed", task.first.kind, task.first.key)
+            task.session, task.error = None, e
+        if part.more:
+            self._tasks[part.id] = task
+            return None
+        if task.error:
+            return pb.Result(task_id=part.id, failure={"message": truncate(describe(task.error), MAX_TEXT_BYTES)})
+        return pb.Result(task_id=part.id, missing=True)
+
+    def _take_session(self, task: pb.Task) -> _Session | None:
+        """Return the state that a task starts from. It is out of the cache until the task has succeeded."""
+        entity = self._service.entities.get(task.kind)
+        if entity is None:
+            raise invalid("kind", f"this process does not serve the kind {task.kind!r}")
+        cached = self._sessions.pop((task.kind, task.key), None) if task.session else None
+        if task.base != pb.TASK_BASE_COLD:
+            return cached if cached and cached.id == task.session and cached.revision <= task.revision else None
+        if task.HasField("carried"):
+            return _Session(entity, task.session, task.carried.revision, entity.decode_state(snapshot_of(task.carried)))
+        return _Session(entity, task.session, 0, entity.initial())
+
+    def _finish(self, task: pb.Task, last: pb.Task, session: _Session) -> pb.Result:
+        if session.revision != task.revision:
+            raise ValueError(f"the task is for revision {task.revision}, but its events end at {session.revision}")
+        result = pb.Result(task_id=task.id)
+        if task.want_state or last.want_state:
+            result.state.CopyFrom(session.entity._write_state(session.state, session.revision))
+        states = _WantedStates(task.state_at or last.state_at, task.every_state or last.every_state)
+        deleted = False
+        for command in last.commands:
+            if deleted:  # only the server knows whether the entity can be recreated
+                result.decisions.append(_retry(0, "the previous command deleted the entity"))
+                continue
+            decision, events = _decide(session, task.key, command)
+            if decision.HasField("acceptance"):
+                _apply(session, events, decision.acceptance, command.return_state, states)
+                deleted = decision.acceptance.delete
+            result.decisions.append(decision)
+        if task.session and not deleted:
+            result.kept, result.revision = True, session.revision
+            self._sessions[task.kind, task.key] = session
+            if len(self._sessions) > self._service.cache_size:
+                self._sessions.popitem(last=False)
+        return result
+
+
+@dataclass(slots=True)
+class _WantedStates:
+    """The snapshots that the server has asked for in one task."""
+
+    at_revision: int
+    every_event: bool
+    budget: int = MAX_STATE_BYTES
+
+
+def _decide(session: _Session, key: str, command: pb.Command) -> tuple[pb.Decision, list[Any]]:
+    """Decide a command without changing the session. Return the decision, and its events as they will be read back."""
+    entity = session.entity
+    codec = entity._commands.get(command.name)
+    if codec is None:
+        return _rejection("unknown_command", f"{entity.kind} has no command {command.name!r}", {}), []
+    try:
+        try:
+            data = codec.decode(command.payload.content_type, command.payload.data)
+        except Rejected:
+            raise  # from the class's own validation
+        except GestaError as e:
+            return _rejection("invalid", e.message, e.details), []
+        now = time_of(command.received_unix_nanos)
+        context = Context(entity.kind, key, command.name, command.id, session.revision, dict(command.metadata), now)
+        decided = entity._decide(session.state, data, context)
+        written = [entity._write_event(event, context) for event in decided.events]
+        acceptance = pb.Acceptance(events=written, delete=decided.delete)
+        if decided.reply is not None:
+            acceptance.reply.content_type, acceptance.reply.data = _codec.encode(decided.reply)
+        return pb.Decision(acceptance=acceptance), [entity._read_event(event) for event in written]
+    except Rejected as e:
+        details = {name: value for name, value in e.details.items() if name != "rejection_code"}
+        return _rejection(e.rejection_code, e.message, details), []
+    except RetryAfter as e:
+        return _retry(e.delay, e.reason), []
+    except Exception as e:
+        log.exception("command %s for %s/%s failed", command.name, entity.kind, key)
+        return pb.Decision(failure={"message": truncate(describe(e), MAX_TEXT_BYTES)}), []
+
+
+def _apply(session: _Session, events: list[Any], into: pb.Acceptance, return_state: bool, want: _WantedStates) -> None:
+    """Fold the events of a decision and attach the requested states. An exception fails the whole task."""
+    entity = session.entity
+    for i, event in enumerate(events, 1):
+        session.state = entity._fold(session.state, event)
+        session.revision += 1
+        if want.every_event and want.budget > 0 and i < len(events):
+            into.earlier_states.append(entity._write_state(session.state, session.revision))
+            want.budget -= len(into.earlier_states[-1].data)
+    if len(into.earlier_states) + 1 < len(events):
+        del into.earlier_states[:]  # the server computes them from the events
+    session.revision += into.delete
+    due = 0 < want.at_revision <= session.revision
+    if return_state or due or (want.every_event and want.budget > 0 and events):
+        into.state.CopyFrom(entity._write_state(session.state, session.revision))
+        want.budget -= len(into.state.data)
+    if due:
+        want.at_revision = 0
+
+
+def _rejection(code: str, message: str, details: dict[str, str]) -> pb.Decision:
+    details = {truncate(name, MAX_TEXT_BYTES): truncate(value, MAX_TEXT_BYTES) for name, value in details.items()}
+    rejection = pb.Rejection(code=truncate(code, 256), message=truncate(message, MAX_TEXT_BYTES), details=details)
+    return pb.Decision(rejection=rejection)
+
+
+def _retry(seconds: float, reason: str) -> pb.Decision:
+    retry = pb.Retry(message=truncate(reason, MAX_TEXT_BYTES))
+    retry.after.FromMilliseconds(round(min(max(seconds, 0.001), 60) * 1000))
+    return pb.Decision(retry=retry)

@@ -1,0 +1,108 @@
+"""The state of a resumable read. It performs no I/O."""
+
+import time
+from collections.abc import Iterator
+
+from gestadb._cluster import Cluster, closed_error
+from gestadb._errors import AttemptFailed, GestaError
+from gestadb._pb import event_pb2, log_pb2
+from gestadb._results import Batch, RecordedEvent
+from gestadb._retry import MAX_BACKOFF, MAX_OUTAGE_BACKOFF, RETRYABLE, Reconnect, backoff
+
+METHOD = "/gesta.v1.Log/Read"
+
+
+class Read:
+    """A read resumes from the position of its last frame, and fetches a frame only when `pending` is exhausted."""
+
+    def __init__(self, cluster: Cluster, request: log_pb2.ReadRequest, limit: int | None, timeout: float) -> None:
+        self.policy = Reconnect(cluster, "reader")
+        self.pending: Iterator[event_pb2.RecordedEvent] = iter(())
+        self.closed = False
+        self._request = request
+        self._remaining = limit
+        self._timeout = timeout
+        self._deadline: float | None = None  # set while a read without follow waits for a stream's first frame
+        self._last: GestaError | None = None
+        self._position = ""
+        self._live = False
+        self._ended = False
+        self._topic_waits = 0
+
+    @property
+    def done(self) -> bool:
+        return self.closed or self._ended or self._remaining == 0
+
+    def request(self) -> bytes:
+        """Return the request for the rest of the read."""
+        if self._position:
+            setattr(self._request, "from", "pos:" + self._position)
+        self._request.limit = self._remaining or 0
+        self._live = False
+        if not self._request.follow and self._deadline is None:
+            self._deadline = time.monotonic() + self._timeout
+        return self._request.SerializeToString()
+
+    def overdue(self) -> bool:
+        """Report whether the driver must cancel the call."""
+        deadline = self._deadline
+        return self.closed or self.policy.cluster.closed or (deadline is not None and time.monotonic() >= deadline)
+
+    def received(self, data: bytes) -> None:
+        frame = log_pb2.ReadResponse.FromString(data)
+        self.policy.responded()
+        self._deadline = self._last = None
+        self._position = frame.position or self._position
+        self._live = self._live or frame.live
+        self.pending = iter(frame.events)
+        if self._remaining is not None:
+            self._remaining = max(self._remaining - len(frame.events), 0)
+
+    def ended(self) -> None:
+        self._ended = True
+
+    def close(self) -> None:
+        self.closed = True
+
+    def resume(self) -> None:
+        """Start a new timeout, because the caller has entered a new loop."""
+        self._deadline = None
+
+    def batch(self) -> Batch:
+        """Hand out the pending events."""
+        events = []
+        for message in self.pending:
+            event = RecordedEvent()
+            event._pb = message
+            events.append(event)
+        return Batch(events, self._position, self._live)
+
+    def failed(self, failure: AttemptFailed) -> float:
+        """Return the time to wait before reconnecting, or raise the error that ends the read."""
+        error, policy = failure.error, self.policy
+        if self.closed:
+            return 0
+        if policy.cluster.closed:
+            raise closed_error()
+        if self._request.follow:
+            return self._await_topic() if self._topic_missing(error) else policy.failed(failure)
+        if self.overdue():
+            policy.cluster.failed(policy.node)
+            raise self._last or GestaError("unavailable", f"{policy.node.addr} did not respond in {self._timeout:g} s")
+        if policy.renew_token(failure):
+            return 0
+        if error.code not in RETRYABLE or policy.switched_cluster(error):
+            raise error
+        self._last = error
+        return policy.next_node(MAX_BACKOFF)
+
+    def _topic_missing(self, error: GestaError) -> bool:
+        resumed = getattr(self._request, "from").startswith(("pos:", "id:")) or self._position
+        return error.code == "not_found" and "topic" in error.details and not resumed
+
+    def _await_topic(self) -> float:
+        if getattr(self._request, "from") == "end":  # every event of the new topic is newer than the read
+            setattr(self._request, "from", "start")
+        self.policy.log("is waiting for its topic to be created")
+        self._topic_waits += 1
+        return backoff(self._topic_waits, MAX_OUTAGE_BACKOFF)

@@ -1,0 +1,195 @@
+"""Retry policies. They perform no I/O: after a failure, they return the time to wait or raise the final error."""
+
+import logging
+import random
+import time
+from collections.abc import Callable, Sequence
+from typing import Generic, Literal, TypeVar
+
+from gestadb._cluster import CLUSTER_HEADER, Attempt, Cluster, Node, closed_error
+from gestadb._errors import AttemptFailed, GestaError
+
+T = TypeVar("T")
+
+log = logging.getLogger("gestadb")
+
+MIN_BACKOFF = 0.01
+MAX_BACKOFF = 0.5
+MIN_RECONNECT_DELAY = 0.05  # limits the rate if a server accepts a stream and then ends it
+MAX_OUTAGE_BACKOFF = 2.0
+OUTAGE_RESET_INTERVAL = 10.0  # a stream that lasted this long was established, even if it received nothing
+MAX_REQUEST = 32 << 20
+MAX_TIMEOUT = 365 * 86400.0  # gRPC overflows on much larger values
+
+RETRYABLE = frozenset({"busy", "no_leader", "unavailable", "unknown_outcome"})
+# Without an ErrorInfo, these codes can occur only before the server has handled the request.
+_NOT_HANDLED = frozenset({"unsupported", "unauthenticated", "forbidden", "too_large"})
+
+
+def backoff(rounds: int, maximum: float) -> float:
+    return min(MIN_BACKOFF * (1 << min(rounds - 1, 16)), maximum) * random.uniform(0.5, 1)
+
+
+def _definitive(error: GestaError) -> bool:
+    """Report whether an error proves that no attempt of a write was or will be stored."""
+    return error.code in ("invalid", "gone") or (error.code == "conflict" and bool(error.details.get("lasting")))
+
+
+class Policy:
+    """What all calls have in common: the choice of a node, token renewal, and the cluster header."""
+
+    __slots__ = ("cluster", "failures", "node", "rejections", "token")
+
+    node: Node
+    token: object
+
+    def __init__(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.failures = 0
+        self.rejections = 0  # consecutive unauthenticated errors
+
+    def begin(self) -> Attempt:
+        self.node, self.token = self.cluster.choose(), None
+        attempt = self.cluster.connect(self.node)
+        self.token = attempt.metadata[-1:]
+        return attempt
+
+    def renew_token(self, failure: AttemptFailed) -> bool:
+        """Ask for a new token after a rejection, and report whether to retry with it at once."""
+        tokens = self.cluster.tokens
+        if failure.error.code != "unauthenticated" or not failure.sent or not tokens or not tokens.renewable:
+            return False
+        tokens.expire()
+        self.rejections += 1
+        return self.rejections == 1 and self.token != (("authorization", "Bearer " + tokens.current()),)
+
+    def switched_cluster(self, error: GestaError) -> bool:
+        """Report whether the client has given up on its cluster, and explain that in the error."""
+        if error.details.get("reason") != CLUSTER_HEADER or not self.cluster.switch_cluster():
+            return False
+        error.message += (
+            "; the previous cluster has been unreachable for too long, so the client has switched to this one"
+        )
+        return True
+
+    def next_node(self, max_backoff: float) -> float:
+        """Move to the next node, and return the time to wait, which is 0 until all nodes have failed."""
+        self.cluster.failed(self.node)
+        self.failures += 1
+        rounds, rest = divmod(self.failures, self.cluster.size())
+        return 0 if rest else backoff(rounds, max_backoff)
+
+
+class Call(Policy, Generic[T]):
+    """A unary call. Its request is encoded once, so that every attempt has the same IDs.
+
+    A "read" has no effect, an "idempotent" write can be repeated, and any other "write" cannot.
+    """
+
+    __slots__ = ("_deadline", "_ids", "_kind", "_last", "_parse", "_timeout", "_unknown", "method", "request")
+
+    def __init__(
+        self,
+        cluster: Cluster,
+        timeout: float,
+        kind: Literal["read", "idempotent", "write"],
+        method: str,
+        request: bytes,
+        parse: Callable[[bytes], T],
+        ids: Sequence[str] = (),
+    ) -> None:
+        if len(request) > MAX_REQUEST:
+            message = f"request of {len(request)} bytes exceeds the client's limit of {MAX_REQUEST}; split it"
+            raise GestaError("too_large", message, {"limit": str(MAX_REQUEST)})
+        super().__init__(cluster)
+        self.method, self.request, self._kind, self._parse, self._ids = method, request, kind, parse, ids
+        self._timeout = min(timeout, MAX_TIMEOUT)
+        self._deadline = time.monotonic() + self._timeout
+        self._last: GestaError | None = None  # the last error from a server
+        self._unknown: GestaError | None = None  # an attempt that may have been stored
+
+    def remaining(self) -> float:
+        return max(self._deadline - time.monotonic(), 0)
+
+    def succeeded(self, response: bytes) -> T:
+        self.cluster.succeeded()
+        return self._parse(response)
+
+    def failed(self, failure: AttemptFailed) -> float:
+        error = failure.error
+        if self.renew_token(failure):
+            return 0
+        if self._kind != "read" and failure.sent and not failure.answered and error.code not in _NOT_HANDLED:
+            error = GestaError("unknown_outcome", f"no response; the write may have been committed: {error.message}")
+        if error.code == "unknown_outcome":
+            self._unknown = error
+        if self.cluster.closed:
+            raise self._final(closed_error())
+        if error.code == "unsupported" and not failure.answered and self.failures + 1 < self.cluster.size():
+            return self.next_node(MAX_BACKOFF)  # during a rolling upgrade, another node may implement the call
+        if error.code not in RETRYABLE or self.switched_cluster(error) or (self._unknown and self._kind == "write"):
+            raise self._final(error)
+        delay = self.next_node(MAX_BACKOFF)
+        if failure.answered or self.remaining() or not self._last:  # a timeout says less than the error before it
+            self._last = error
+        # An attempt just before the deadline could only time out, which would make a known outcome unknown.
+        if self.remaining() - delay <= min(self._timeout / 8, 0.25):
+            raise self._final(self._last)
+        return delay
+
+    def _final(self, error: GestaError) -> GestaError:
+        if self._unknown and not _definitive(error):
+            error = self._unknown
+        if self.failures > 1 and error.code in RETRYABLE:
+            error.message += f" (gave up after {self.failures} attempts)"
+        error.ids = tuple(self._ids)
+        return error
+
+
+class Reconnect(Policy):
+    """A streaming call that reconnects without limit. It logs the first failure of each outage as a warning."""
+
+    __slots__ = ("_accepted", "_any_cluster", "_began", "_logged", "_name")
+
+    def __init__(self, cluster: Cluster, name: str, any_cluster: bool = False) -> None:
+        super().__init__(cluster)
+        self._any_cluster = any_cluster  # the call has no position, so it may move to another cluster
+        self._name = name
+        self._accepted = False
+        self._began = 0.0
+        self._logged = False
+
+    def begin(self) -> Attempt:
+        self._began = time.monotonic()
+        return super().begin()
+
+    def responded(self) -> None:
+        self.cluster.succeeded()
+        self._accepted, self.rejections = True, 0
+        self.failures, self._logged = 0, False
+
+    def failed(self, failure: AttemptFailed) -> float:
+        error = failure.error
+        if failure.sent and time.monotonic() - self._began > OUTAGE_RESET_INTERVAL:
+            self.responded()
+        if self.renew_token(failure):
+            return 0
+        if error.code == "unauthenticated" and self._accepted and self.rejections:
+            log.warning("%s: the token was rejected; waiting for a new one: %s", self._name, error)
+            return float(min(1 << min(self.rejections - 1, 6), 60))
+        interrupted = error.code == "internal" and not failure.answered and self._accepted
+        if (self.switched_cluster(error) and not self._any_cluster) or not (error.code in RETRYABLE or interrupted):
+            raise error
+        self.log(f"lost its connection; reconnecting: {error}")
+        return max(self.next_node(MAX_OUTAGE_BACKOFF), MIN_RECONNECT_DELAY)
+
+    def ended(self) -> float:
+        """Return the time to wait after the server has ended the call, as it does when it drains."""
+        if self.cluster.tokens:
+            self.cluster.tokens.expire()  # the token may be about to expire
+        log.info("%s was asked to reconnect", self._name)
+        return max(self.next_node(MAX_OUTAGE_BACKOFF), MIN_RECONNECT_DELAY)
+
+    def log(self, message: str) -> None:
+        log.log(logging.DEBUG if self._logged else logging.WARNING, "%s %s", self._name, message)
+        self._logged = True

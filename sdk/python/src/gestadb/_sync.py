@@ -1,0 +1,518 @@
+"""The client for threads. It performs the I/O for the state machines, and uses no event loop."""
+
+import contextlib
+import inspect
+import queue
+import signal
+import threading
+import time
+from collections.abc import Callable, Generator, Iterable, Iterator, Mapping
+from concurrent.futures import ThreadPoolExecutor
+from datetime import datetime
+from typing import Any, Literal, Self, TypeVar, overload
+
+import grpc
+from gestadb import _consumer, _handler, _read
+from gestadb._client import POLL_INTERVAL, BaseClient, check_concurrency
+from gestadb._cluster import PROBE_TIMEOUT, Attempt, Cluster, Discovery, Options
+from gestadb._entity import Entity, has_not_run
+from gestadb._errors import AttemptFailed, GestaError, failure_of, invalid
+from gestadb._results import (
+    AppendResult,
+    Batch,
+    CommitResult,
+    Cursor,
+    Delivery,
+    Head,
+    Outcome,
+    RecordedEvent,
+    StateResult,
+)
+from gestadb._retry import Call, Reconnect
+from gestadb._writes import Append, Event, Expect
+
+S = TypeVar("S")
+C = TypeVar("C")
+T = TypeVar("T")
+
+
+class _Threads:
+    """Opens channels and runs the background work of one client. Its threads exit when they have nothing to do."""
+
+    cluster: Cluster
+
+    def __init__(self) -> None:
+        self._lock = threading.RLock()
+        self._watched: dict[Any, Callable[[], bool]] = {}
+        self._watching = False
+
+    def open_channel(self, target: str, credentials: grpc.ChannelCredentials | None, options: Options) -> Any:
+        return (
+            grpc.secure_channel(target, credentials, options) if credentials else grpc.insecure_channel(target, options)
+        )
+
+    def close_channel(self, channel: Any) -> None:
+        channel.close()
+
+    def run_discovery(self, steps: Discovery) -> None:
+        threading.Thread(target=self._discover, args=[steps], name="gestadb-discovery", daemon=True).start()
+
+    def _discover(self, steps: Discovery) -> None:
+        result: bytes | AttemptFailed | None = None
+        with contextlib.suppress(StopIteration):
+            while True:
+                step, result = steps.send(result), None
+                if not isinstance(step, tuple):
+                    time.sleep(step)
+                    continue
+                try:
+                    with self.cluster.connect(step[0]) as attempt:
+                        result = _unary(attempt, step[1], b"", PROBE_TIMEOUT)
+                except AttemptFailed as failure:
+                    result = failure
+
+    def frames(
+        self, attempt: Attempt, method: str, request: bytes | Iterator[bytes], must_cancel: Callable[[], bool]
+    ) -> Generator[bytes, None, None]:
+        """Yield the responses of a streaming call. It is canceled when `must_cancel`, which is polled, returns True."""
+        channel, call = attempt.connection.channel, None
+        try:
+            stub = channel.unary_stream(method) if isinstance(request, bytes) else channel.stream_stream(method)
+            call = stub(request, metadata=attempt.metadata)
+            with self._lock:
+                self._watched[call] = must_cancel
+                start, self._watching = not self._watching, True
+            if start:
+                threading.Thread(target=self._watch, name="gestadb-streams", daemon=True).start()
+            yield from call
+        except (grpc.RpcError, ValueError) as e:
+            raise _failure(attempt, e) from None
+        finally:
+            if call is not None:
+                self._watched.pop(call, None)
+                call.cancel()
+
+    def _watch(self) -> None:
+        while True:
+            time.sleep(POLL_INTERVAL)
+            with self._lock:
+                watched = self._watched.copy()
+                if not watched:
+                    self._watching = False
+                    return
+            for call, must_cancel in watched.items():
+                if must_cancel():
+                    call.cancel()
+
+
+def _unary(attempt: Attempt, method: str, request: bytes, timeout: float) -> bytes:
+    try:
+        response: bytes = attempt.connection.unary(method)(request, timeout, attempt.metadata)
+    except (grpc.RpcError, ValueError) as e:
+        raise _failure(attempt, e) from None
+    return response
+
+
+def _failure(attempt: Attempt, error: Exception) -> Exception:
+    if isinstance(error, grpc.RpcError):
+        return failure_of(attempt.node.addr, error)
+    if attempt.connection.closed:  # gRPC raises ValueError for a closed channel
+        return AttemptFailed(GestaError("unavailable", f"the connection to {attempt.node.addr} was closed"))
+    return error
+
+
+def _sleep(seconds: float, interrupted: Callable[[], bool]) -> None:
+    until = time.monotonic() + seconds
+    while not interrupted() and (rest := until - time.monotonic()) > 0:
+        time.sleep(min(rest, POLL_INTERVAL))
+
+
+@contextlib.contextmanager
+def _stop_condition(stop: threading.Event | None) -> Iterator[Callable[[], bool]]:
+    """Yield a function that reports whether to stop. Without an event, the main thread stops on SIGINT or SIGTERM."""
+    if stop is not None or threading.current_thread() is not threading.main_thread():
+        yield (stop or threading.Event()).is_set
+        return
+    defaults = {signal.SIGINT: signal.default_int_handler, signal.SIGTERM: signal.SIG_DFL}
+    replaced = [number for number, default in defaults.items() if signal.getsignal(number) == default]
+    received: list[int] = []
+
+    def restore() -> None:
+        for number in replaced:
+            signal.signal(number, defaults[number])  # type: ignore[arg-type]
+
+    def on_signal(number: int, _: object) -> None:
+        received.append(number)
+        restore()  # a second signal is not graceful
+
+    for number in replaced:
+        signal.signal(number, on_signal)
+    try:
+        yield lambda: bool(received)
+    finally:
+        restore()
+
+
+class Reader:
+    """An iterator over the events of a read. Iterating again after `break` resumes after the last event."""
+
+    def __init__(self, threads: _Threads, read: _read.Read) -> None:
+        self._threads, self._read = threads, read
+        self._iterator: Iterator[RecordedEvent] | None = None
+
+    def __iter__(self) -> Iterator[RecordedEvent]:
+        # The loop owns the generator, so that leaving the loop cancels the call.
+        iterator, self._iterator = self._iterator or _events(self._threads, self._read), None
+        return iterator
+
+    def __next__(self) -> RecordedEvent:
+        iterator = iter(self)
+        event = next(iterator)
+        self._iterator = iterator
+        return event
+
+    def batches(self) -> Iterator[Batch]:
+        """Yield the events in batches, each with a position to store. A batch may have no events."""
+        self._iterator = None
+        if (rest := self._read.batch()).events:
+            yield rest
+        for _ in _frames(self._threads, self._read):
+            yield self._read.batch()
+
+    def close(self) -> None:
+        """End the read after its current batch. It can be called from any thread."""
+        self._read.close()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+
+def _frames(threads: _Threads, read: _read.Read) -> Generator[None, None, None]:
+    """Yield whenever a frame has arrived in `read.pending`."""
+    threads.cluster.check_process()
+    read.resume()
+    while not read.done:
+        try:
+            request = read.request()
+            with (
+                read.policy.begin() as attempt,
+                contextlib.closing(threads.frames(attempt, _read.METHOD, request, read.overdue)) as frames,
+            ):
+                for frame in frames:
+                    read.received(frame)
+                    yield
+                    if read.closed:
+                        break
+            read.ended()
+        except AttemptFailed as failure:
+            _sleep(read.failed(failure), read.overdue)
+
+
+def _events(threads: _Threads, read: _read.Read) -> Iterator[RecordedEvent]:
+    frames = _frames(threads, read)
+    try:
+        while True:
+            for message in read.pending:
+                event = RecordedEvent()
+                event._pb = message
+                yield event
+            if next(frames, True):
+                return
+    finally:
+        frames.close()
+
+
+class Client(BaseClient[Reader]):
+    """A connection to a Gesta cluster. It is safe for concurrent use, so a process needs only one.
+
+    Calls retry with the same IDs and fail over to other nodes until their timeout, and then raise `GestaError`.
+    """
+
+    def _new_driver(self) -> _Threads:
+        self._threads = _Threads()
+        return self._threads
+
+    def _reader(self, read: _read.Read) -> Reader:
+        return Reader(self._threads, read)
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.close()
+
+    def close(self) -> None:
+        """Close the connections. Calls and reads in progress fail, and `subscribe` and `serve` return."""
+        self._cluster.close()
+
+    def append(
+        self,
+        topic: str,
+        key: str,
+        events: Event | Iterable[Event],
+        *,
+        expect: Expect = "any",
+        id: str | None = None,
+        no_create: bool = False,
+        timeout: float | None = None,
+    ) -> AppendResult:
+        """Append events to one stream, and return when they are durable.
+
+        It fails with `conflict` if `expect` is not met. `id` is an idempotency key for the whole append. With
+        `no_create`, a missing topic is an error instead of being created.
+        """
+        return self._call(self._append(topic, key, events, expect, id, no_create, timeout))
+
+    def commit(
+        self, appends: Iterable[Append], *, id: str | None = None, no_create: bool = False, timeout: float | None = None
+    ) -> CommitResult:
+        """Append atomically to several streams of one shard. The options are those of `append`."""
+        return self._call(self._commit(appends, id, no_create, timeout))
+
+    def head(self, topic: str, key: str, *, timeout: float | None = None) -> Head:
+        """Return the latest revision of a stream."""
+        return self._call(self._head(topic, key, timeout))
+
+    def cursor(self, name: str, *, timeout: float | None = None) -> Cursor:
+        """Return a stored position. It fails with `not_found` if the cursor does not exist."""
+        return self._call(self._cursor(name, timeout))
+
+    def set_cursor(
+        self, name: str, position: str, *, expect: str | None = None, timeout: float | None = None
+    ) -> Cursor:
+        """Store a position. With `expect`, the cursor must be at that position, or not exist if it is empty."""
+        return self._call(self._set_cursor(name, position, expect, timeout))
+
+    @overload
+    def execute(
+        self,
+        entity: Entity[S, C, Any],
+        key: str,
+        command: C,
+        *,
+        name: str | None = None,
+        id: str | None = None,
+        expect: int | Literal["any", "none"] = "any",
+        metadata: Mapping[str, str] | None = None,
+        return_state: bool = False,
+        timeout: float | None = None,
+    ) -> Outcome[S]: ...
+
+    @overload
+    def execute(
+        self,
+        entity: Entity[Any, Any, Any] | str,
+        key: str,
+        command: object = None,
+        *,
+        name: str,
+        id: str | None = None,
+        expect: int | Literal["any", "none"] = "any",
+        metadata: Mapping[str, str] | None = None,
+        return_state: bool = False,
+        timeout: float | None = None,
+    ) -> Outcome[Any]: ...
+
+    def execute(
+        self,
+        entity: Entity[Any, Any, Any] | str,
+        key: str,
+        command: object = None,
+        *,
+        name: str | None = None,
+        id: str | None = None,
+        expect: int | Literal["any", "none"] = "any",
+        metadata: Mapping[str, str] | None = None,
+        return_state: bool = False,
+        timeout: float | None = None,
+    ) -> Outcome[Any]:
+        """Send a command to an entity, and return when its outcome is durable. A refusal raises `Rejected`.
+
+        `id` is an idempotency key: a duplicate returns the first outcome. To send a command without its class, pass
+        the kind as a string, the command's `name`, and any JSON value.
+        """
+        return self._call(self._execute(entity, key, command, name, id, expect, metadata, return_state, timeout))
+
+    @overload
+    def state(
+        self,
+        entity: Entity[S, Any, Any],
+        key: str,
+        *,
+        at: int | str | datetime | None = None,
+        from_events: bool = False,
+        timeout: float | None = None,
+    ) -> StateResult[S]: ...
+
+    @overload
+    def state(
+        self,
+        entity: str,
+        key: str,
+        *,
+        at: int | str | datetime | None = None,
+        from_events: bool = False,
+        timeout: float | None = None,
+    ) -> StateResult[Any]: ...
+
+    def state(
+        self,
+        entity: Entity[Any, Any, Any] | str,
+        key: str,
+        *,
+        at: int | str | datetime | None = None,
+        from_events: bool = False,
+        timeout: float | None = None,
+    ) -> StateResult[Any]:
+        """Return an entity's state, now or `at` a revision or time. For a kind given as a string, it is parsed JSON.
+
+        It fails with `not_found` if the entity had no events, and with `gone` if it was deleted. With `from_events`,
+        the handler ignores snapshots.
+        """
+        return self._call(self._state(entity, key, at, from_events, timeout))
+
+    def delete_entity(
+        self,
+        entity: Entity[Any, Any, Any] | str,
+        key: str,
+        *,
+        id: str | None = None,
+        expect: int | Literal["any", "none"] = "any",
+        metadata: Mapping[str, str] | None = None,
+        timeout: float | None = None,
+    ) -> AppendResult:
+        """Delete an entity by appending a tombstone. Its events remain, and later commands fail with `gone`."""
+        return self._call(self._delete_entity(entity, key, id, expect, metadata, timeout))
+
+    def subscribe(
+        self,
+        name: str,
+        callback: Callable[[Delivery], object],
+        *,
+        concurrency: int = 1,
+        stop: threading.Event | None = None,
+    ) -> None:
+        """Join a subscription's consumer group, and call `callback` for each event, at least once.
+
+        An event is acknowledged when the callback returns, and redelivered if it raises; see also `Park` and
+        `RetryAfter`. The callback runs in the calling thread, or in a pool if `concurrency` is greater than 1.
+
+        The call reconnects without limit. When `stop` is set or, without one, when the main thread receives SIGINT or
+        SIGTERM, it finishes the events in progress and returns.
+        """
+        check_concurrency(concurrency)
+        not_sync = invalid("callback", "Client.subscribe needs a synchronous callback; use AsyncClient")
+        if inspect.iscoroutinefunction(callback):
+            raise not_sync
+        fatal: list[BaseException] = []
+
+        def handle(consumer: _consumer.Consumer, attempt: str, delivery: Delivery) -> None:
+            try:
+                result = callback(delivery)
+            except Exception as e:
+                consumer.settle(attempt, delivery, e)
+            except BaseException as e:
+                fatal.append(e)
+            else:
+                if has_not_run(result):
+                    fatal.append(not_sync)
+                else:
+                    consumer.settle(attempt, delivery, None)
+            finally:
+                consumer.abandon(attempt)
+
+        def consume(attempt: Attempt, policy: Reconnect, stopping: Callable[[], bool]) -> None:
+            outbox: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
+            consumer = _consumer.Consumer(name, concurrency, outbox.put)
+            frames = self._threads.frames(
+                attempt, _consumer.METHOD, iter(outbox.get, None), lambda: consumer.poll(stopping())
+            )
+            try:
+                with ThreadPoolExecutor(concurrency, "gestadb-callback") as pool, contextlib.closing(frames):
+                    for frame in frames:
+                        policy.responded()
+                        consumer.poll(stopping())
+                        for attempt_id, delivery in consumer.receive(frame)[0].items():
+                            if concurrency == 1:
+                                handle(consumer, attempt_id, delivery)
+                            else:
+                                pool.submit(handle, consumer, attempt_id, delivery)
+            finally:
+                outbox.put(None)
+
+        with _stop_condition(stop) as stopping:
+            self._reconnect(f"subscriber {name}", consume, lambda: stopping() or bool(fatal))
+        if fatal:
+            raise fatal[0]
+
+    def serve(
+        self,
+        *entities: Entity[Any, Any, Any],
+        service: str,
+        build: str = "",
+        process: str = "",
+        cache_size: int = 100_000,
+        stop: threading.Event | None = None,
+    ) -> None:
+        """Decide the commands of these entity kinds in the calling thread. All processes of a `service` share them.
+
+        `build` and `process` are shown to operators. `cache_size` limits the number of states in memory.
+
+        The call reconnects without limit. When `stop` is set or, without one, when the main thread receives SIGINT or
+        SIGTERM, it finishes the commands in progress and returns.
+        """
+        served = _handler.Service(entities, service, build, process, cache_size)
+
+        def attach(attempt: Attempt, policy: Reconnect, stopping: Callable[[], bool]) -> None:
+            outbox: queue.SimpleQueue[bytes | None] = queue.SimpleQueue()
+            handler = _handler.Handler(served, outbox.put)
+            frames = self._threads.frames(
+                attempt, _handler.METHOD, iter(outbox.get, None), lambda: handler.poll(stopping())
+            )
+            try:
+                with contextlib.closing(frames):
+                    for frame in frames:
+                        policy.responded()
+                        handler.receive(frame)
+            finally:
+                outbox.put(None)
+
+        with _stop_condition(stop) as stopping:
+            self._reconnect(f"handler {service}", attach, stopping, any_cluster=True)
+
+    def _call(self, call: Call[T]) -> T:
+        self._cluster.check_process()
+        while True:
+            try:
+                with call.begin() as attempt:
+                    response = _unary(attempt, call.method, call.request, call.remaining())
+                return call.succeeded(response)
+            except AttemptFailed as e:
+                failure = e
+            time.sleep(call.failed(failure))
+
+    def _reconnect(
+        self,
+        name: str,
+        run: Callable[[Attempt, Reconnect, Callable[[], bool]], None],
+        stopping: Callable[[], bool],
+        any_cluster: bool = False,
+    ) -> None:
+        self._cluster.check_process()
+        policy = Reconnect(self._cluster, name, any_cluster)
+
+        def ending() -> bool:
+            return stopping() or self._cluster.closed
+
+        while not ending():
+            failure = None
+            try:
+                with policy.begin() as attempt:
+                    run(attempt, policy, ending)
+            except AttemptFailed as e:
+                failure = e
+            if not ending():
+                _sleep(policy.failed(failure) if failure else policy.ended(), ending)

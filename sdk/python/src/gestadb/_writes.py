@@ -1,0 +1,120 @@
+"""The events that an application writes, and their encoding."""
+
+import os
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass
+from datetime import datetime
+from typing import Literal, Protocol, TypeAlias
+
+from gestadb import _codec
+from gestadb._errors import invalid
+from gestadb._pb import event_pb2, log_pb2
+
+Expect: TypeAlias = int | Literal["any", "none", "exists"]
+"""A condition on a stream: its exact revision, or that it has no events or some."""
+
+_STREAM_STATES = {"none": log_pb2.STREAM_STATE_NONE, "exists": log_pb2.STREAM_STATE_EXISTS}
+
+
+@dataclass(slots=True)
+class Event:
+    """An event to append. `data` is a dataclass, a pydantic model, any JSON value, or bytes.
+
+    An event without an `id` gets a new one each time it is appended.
+    """
+
+    type: str
+    data: object = None
+    _: KW_ONLY
+    id: str | None = None
+    schema_version: int = 0
+    content_type: str | None = None
+    time: datetime | None = None
+    source: str | None = None
+    metadata: Mapping[str, str] | None = None
+    tags: Sequence[str] = ()
+
+
+@dataclass(slots=True)
+class Append:
+    """The part of a commit for one stream."""
+
+    topic: str
+    key: str
+    events: Event | Iterable[Event]
+    _: KW_ONLY
+    expect: Expect = "any"
+
+
+class Attributes(Protocol):
+    """The optional attributes that `Event` and `Envelope` share."""
+
+    id: str | None
+    time: datetime | None
+    source: str | None
+    metadata: Mapping[str, str] | None
+    tags: Sequence[str]
+
+
+def new_id() -> str:
+    return os.urandom(16).hex()
+
+
+def strings(field: str, values: Iterable[str]) -> Iterable[str]:
+    """Return values, unless it is a single string, which would be split into characters."""
+    if isinstance(values, str):
+        raise invalid(field, f"{field} must be a list of strings, not the string {values!r}")
+    return values
+
+
+def aware(field: str, time: datetime) -> datetime:
+    if time.utcoffset() is None:
+        raise invalid(field, f"{field} has no time zone; use datetime.now(UTC) or set tzinfo")
+    return time
+
+
+def set_attributes(into: event_pb2.Event, attributes: Attributes) -> None:
+    if attributes.id:
+        into.id = attributes.id
+    if attributes.time is not None:
+        into.time.FromDatetime(aware("time", attributes.time))
+    if attributes.source:
+        into.source = attributes.source
+    if attributes.metadata:
+        into.metadata.update(attributes.metadata)
+    if attributes.tags:
+        into.tags.extend(strings("tags", attributes.tags))
+
+
+def is_revision(expect: object) -> bool:
+    return type(expect) is int and expect >= 0
+
+
+def add_stream(
+    request: log_pb2.AppendRequest, topic: str, key: str, events: Event | Iterable[Event], expect: Expect
+) -> list[str]:
+    """Add one stream to a commit, and return the IDs of its events."""
+    stream = request.streams.add(topic=topic, key=key)
+    if expect == "any":
+        pass
+    elif isinstance(expect, str) and expect in _STREAM_STATES:
+        stream.expectation.state = _STREAM_STATES[expect]
+    elif isinstance(expect, int) and is_revision(expect):
+        stream.expectation.revision = expect
+    else:
+        raise invalid("expect", f'expect must be a revision, "any", "none" or "exists", not {expect!r}')
+    ids = []
+    for event in (events,) if isinstance(events, Event) else events:
+        if not isinstance(event, Event):
+            raise invalid("events", f"events must be gestadb.Event(type, data), not {type(event).__name__}")
+        content_type, data = _codec.encode(event.data)
+        # With a command ID, the server derives the missing IDs, so that a repeated commit is a duplicate.
+        event_id = event.id or ("" if request.command_id else new_id())
+        added = stream.events.add(
+            id=event_id, type=event.type, content_type=event.content_type or content_type, data=data
+        )
+        if event.schema_version:
+            added.schema_version = event.schema_version
+        set_attributes(added, event)
+        ids.append(event_id)
+    return ids
