@@ -1,0 +1,78 @@
+// Package objects defines the object store that holds a backup, and implements it on a directory. Package s3 implements
+// it on a bucket, package memstore in memory, and package objectstest is their conformance test.
+package objects
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+// MaxBytes is the size of the largest object. Objects are transferred whole, so callers split larger data.
+const MaxBytes = 256 << 20
+
+// Store is a flat set of objects. A key consists of elements separated by slashes; see CheckKey. No key may be a
+// directory of another key. Writes are atomic, and are durable and visible to all clients once they return. A write
+// that returns errs.Unavailable or a context error may or may not have happened. Implementations are safe for
+// concurrent use and do not retain the slices that they are passed or return.
+type Store interface {
+	// Put creates or replaces an object.
+	Put(ctx context.Context, key string, data []byte) error
+	// Create is a conditional Put. It returns errs.Conflict if the object exists, and errs.Unsupported if the store
+	// cannot enforce the condition. A store that retries internally may report a conflict with its own write.
+	Create(ctx context.Context, key string, data []byte) error
+	// Get returns an object's content, or errs.NotFound.
+	Get(ctx context.Context, key string) ([]byte, error)
+	// List returns the objects whose keys start with prefix and are greater than after, sorted by key. The prefix is
+	// empty or ends with a slash.
+	List(ctx context.Context, prefix, after string) ([]Info, error)
+	// Delete removes an object. It succeeds if the object does not exist.
+	Delete(ctx context.Context, key string) error
+}
+
+// Info describes a listed object.
+type Info struct {
+	Key  string
+	Size int64
+	// Modified is the time of the write by the store's clock.
+	Modified time.Time
+}
+
+// Sort sorts a listing by key.
+func Sort(listed []Info) {
+	slices.SortFunc(listed, func(a, b Info) int { return strings.Compare(a.Key, b.Key) })
+}
+
+// TempPrefix holds probes and unfinished writes. A crash can leave objects there, which may be deleted once they are
+// old.
+const TempPrefix = "tmp/"
+
+// CheckKey returns errs.Invalid unless each element of key consists of lowercase letters, digits, dots, dashes and
+// underscores, and does not start with a dot. Such keys are valid on all file systems and in URLs.
+func CheckKey(key string) error {
+	for element := range strings.SplitSeq(key, "/") {
+		if element == "" || element[0] == '.' || strings.Trim(element, "abcdefghijklmnopqrstuvwxyz0123456789.-_") != "" {
+			return errs.New(errs.Invalid, "invalid object key %q", key)
+		}
+	}
+	return nil
+}
+
+// CheckPut validates the arguments of Put and Create.
+func CheckPut(key string, data []byte) error {
+	if len(data) > MaxBytes {
+		return errs.New(errs.TooLarge, "object %s has %d bytes; the limit is %d", key, len(data), MaxBytes)
+	}
+	return CheckKey(key)
+}
+
+// CheckPrefix validates the prefix of a listing.
+func CheckPrefix(prefix string) error {
+	if dir, ok := strings.CutSuffix(prefix, "/"); prefix != "" && (!ok || CheckKey(dir) != nil) {
+		return errs.New(errs.Invalid, "invalid object prefix %q", prefix)
+	}
+	return nil
+}

@@ -1,0 +1,241 @@
+// Package s3 implements an object store on a bucket of Amazon S3 or a compatible service. Each object is one plain PUT
+// with Content-MD5, because compatible services differ in multipart uploads and in newer checksums.
+package s3
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/credentials"
+	"github.com/minio/minio-go/v7/pkg/s3utils"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/objects"
+)
+
+const (
+	defaultEndpoint = "https://s3.amazonaws.com"
+	// maxAttempts limits the library's attempts for one request. Callers retry with their own backoff.
+	maxAttempts = 3
+	// requestTimeout ends a transfer that has stalled.
+	requestTimeout = 10 * time.Minute
+	// credentialsTimeout limits a request for the credentials of a role.
+	credentialsTimeout = 10 * time.Second
+)
+
+// Config specifies a bucket.
+type Config struct {
+	// Endpoint is an http or https URL without a path. It defaults to Amazon S3.
+	Endpoint string
+	// Region is looked up if it is empty.
+	Region string
+	Bucket string
+	// Prefix is the directory in the bucket that holds the objects.
+	Prefix string
+	// Without an access key, the credentials come from the AWS_* environment variables, a web identity, or the role of
+	// the container or instance.
+	AccessKeyID, SecretAccessKey, SessionToken string
+	// CA holds PEM certificates to trust instead of the system's.
+	CA []byte
+}
+
+// Store is an objects.Store in a bucket.
+type Store struct {
+	client    *minio.Client
+	transport *http.Transport
+	bucket    string
+	prefix    string // empty, or ends with a slash
+}
+
+// New returns the store for a bucket, or errs.Invalid. It sends no request.
+func New(c Config) (*Store, error) {
+	if c.Endpoint == "" {
+		c.Endpoint = defaultEndpoint
+	}
+	endpoint, err := url.Parse(c.Endpoint)
+	if err != nil || endpoint.Scheme != "http" && endpoint.Scheme != "https" || endpoint.Host == "" ||
+		strings.TrimSuffix(c.Endpoint, "/") != endpoint.Scheme+"://"+endpoint.Host {
+		// The URL is not quoted, because it may contain a password.
+		return nil, errInvalid("endpoint", "the S3 endpoint must have the form https://HOST or http://HOST:PORT, without a user, bucket or path")
+	}
+	if err := s3utils.CheckValidBucketName(c.Bucket); err != nil {
+		return nil, errInvalid("bucket", "invalid bucket name %q: %w", c.Bucket, err)
+	}
+	if (c.AccessKeyID == "") != (c.SecretAccessKey == "") {
+		return nil, errInvalid("credentials", "S3 credentials need both an access key ID and a secret access key")
+	}
+	s := &Store{bucket: c.Bucket}
+	if prefix := strings.Trim(c.Prefix, "/"); prefix != "" {
+		s.prefix = prefix + "/"
+	}
+	if p := "/" + s.prefix; strings.Contains(p, "//") || strings.Contains(p, "/./") || strings.Contains(p, "/../") {
+		return nil, errInvalid("prefix", "invalid prefix %q: its elements must not be empty, . or ..", c.Prefix)
+	}
+	if s.transport, err = newTransport(endpoint.Scheme == "https", c.CA); err != nil {
+		return nil, err
+	}
+	s.client, err = minio.New(endpoint.Host, &minio.Options{
+		Creds: c.credentials(), Secure: endpoint.Scheme == "https", Region: c.Region, Transport: s.transport, MaxRetries: maxAttempts,
+	})
+	if err != nil {
+		return nil, errInvalid("endpoint", "invalid S3 endpoint: %w", err)
+	}
+	return s, nil
+}
+
+func errInvalid(field, format string, args ...any) error {
+	return errs.New(errs.Invalid, format, args...).With("field", field)
+}
+
+func newTransport(secure bool, ca []byte) (*http.Transport, error) {
+	transport, err := minio.DefaultTransport(secure)
+	if err != nil || len(ca) == 0 {
+		return transport, err
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(ca) {
+		return nil, errInvalid("ca", "the S3 CA contains no PEM certificate")
+	}
+	transport.TLSClientConfig = &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}
+	return transport, nil
+}
+
+func (c *Config) credentials() *credentials.Credentials {
+	if c.AccessKeyID != "" {
+		return credentials.NewStaticV4(c.AccessKeyID, c.SecretAccessKey, c.SessionToken)
+	}
+	if fromEnvironment, err := new(credentials.EnvAWS).RetrieveWithCredContext(nil); err == nil && !fromEnvironment.SignerType.IsAnonymous() {
+		return credentials.NewEnvAWS()
+	}
+	// A chain of providers would hide their errors and send unsigned requests.
+	return credentials.New(&credentials.IAM{Client: &http.Client{Timeout: credentialsTimeout}, Region: c.Region})
+}
+
+// Close closes the idle connections.
+func (s *Store) Close() error {
+	s.transport.CloseIdleConnections()
+	return nil
+}
+
+// Put implements objects.Store.
+func (s *Store) Put(ctx context.Context, key string, data []byte) error {
+	return s.put(ctx, key, data, false)
+}
+
+// Create implements objects.Store.
+func (s *Store) Create(ctx context.Context, key string, data []byte) error {
+	return s.put(ctx, key, data, true)
+}
+
+func (s *Store) put(ctx context.Context, key string, data []byte, ifAbsent bool) error {
+	if err := objects.CheckPut(key, data); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	// Without DisableContentSha256, a request over plain HTTP would be signed in chunks.
+	options := minio.PutObjectOptions{DisableMultipart: true, SendContentMd5: true, DisableContentSha256: true}
+	if ifAbsent {
+		options.SetMatchETagExcept("*")
+	}
+	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+key, bytes.NewReader(data), int64(len(data)), options)
+	return s.wrap("write", key, err)
+}
+
+// Get implements objects.Store.
+func (s *Store) Get(ctx context.Context, key string) ([]byte, error) {
+	if err := objects.CheckKey(key); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	body, info, _, err := minio.Core{Client: s.client}.GetObject(ctx, s.bucket, s.prefix+key, minio.GetObjectOptions{})
+	if err != nil {
+		return nil, s.wrap("read", key, err)
+	}
+	defer body.Close()
+	data := bytes.NewBuffer(make([]byte, 0, min(max(info.Size, 0), objects.MaxBytes)+bytes.MinRead))
+	if _, err := data.ReadFrom(io.LimitReader(body, objects.MaxBytes+1)); err != nil {
+		return nil, s.wrap("read", key, err)
+	}
+	if data.Len() > objects.MaxBytes {
+		return nil, errs.New(errs.Corrupt, "%s is too large to be an object", s.url(key))
+	}
+	return data.Bytes(), nil
+}
+
+// List implements objects.Store. It ignores names that are not valid keys, such as the folders of a web console.
+func (s *Store) List(ctx context.Context, prefix, after string) (found []objects.Info, err error) {
+	if err := objects.CheckPrefix(prefix); err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	options := minio.ListObjectsOptions{Prefix: s.prefix + prefix, Recursive: true}
+	if after != "" {
+		options.StartAfter = s.prefix + after
+	}
+	for o := range s.client.ListObjectsIter(ctx, s.bucket, options) {
+		if o.Err != nil {
+			return nil, s.wrap("list", prefix, o.Err)
+		}
+		if key, ok := strings.CutPrefix(o.Key, s.prefix); ok && key > after && objects.CheckKey(key) == nil {
+			found = append(found, objects.Info{Key: key, Size: o.Size, Modified: o.LastModified})
+		}
+	}
+	if err := ctx.Err(); err != nil { // the iterator then ends early without an error
+		return nil, s.wrap("list", prefix, err)
+	}
+	objects.Sort(found) // not all services list in order
+	return found, nil
+}
+
+// Delete implements objects.Store.
+func (s *Store) Delete(ctx context.Context, key string) error {
+	if err := objects.CheckKey(key); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	err := s.wrap("delete", key, s.client.RemoveObject(ctx, s.bucket, s.prefix+key, minio.RemoveObjectOptions{}))
+	if errs.CodeOf(err) == errs.NotFound {
+		return nil
+	}
+	return err
+}
+
+func (s *Store) url(key string) string { return "s3://" + s.bucket + "/" + s.prefix + key }
+
+// wrap adds an error code and the object's URL to the error of a request. It returns nil for nil.
+func (s *Store) wrap(operation, key string, err error) error {
+	if err == nil {
+		return nil
+	}
+	var response minio.ErrorResponse
+	_ = errors.As(err, &response) // any other error is Unavailable
+	code := errs.Unavailable
+	switch {
+	case response.Code == minio.NoSuchKey:
+		code = errs.NotFound
+	case response.Code == minio.NoSuchBucket: // unlike a missing object, this does not mean that a backup is damaged
+		code = errs.Invalid
+	case response.StatusCode == http.StatusPreconditionFailed:
+		code = errs.Conflict
+	case response.StatusCode == http.StatusForbidden, response.StatusCode == http.StatusUnauthorized:
+		code = errs.Forbidden
+	case response.StatusCode == http.StatusNotImplemented:
+		code = errs.Unsupported
+	case response.StatusCode == http.StatusInsufficientStorage:
+		code = errs.NoSpace
+	}
+	return errs.New(code, "failed to %s %s: %w", operation, s.url(key), err)
+}
