@@ -82,6 +82,14 @@ var plan = map[string]rule{
 	"internal/index":  {layer: layerStorage},
 	"internal/filter": {layer: layerStorage}, // evaluates event filters; independent of the log
 
+	// An object store holds a backup. The binary passes the S3 store to the node.
+	"internal/objects":             {layer: layerStorage},
+	"internal/objects/memstore":    {layer: layerStorage, imports: []string{"internal/objects"}},
+	"internal/objects/objectstest": {layer: layerStorage, imports: []string{"internal/objects"}},
+	"internal/objects/s3":          {layer: layerServers, imports: []string{"internal/objects"}},
+	// The repository format is independent of the running node.
+	"internal/backup/repository": {layer: layerEngine, imports: []string{"internal/objects", "internal/seglog", "internal/event"}},
+
 	"internal/replica": {layer: layerEngine, imports: []string{"internal/seglog"}},
 	"internal/shard":   {layer: layerEngine, imports: []string{"internal/replica", "internal/seglog", "internal/index", "internal/event"}},
 	"internal/meta":    {layer: layerEngine, imports: []string{"internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
@@ -280,7 +288,7 @@ var plan = map[string]rule{
 // connectors lists the packages, including their subpackages, that talk to other products. The binary passes them to
 // the node. A program that embeds a node links only those that it imports itself.
 var connectors = []string{"internal/subscription/sink", "internal/source/postgres", "internal/source/mysql", "internal/source/kafka",
-	"internal/source/cdc", "internal/source/backed/writer", "internal/kafka", "internal/mysql", "internal/compat"}
+	"internal/source/cdc", "internal/source/backed/writer", "internal/kafka", "internal/mysql", "internal/compat", "internal/objects/s3"}
 
 // restrictedImports maps dependencies to the only packages that may import them, which confines large or far-reaching
 // dependencies. A key also matches its subpackages. Tests may import any dependency.
@@ -292,10 +300,12 @@ var restrictedImports = map[string][]string{
 	"go.opentelemetry.io":           {"internal/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "test/servers", "internal/compat/..."},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "internal/compat/..."},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
+	"github.com/minio/minio-go":       {"internal/objects/s3"},
+	"filippo.io/age":                  {"internal/backup/repository"},
 	"cel.dev":                         {"internal/filter"},
 	"github.com/santhosh-tekuri":      {"internal/schema"},
 	"github.com/bufbuild":             {"internal/schema"},
@@ -307,7 +317,7 @@ var restrictedImports = map[string][]string{
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"internal/sim"},
-	"testing":                         {"internal/gateway/gatewaytest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription/sink/mirror/mirrortest"},
+	"testing":                         {"internal/gateway/gatewaytest", "internal/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription/sink/mirror/mirrortest"},
 	"pgregory.net/rapid":              {},
 	"github.com/rogpeppe/go-internal": {"internal/testbin"},
 	"go.uber.org/goleak":              {},
