@@ -134,6 +134,13 @@ func (c *Client) ResumeWithPolicy(ctx context.Context, name string) error {
 	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, WithPolicy: &with})
 }
 
+// ResumeFromFork is like ResumeSubscription, and also continues the lanes in the state "ahead" from the point at which a
+// recovery or restore forked the log. The sink keeps the data of the lost events. Errors: CodeNotFound, CodeInvalid if
+// that data would conflict with new events.
+func (c *Client) ResumeFromFork(ctx context.Context, name string) error {
+	return c.pause(ctx, &gestav1.PauseSubscriptionRequest{Name: name, FromFork: true})
+}
+
 func (c *Client) pause(ctx context.Context, q *gestav1.PauseSubscriptionRequest) error {
 	_, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.PauseSubscriptionResponse, error) {
 		return gestav1.NewSubscriptionsClient(conn).PauseSubscription(ctx, q)

@@ -33,6 +33,8 @@ type TopicRetention struct {
 	Rule json.RawMessage `json:"rule"`
 	// From is when the policy takes effect.
 	From time.Time `json:"from"`
+	// Paused is set from a recovery or restore until [Client.ResumeRetention] is called. Nothing is deleted meanwhile.
+	Paused bool `json:"paused,omitempty"`
 	// Shards has the status on each shard whose leader responds. [Client.Topics] does not set it.
 	Shards []ShardRetention `json:"shards,omitempty"`
 }
@@ -155,6 +157,15 @@ func (c *Client) DeleteTopic(ctx context.Context, name string) error {
 	return err
 }
 
+// ResumeRetention resumes a topic's retention policy after a recovery or restore has paused it. An empty name selects
+// all topics. It returns the topics that were paused. Errors: CodeNotFound.
+func (c *Client) ResumeRetention(ctx context.Context, name string) (resumed []string, err error) {
+	r, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.ResumeRetentionResponse, error) {
+		return gestav1.NewTopicsClient(conn).ResumeRetention(ctx, &gestav1.ResumeRetentionRequest{Name: name})
+	})
+	return r.GetTopics(), err
+}
+
 // Topics yields the topics whose names begin with prefix, sorted by name. It stops after yielding an error.
 func (c *Client) Topics(ctx context.Context, prefix string) iter.Seq2[Topic, error] {
 	return func(yield func(Topic, error) bool) {
@@ -242,7 +253,7 @@ func topicRetentionOf(k *gestav1.TopicKeep) *TopicRetention {
 	if k == nil {
 		return nil
 	}
-	keep := &TopicRetention{Rule: k.GetRuleJson(), From: timeOf(k.GetFrom())}
+	keep := &TopicRetention{Rule: k.GetRuleJson(), From: timeOf(k.GetFrom()), Paused: k.GetPaused()}
 	for _, s := range k.GetShards() {
 		one := ShardRetention{
 			Shard: s.GetShard(), Trimmed: timeOf(s.GetTrimmed()), Oldest: timeOf(s.GetOldest()), Bytes: s.GetBytes(), Due: s.GetDueBytes(),

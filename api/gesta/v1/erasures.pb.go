@@ -418,9 +418,9 @@ func (x *Erasure) GetBefore() bool {
 type ErasureHolder struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// One of node, removed_node, subscription, sink (an earlier destination of a subscription), file (SQLite), source (of
-	// a derived topic) or topic (a former derived topic).
+	// a derived topic, or one that may import the stream again), topic (a former derived topic) or backup.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
-	// The name of the node, subscription, file, source or topic.
+	// The name of the node, subscription, file, source, topic or backup.
 	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
 	// Why the copy remains, or what to do about it.
 	Reason        string `protobuf:"bytes,3,opt,name=reason,proto3" json:"reason,omitempty"`

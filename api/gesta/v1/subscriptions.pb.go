@@ -130,7 +130,8 @@ type SubscriptionLane struct {
 	Shard uint32 `protobuf:"varint,2,opt,name=shard,proto3" json:"shard,omitempty"`
 	// The lane number.
 	Lane uint32 `protobuf:"varint,3,opt,name=lane,proto3" json:"lane,omitempty"`
-	// One of running, retrying, stopped, paused or starting.
+	// One of running, retrying, stopped, paused, starting or ahead (the sink has events that a recovery or restore
+	// removed from the log).
 	State string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
 	// Why the lane is not delivering, and the remedy if an operator must act.
 	Reason string `protobuf:"bytes,5,opt,name=reason,proto3" json:"reason,omitempty"`
@@ -476,7 +477,10 @@ type PauseSubscriptionRequest struct {
 	Lane *uint32 `protobuf:"varint,3,opt,name=lane,proto3,oneof" json:"lane,omitempty"`
 	// True enables the on_error policy. False suspends it, so failing events are retried indefinitely. If unset, the
 	// setting is unchanged.
-	WithPolicy    *bool `protobuf:"varint,4,opt,name=with_policy,json=withPolicy,proto3,oneof" json:"with_policy,omitempty"`
+	WithPolicy *bool `protobuf:"varint,4,opt,name=with_policy,json=withPolicy,proto3,oneof" json:"with_policy,omitempty"`
+	// When resuming, continue lanes in the state ahead from the point at which a recovery or restore forked the log. The
+	// sink keeps the data of the lost events. Requires a name.
+	FromFork      bool `protobuf:"varint,5,opt,name=from_fork,json=fromFork,proto3" json:"from_fork,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -535,6 +539,13 @@ func (x *PauseSubscriptionRequest) GetLane() uint32 {
 func (x *PauseSubscriptionRequest) GetWithPolicy() bool {
 	if x != nil && x.WithPolicy != nil {
 		return *x.WithPolicy
+	}
+	return false
+}
+
+func (x *PauseSubscriptionRequest) GetFromFork() bool {
+	if x != nil {
+		return x.FromFork
 	}
 	return false
 }
@@ -1567,13 +1578,14 @@ const file_gesta_v1_subscriptions_proto_rawDesc = "" +
 	"\x05tries\x18\x06 \x01(\rR\x05tries\x120\n" +
 	"\x05since\x18\a \x01(\v2\x1a.google.protobuf.TimestampR\x05since\x12.\n" +
 	"\x04next\x18\b \x01(\v2\x1a.google.protobuf.TimestampR\x04next\x12\x16\n" +
-	"\x06reason\x18\t \x01(\tR\x06reason\"\x9e\x01\n" +
+	"\x06reason\x18\t \x01(\tR\x06reason\"\xbb\x01\n" +
 	"\x18PauseSubscriptionRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x16\n" +
 	"\x06paused\x18\x02 \x01(\bR\x06paused\x12\x17\n" +
 	"\x04lane\x18\x03 \x01(\rH\x00R\x04lane\x88\x01\x01\x12$\n" +
 	"\vwith_policy\x18\x04 \x01(\bH\x01R\n" +
-	"withPolicy\x88\x01\x01B\a\n" +
+	"withPolicy\x88\x01\x01\x12\x1b\n" +
+	"\tfrom_fork\x18\x05 \x01(\bR\bfromForkB\a\n" +
 	"\x05_laneB\x0e\n" +
 	"\f_with_policy\"\x1b\n" +
 	"\x19PauseSubscriptionResponse\"\xbe\x01\n" +

@@ -131,7 +131,9 @@ type TopicKeep struct {
 	// The time at which the policy takes effect: one hour after it was applied, unless the grace period was skipped.
 	From *timestamppb.Timestamp `protobuf:"bytes,2,opt,name=from,proto3" json:"from,omitempty"`
 	// The retention status of each shard whose leader is reachable. ListTopics omits it.
-	Shards        []*ShardKeep `protobuf:"bytes,3,rep,name=shards,proto3" json:"shards,omitempty"`
+	Shards []*ShardKeep `protobuf:"bytes,3,rep,name=shards,proto3" json:"shards,omitempty"`
+	// True if a recovery or restore has paused the policy. Nothing is deleted until ResumeRetention is called.
+	Paused        bool `protobuf:"varint,4,opt,name=paused,proto3" json:"paused,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -187,6 +189,103 @@ func (x *TopicKeep) GetShards() []*ShardKeep {
 	return nil
 }
 
+func (x *TopicKeep) GetPaused() bool {
+	if x != nil {
+		return x.Paused
+	}
+	return false
+}
+
+type ResumeRetentionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topic's name. Empty selects all topics.
+	Name          string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeRetentionRequest) Reset() {
+	*x = ResumeRetentionRequest{}
+	mi := &file_gesta_v1_topics_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeRetentionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeRetentionRequest) ProtoMessage() {}
+
+func (x *ResumeRetentionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_topics_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeRetentionRequest.ProtoReflect.Descriptor instead.
+func (*ResumeRetentionRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *ResumeRetentionRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type ResumeRetentionResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topics whose retention was paused and has now resumed.
+	Topics        []string `protobuf:"bytes,1,rep,name=topics,proto3" json:"topics,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ResumeRetentionResponse) Reset() {
+	*x = ResumeRetentionResponse{}
+	mi := &file_gesta_v1_topics_proto_msgTypes[3]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ResumeRetentionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ResumeRetentionResponse) ProtoMessage() {}
+
+func (x *ResumeRetentionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_topics_proto_msgTypes[3]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ResumeRetentionResponse.ProtoReflect.Descriptor instead.
+func (*ResumeRetentionResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{3}
+}
+
+func (x *ResumeRetentionResponse) GetTopics() []string {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
 // ShardKeep is the retention status of a shard.
 type ShardKeep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -216,7 +315,7 @@ type ShardKeep struct {
 
 func (x *ShardKeep) Reset() {
 	*x = ShardKeep{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[2]
+	mi := &file_gesta_v1_topics_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -228,7 +327,7 @@ func (x *ShardKeep) String() string {
 func (*ShardKeep) ProtoMessage() {}
 
 func (x *ShardKeep) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[2]
+	mi := &file_gesta_v1_topics_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -241,7 +340,7 @@ func (x *ShardKeep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardKeep.ProtoReflect.Descriptor instead.
 func (*ShardKeep) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{2}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ShardKeep) GetShard() uint32 {
@@ -327,7 +426,7 @@ type KeepHolder struct {
 
 func (x *KeepHolder) Reset() {
 	*x = KeepHolder{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[3]
+	mi := &file_gesta_v1_topics_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -339,7 +438,7 @@ func (x *KeepHolder) String() string {
 func (*KeepHolder) ProtoMessage() {}
 
 func (x *KeepHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[3]
+	mi := &file_gesta_v1_topics_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -352,7 +451,7 @@ func (x *KeepHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHolder.ProtoReflect.Descriptor instead.
 func (*KeepHolder) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{3}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *KeepHolder) GetKind() string {
@@ -409,7 +508,7 @@ type CreateTopicRequest struct {
 
 func (x *CreateTopicRequest) Reset() {
 	*x = CreateTopicRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[4]
+	mi := &file_gesta_v1_topics_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -421,7 +520,7 @@ func (x *CreateTopicRequest) String() string {
 func (*CreateTopicRequest) ProtoMessage() {}
 
 func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[4]
+	mi := &file_gesta_v1_topics_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -434,7 +533,7 @@ func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicRequest.ProtoReflect.Descriptor instead.
 func (*CreateTopicRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{4}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *CreateTopicRequest) GetName() string {
@@ -475,7 +574,7 @@ type CreateTopicResponse struct {
 
 func (x *CreateTopicResponse) Reset() {
 	*x = CreateTopicResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[5]
+	mi := &file_gesta_v1_topics_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -487,7 +586,7 @@ func (x *CreateTopicResponse) String() string {
 func (*CreateTopicResponse) ProtoMessage() {}
 
 func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[5]
+	mi := &file_gesta_v1_topics_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -500,7 +599,7 @@ func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicResponse.ProtoReflect.Descriptor instead.
 func (*CreateTopicResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{5}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CreateTopicResponse) GetTopic() *Topic {
@@ -525,7 +624,7 @@ type ListTopicsRequest struct {
 
 func (x *ListTopicsRequest) Reset() {
 	*x = ListTopicsRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[6]
+	mi := &file_gesta_v1_topics_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -537,7 +636,7 @@ func (x *ListTopicsRequest) String() string {
 func (*ListTopicsRequest) ProtoMessage() {}
 
 func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[6]
+	mi := &file_gesta_v1_topics_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -550,7 +649,7 @@ func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsRequest.ProtoReflect.Descriptor instead.
 func (*ListTopicsRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *ListTopicsRequest) GetPrefix() string {
@@ -586,7 +685,7 @@ type ListTopicsResponse struct {
 
 func (x *ListTopicsResponse) Reset() {
 	*x = ListTopicsResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[7]
+	mi := &file_gesta_v1_topics_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -598,7 +697,7 @@ func (x *ListTopicsResponse) String() string {
 func (*ListTopicsResponse) ProtoMessage() {}
 
 func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[7]
+	mi := &file_gesta_v1_topics_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -611,7 +710,7 @@ func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsResponse.ProtoReflect.Descriptor instead.
 func (*ListTopicsResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListTopicsResponse) GetTopics() []*Topic {
@@ -638,7 +737,7 @@ type GetTopicRequest struct {
 
 func (x *GetTopicRequest) Reset() {
 	*x = GetTopicRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[8]
+	mi := &file_gesta_v1_topics_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -650,7 +749,7 @@ func (x *GetTopicRequest) String() string {
 func (*GetTopicRequest) ProtoMessage() {}
 
 func (x *GetTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[8]
+	mi := &file_gesta_v1_topics_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -663,7 +762,7 @@ func (x *GetTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTopicRequest.ProtoReflect.Descriptor instead.
 func (*GetTopicRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *GetTopicRequest) GetName() string {
@@ -683,7 +782,7 @@ type GetTopicResponse struct {
 
 func (x *GetTopicResponse) Reset() {
 	*x = GetTopicResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[9]
+	mi := &file_gesta_v1_topics_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -695,7 +794,7 @@ func (x *GetTopicResponse) String() string {
 func (*GetTopicResponse) ProtoMessage() {}
 
 func (x *GetTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[9]
+	mi := &file_gesta_v1_topics_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -708,7 +807,7 @@ func (x *GetTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTopicResponse.ProtoReflect.Descriptor instead.
 func (*GetTopicResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetTopicResponse) GetTopic() *Topic {
@@ -728,7 +827,7 @@ type DeleteTopicRequest struct {
 
 func (x *DeleteTopicRequest) Reset() {
 	*x = DeleteTopicRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[10]
+	mi := &file_gesta_v1_topics_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -740,7 +839,7 @@ func (x *DeleteTopicRequest) String() string {
 func (*DeleteTopicRequest) ProtoMessage() {}
 
 func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[10]
+	mi := &file_gesta_v1_topics_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -753,7 +852,7 @@ func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicRequest.ProtoReflect.Descriptor instead.
 func (*DeleteTopicRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{10}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *DeleteTopicRequest) GetName() string {
@@ -771,7 +870,7 @@ type DeleteTopicResponse struct {
 
 func (x *DeleteTopicResponse) Reset() {
 	*x = DeleteTopicResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[11]
+	mi := &file_gesta_v1_topics_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -783,7 +882,7 @@ func (x *DeleteTopicResponse) String() string {
 func (*DeleteTopicResponse) ProtoMessage() {}
 
 func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[11]
+	mi := &file_gesta_v1_topics_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -796,7 +895,7 @@ func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicResponse.ProtoReflect.Descriptor instead.
 func (*DeleteTopicResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{11}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{13}
 }
 
 // ListStreamsRequest requests a page of a topic's streams, in byte order of their keys.
@@ -818,7 +917,7 @@ type ListStreamsRequest struct {
 
 func (x *ListStreamsRequest) Reset() {
 	*x = ListStreamsRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[12]
+	mi := &file_gesta_v1_topics_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -830,7 +929,7 @@ func (x *ListStreamsRequest) String() string {
 func (*ListStreamsRequest) ProtoMessage() {}
 
 func (x *ListStreamsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[12]
+	mi := &file_gesta_v1_topics_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -843,7 +942,7 @@ func (x *ListStreamsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStreamsRequest.ProtoReflect.Descriptor instead.
 func (*ListStreamsRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{12}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *ListStreamsRequest) GetTopic() string {
@@ -898,7 +997,7 @@ type Stream struct {
 
 func (x *Stream) Reset() {
 	*x = Stream{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[13]
+	mi := &file_gesta_v1_topics_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -910,7 +1009,7 @@ func (x *Stream) String() string {
 func (*Stream) ProtoMessage() {}
 
 func (x *Stream) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[13]
+	mi := &file_gesta_v1_topics_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -923,7 +1022,7 @@ func (x *Stream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stream.ProtoReflect.Descriptor instead.
 func (*Stream) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{13}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Stream) GetKey() string {
@@ -966,7 +1065,7 @@ type ListStreamsResponse struct {
 
 func (x *ListStreamsResponse) Reset() {
 	*x = ListStreamsResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[14]
+	mi := &file_gesta_v1_topics_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -978,7 +1077,7 @@ func (x *ListStreamsResponse) String() string {
 func (*ListStreamsResponse) ProtoMessage() {}
 
 func (x *ListStreamsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[14]
+	mi := &file_gesta_v1_topics_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -991,7 +1090,7 @@ func (x *ListStreamsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStreamsResponse.ProtoReflect.Descriptor instead.
 func (*ListStreamsResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{14}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ListStreamsResponse) GetStreams() []*Stream {
@@ -1026,7 +1125,7 @@ type CountsRequest struct {
 
 func (x *CountsRequest) Reset() {
 	*x = CountsRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[15]
+	mi := &file_gesta_v1_topics_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1038,7 +1137,7 @@ func (x *CountsRequest) String() string {
 func (*CountsRequest) ProtoMessage() {}
 
 func (x *CountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[15]
+	mi := &file_gesta_v1_topics_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1051,7 +1150,7 @@ func (x *CountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountsRequest.ProtoReflect.Descriptor instead.
 func (*CountsRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{15}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *CountsRequest) GetTopic() string {
@@ -1099,7 +1198,7 @@ type CountsResponse struct {
 
 func (x *CountsResponse) Reset() {
 	*x = CountsResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[16]
+	mi := &file_gesta_v1_topics_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1111,7 +1210,7 @@ func (x *CountsResponse) String() string {
 func (*CountsResponse) ProtoMessage() {}
 
 func (x *CountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[16]
+	mi := &file_gesta_v1_topics_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1124,7 +1223,7 @@ func (x *CountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountsResponse.ProtoReflect.Descriptor instead.
 func (*CountsResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{16}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CountsResponse) GetFrom() *timestamppb.Timestamp {
@@ -1170,11 +1269,16 @@ const file_gesta_v1_topics_proto_rawDesc = "" +
 	"\x06events\x18\x04 \x01(\x04R\x06events\x12\x19\n" +
 	"\x05kafka\x18\x06 \x01(\tH\x00R\x05kafka\x88\x01\x01\x12'\n" +
 	"\x04keep\x18\a \x01(\v2\x13.gesta.v1.TopicKeepR\x04keepB\b\n" +
-	"\x06_kafka\"\x85\x01\n" +
+	"\x06_kafka\"\x9d\x01\n" +
 	"\tTopicKeep\x12\x1b\n" +
 	"\trule_json\x18\x01 \x01(\fR\bruleJson\x12.\n" +
 	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12+\n" +
-	"\x06shards\x18\x03 \x03(\v2\x13.gesta.v1.ShardKeepR\x06shards\"\x84\x03\n" +
+	"\x06shards\x18\x03 \x03(\v2\x13.gesta.v1.ShardKeepR\x06shards\x12\x16\n" +
+	"\x06paused\x18\x04 \x01(\bR\x06paused\",\n" +
+	"\x16ResumeRetentionRequest\x12\x12\n" +
+	"\x04name\x18\x01 \x01(\tR\x04name\"1\n" +
+	"\x17ResumeRetentionResponse\x12\x16\n" +
+	"\x06topics\x18\x01 \x03(\tR\x06topics\"\x84\x03\n" +
 	"\tShardKeep\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x124\n" +
 	"\atrimmed\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\atrimmed\x122\n" +
@@ -1238,13 +1342,14 @@ const file_gesta_v1_topics_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12/\n" +
 	"\x05width\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05width\x12\x16\n" +
-	"\x06counts\x18\x04 \x03(\x04R\x06counts2\xb5\x03\n" +
+	"\x06counts\x18\x04 \x03(\x04R\x06counts2\x8d\x04\n" +
 	"\x06Topics\x12J\n" +
 	"\vCreateTopic\x12\x1c.gesta.v1.CreateTopicRequest\x1a\x1d.gesta.v1.CreateTopicResponse\x12G\n" +
 	"\n" +
 	"ListTopics\x12\x1b.gesta.v1.ListTopicsRequest\x1a\x1c.gesta.v1.ListTopicsResponse\x12A\n" +
 	"\bGetTopic\x12\x19.gesta.v1.GetTopicRequest\x1a\x1a.gesta.v1.GetTopicResponse\x12J\n" +
-	"\vDeleteTopic\x12\x1c.gesta.v1.DeleteTopicRequest\x1a\x1d.gesta.v1.DeleteTopicResponse\x12J\n" +
+	"\vDeleteTopic\x12\x1c.gesta.v1.DeleteTopicRequest\x1a\x1d.gesta.v1.DeleteTopicResponse\x12V\n" +
+	"\x0fResumeRetention\x12 .gesta.v1.ResumeRetentionRequest\x1a!.gesta.v1.ResumeRetentionResponse\x12J\n" +
 	"\vListStreams\x12\x1c.gesta.v1.ListStreamsRequest\x1a\x1d.gesta.v1.ListStreamsResponse\x12;\n" +
 	"\x06Counts\x12\x17.gesta.v1.CountsRequest\x1a\x18.gesta.v1.CountsResponseBU\n" +
 	"\x14io.github.gestadb.v1B\vTopicsProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
@@ -1261,62 +1366,66 @@ func file_gesta_v1_topics_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_topics_proto_rawDescData
 }
 
-var file_gesta_v1_topics_proto_msgTypes = make([]protoimpl.MessageInfo, 17)
+var file_gesta_v1_topics_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
 var file_gesta_v1_topics_proto_goTypes = []any{
-	(*Topic)(nil),                 // 0: gesta.v1.Topic
-	(*TopicKeep)(nil),             // 1: gesta.v1.TopicKeep
-	(*ShardKeep)(nil),             // 2: gesta.v1.ShardKeep
-	(*KeepHolder)(nil),            // 3: gesta.v1.KeepHolder
-	(*CreateTopicRequest)(nil),    // 4: gesta.v1.CreateTopicRequest
-	(*CreateTopicResponse)(nil),   // 5: gesta.v1.CreateTopicResponse
-	(*ListTopicsRequest)(nil),     // 6: gesta.v1.ListTopicsRequest
-	(*ListTopicsResponse)(nil),    // 7: gesta.v1.ListTopicsResponse
-	(*GetTopicRequest)(nil),       // 8: gesta.v1.GetTopicRequest
-	(*GetTopicResponse)(nil),      // 9: gesta.v1.GetTopicResponse
-	(*DeleteTopicRequest)(nil),    // 10: gesta.v1.DeleteTopicRequest
-	(*DeleteTopicResponse)(nil),   // 11: gesta.v1.DeleteTopicResponse
-	(*ListStreamsRequest)(nil),    // 12: gesta.v1.ListStreamsRequest
-	(*Stream)(nil),                // 13: gesta.v1.Stream
-	(*ListStreamsResponse)(nil),   // 14: gesta.v1.ListStreamsResponse
-	(*CountsRequest)(nil),         // 15: gesta.v1.CountsRequest
-	(*CountsResponse)(nil),        // 16: gesta.v1.CountsResponse
-	(*timestamppb.Timestamp)(nil), // 17: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),   // 18: google.protobuf.Duration
+	(*Topic)(nil),                   // 0: gesta.v1.Topic
+	(*TopicKeep)(nil),               // 1: gesta.v1.TopicKeep
+	(*ResumeRetentionRequest)(nil),  // 2: gesta.v1.ResumeRetentionRequest
+	(*ResumeRetentionResponse)(nil), // 3: gesta.v1.ResumeRetentionResponse
+	(*ShardKeep)(nil),               // 4: gesta.v1.ShardKeep
+	(*KeepHolder)(nil),              // 5: gesta.v1.KeepHolder
+	(*CreateTopicRequest)(nil),      // 6: gesta.v1.CreateTopicRequest
+	(*CreateTopicResponse)(nil),     // 7: gesta.v1.CreateTopicResponse
+	(*ListTopicsRequest)(nil),       // 8: gesta.v1.ListTopicsRequest
+	(*ListTopicsResponse)(nil),      // 9: gesta.v1.ListTopicsResponse
+	(*GetTopicRequest)(nil),         // 10: gesta.v1.GetTopicRequest
+	(*GetTopicResponse)(nil),        // 11: gesta.v1.GetTopicResponse
+	(*DeleteTopicRequest)(nil),      // 12: gesta.v1.DeleteTopicRequest
+	(*DeleteTopicResponse)(nil),     // 13: gesta.v1.DeleteTopicResponse
+	(*ListStreamsRequest)(nil),      // 14: gesta.v1.ListStreamsRequest
+	(*Stream)(nil),                  // 15: gesta.v1.Stream
+	(*ListStreamsResponse)(nil),     // 16: gesta.v1.ListStreamsResponse
+	(*CountsRequest)(nil),           // 17: gesta.v1.CountsRequest
+	(*CountsResponse)(nil),          // 18: gesta.v1.CountsResponse
+	(*timestamppb.Timestamp)(nil),   // 19: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 20: google.protobuf.Duration
 }
 var file_gesta_v1_topics_proto_depIdxs = []int32{
-	17, // 0: gesta.v1.Topic.created:type_name -> google.protobuf.Timestamp
+	19, // 0: gesta.v1.Topic.created:type_name -> google.protobuf.Timestamp
 	1,  // 1: gesta.v1.Topic.keep:type_name -> gesta.v1.TopicKeep
-	17, // 2: gesta.v1.TopicKeep.from:type_name -> google.protobuf.Timestamp
-	2,  // 3: gesta.v1.TopicKeep.shards:type_name -> gesta.v1.ShardKeep
-	17, // 4: gesta.v1.ShardKeep.trimmed:type_name -> google.protobuf.Timestamp
-	17, // 5: gesta.v1.ShardKeep.oldest:type_name -> google.protobuf.Timestamp
-	17, // 6: gesta.v1.ShardKeep.clock_jumped:type_name -> google.protobuf.Timestamp
-	3,  // 7: gesta.v1.ShardKeep.holders:type_name -> gesta.v1.KeepHolder
-	17, // 8: gesta.v1.ShardKeep.clock_trusted:type_name -> google.protobuf.Timestamp
-	17, // 9: gesta.v1.KeepHolder.since:type_name -> google.protobuf.Timestamp
-	17, // 10: gesta.v1.KeepHolder.until:type_name -> google.protobuf.Timestamp
+	19, // 2: gesta.v1.TopicKeep.from:type_name -> google.protobuf.Timestamp
+	4,  // 3: gesta.v1.TopicKeep.shards:type_name -> gesta.v1.ShardKeep
+	19, // 4: gesta.v1.ShardKeep.trimmed:type_name -> google.protobuf.Timestamp
+	19, // 5: gesta.v1.ShardKeep.oldest:type_name -> google.protobuf.Timestamp
+	19, // 6: gesta.v1.ShardKeep.clock_jumped:type_name -> google.protobuf.Timestamp
+	5,  // 7: gesta.v1.ShardKeep.holders:type_name -> gesta.v1.KeepHolder
+	19, // 8: gesta.v1.ShardKeep.clock_trusted:type_name -> google.protobuf.Timestamp
+	19, // 9: gesta.v1.KeepHolder.since:type_name -> google.protobuf.Timestamp
+	19, // 10: gesta.v1.KeepHolder.until:type_name -> google.protobuf.Timestamp
 	0,  // 11: gesta.v1.CreateTopicResponse.topic:type_name -> gesta.v1.Topic
 	0,  // 12: gesta.v1.ListTopicsResponse.topics:type_name -> gesta.v1.Topic
 	0,  // 13: gesta.v1.GetTopicResponse.topic:type_name -> gesta.v1.Topic
-	17, // 14: gesta.v1.Stream.recorded_time:type_name -> google.protobuf.Timestamp
-	13, // 15: gesta.v1.ListStreamsResponse.streams:type_name -> gesta.v1.Stream
-	17, // 16: gesta.v1.CountsResponse.from:type_name -> google.protobuf.Timestamp
-	17, // 17: gesta.v1.CountsResponse.to:type_name -> google.protobuf.Timestamp
-	18, // 18: gesta.v1.CountsResponse.width:type_name -> google.protobuf.Duration
-	4,  // 19: gesta.v1.Topics.CreateTopic:input_type -> gesta.v1.CreateTopicRequest
-	6,  // 20: gesta.v1.Topics.ListTopics:input_type -> gesta.v1.ListTopicsRequest
-	8,  // 21: gesta.v1.Topics.GetTopic:input_type -> gesta.v1.GetTopicRequest
-	10, // 22: gesta.v1.Topics.DeleteTopic:input_type -> gesta.v1.DeleteTopicRequest
-	12, // 23: gesta.v1.Topics.ListStreams:input_type -> gesta.v1.ListStreamsRequest
-	15, // 24: gesta.v1.Topics.Counts:input_type -> gesta.v1.CountsRequest
-	5,  // 25: gesta.v1.Topics.CreateTopic:output_type -> gesta.v1.CreateTopicResponse
-	7,  // 26: gesta.v1.Topics.ListTopics:output_type -> gesta.v1.ListTopicsResponse
-	9,  // 27: gesta.v1.Topics.GetTopic:output_type -> gesta.v1.GetTopicResponse
-	11, // 28: gesta.v1.Topics.DeleteTopic:output_type -> gesta.v1.DeleteTopicResponse
-	14, // 29: gesta.v1.Topics.ListStreams:output_type -> gesta.v1.ListStreamsResponse
-	16, // 30: gesta.v1.Topics.Counts:output_type -> gesta.v1.CountsResponse
-	25, // [25:31] is the sub-list for method output_type
-	19, // [19:25] is the sub-list for method input_type
+	19, // 14: gesta.v1.Stream.recorded_time:type_name -> google.protobuf.Timestamp
+	15, // 15: gesta.v1.ListStreamsResponse.streams:type_name -> gesta.v1.Stream
+	19, // 16: gesta.v1.CountsResponse.from:type_name -> google.protobuf.Timestamp
+	19, // 17: gesta.v1.CountsResponse.to:type_name -> google.protobuf.Timestamp
+	20, // 18: gesta.v1.CountsResponse.width:type_name -> google.protobuf.Duration
+	6,  // 19: gesta.v1.Topics.CreateTopic:input_type -> gesta.v1.CreateTopicRequest
+	8,  // 20: gesta.v1.Topics.ListTopics:input_type -> gesta.v1.ListTopicsRequest
+	10, // 21: gesta.v1.Topics.GetTopic:input_type -> gesta.v1.GetTopicRequest
+	12, // 22: gesta.v1.Topics.DeleteTopic:input_type -> gesta.v1.DeleteTopicRequest
+	2,  // 23: gesta.v1.Topics.ResumeRetention:input_type -> gesta.v1.ResumeRetentionRequest
+	14, // 24: gesta.v1.Topics.ListStreams:input_type -> gesta.v1.ListStreamsRequest
+	17, // 25: gesta.v1.Topics.Counts:input_type -> gesta.v1.CountsRequest
+	7,  // 26: gesta.v1.Topics.CreateTopic:output_type -> gesta.v1.CreateTopicResponse
+	9,  // 27: gesta.v1.Topics.ListTopics:output_type -> gesta.v1.ListTopicsResponse
+	11, // 28: gesta.v1.Topics.GetTopic:output_type -> gesta.v1.GetTopicResponse
+	13, // 29: gesta.v1.Topics.DeleteTopic:output_type -> gesta.v1.DeleteTopicResponse
+	3,  // 30: gesta.v1.Topics.ResumeRetention:output_type -> gesta.v1.ResumeRetentionResponse
+	16, // 31: gesta.v1.Topics.ListStreams:output_type -> gesta.v1.ListStreamsResponse
+	18, // 32: gesta.v1.Topics.Counts:output_type -> gesta.v1.CountsResponse
+	26, // [26:33] is the sub-list for method output_type
+	19, // [19:26] is the sub-list for method input_type
 	19, // [19:19] is the sub-list for extension type_name
 	19, // [19:19] is the sub-list for extension extendee
 	0,  // [0:19] is the sub-list for field type_name
@@ -1334,7 +1443,7 @@ func file_gesta_v1_topics_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_topics_proto_rawDesc), len(file_gesta_v1_topics_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   17,
+			NumMessages:   19,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

@@ -19,12 +19,13 @@ import (
 const _ = grpc.SupportPackageIsVersion9
 
 const (
-	Topics_CreateTopic_FullMethodName = "/gesta.v1.Topics/CreateTopic"
-	Topics_ListTopics_FullMethodName  = "/gesta.v1.Topics/ListTopics"
-	Topics_GetTopic_FullMethodName    = "/gesta.v1.Topics/GetTopic"
-	Topics_DeleteTopic_FullMethodName = "/gesta.v1.Topics/DeleteTopic"
-	Topics_ListStreams_FullMethodName = "/gesta.v1.Topics/ListStreams"
-	Topics_Counts_FullMethodName      = "/gesta.v1.Topics/Counts"
+	Topics_CreateTopic_FullMethodName     = "/gesta.v1.Topics/CreateTopic"
+	Topics_ListTopics_FullMethodName      = "/gesta.v1.Topics/ListTopics"
+	Topics_GetTopic_FullMethodName        = "/gesta.v1.Topics/GetTopic"
+	Topics_DeleteTopic_FullMethodName     = "/gesta.v1.Topics/DeleteTopic"
+	Topics_ResumeRetention_FullMethodName = "/gesta.v1.Topics/ResumeRetention"
+	Topics_ListStreams_FullMethodName     = "/gesta.v1.Topics/ListStreams"
+	Topics_Counts_FullMethodName          = "/gesta.v1.Topics/Counts"
 )
 
 // TopicsClient is the client API for Topics service.
@@ -41,6 +42,8 @@ type TopicsClient interface {
 	GetTopic(ctx context.Context, in *GetTopicRequest, opts ...grpc.CallOption) (*GetTopicResponse, error)
 	// DeleteTopic deletes an empty topic. It fails with `conflict` if the topic has events.
 	DeleteTopic(ctx context.Context, in *DeleteTopicRequest, opts ...grpc.CallOption) (*DeleteTopicResponse, error)
+	// ResumeRetention resumes retention and compaction after a recovery or restore has paused them.
+	ResumeRetention(ctx context.Context, in *ResumeRetentionRequest, opts ...grpc.CallOption) (*ResumeRetentionResponse, error)
 	// ListStreams lists a topic's streams by key.
 	ListStreams(ctx context.Context, in *ListStreamsRequest, opts ...grpc.CallOption) (*ListStreamsResponse, error)
 	// Counts returns a histogram of a topic's events by recorded time.
@@ -95,6 +98,16 @@ func (c *topicsClient) DeleteTopic(ctx context.Context, in *DeleteTopicRequest, 
 	return out, nil
 }
 
+func (c *topicsClient) ResumeRetention(ctx context.Context, in *ResumeRetentionRequest, opts ...grpc.CallOption) (*ResumeRetentionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ResumeRetentionResponse)
+	err := c.cc.Invoke(ctx, Topics_ResumeRetention_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *topicsClient) ListStreams(ctx context.Context, in *ListStreamsRequest, opts ...grpc.CallOption) (*ListStreamsResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(ListStreamsResponse)
@@ -129,6 +142,8 @@ type TopicsServer interface {
 	GetTopic(context.Context, *GetTopicRequest) (*GetTopicResponse, error)
 	// DeleteTopic deletes an empty topic. It fails with `conflict` if the topic has events.
 	DeleteTopic(context.Context, *DeleteTopicRequest) (*DeleteTopicResponse, error)
+	// ResumeRetention resumes retention and compaction after a recovery or restore has paused them.
+	ResumeRetention(context.Context, *ResumeRetentionRequest) (*ResumeRetentionResponse, error)
 	// ListStreams lists a topic's streams by key.
 	ListStreams(context.Context, *ListStreamsRequest) (*ListStreamsResponse, error)
 	// Counts returns a histogram of a topic's events by recorded time.
@@ -154,6 +169,9 @@ func (UnimplementedTopicsServer) GetTopic(context.Context, *GetTopicRequest) (*G
 }
 func (UnimplementedTopicsServer) DeleteTopic(context.Context, *DeleteTopicRequest) (*DeleteTopicResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteTopic not implemented")
+}
+func (UnimplementedTopicsServer) ResumeRetention(context.Context, *ResumeRetentionRequest) (*ResumeRetentionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ResumeRetention not implemented")
 }
 func (UnimplementedTopicsServer) ListStreams(context.Context, *ListStreamsRequest) (*ListStreamsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method ListStreams not implemented")
@@ -254,6 +272,24 @@ func _Topics_DeleteTopic_Handler(srv interface{}, ctx context.Context, dec func(
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Topics_ResumeRetention_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ResumeRetentionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(TopicsServer).ResumeRetention(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Topics_ResumeRetention_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(TopicsServer).ResumeRetention(ctx, req.(*ResumeRetentionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Topics_ListStreams_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(ListStreamsRequest)
 	if err := dec(in); err != nil {
@@ -312,6 +348,10 @@ var Topics_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DeleteTopic",
 			Handler:    _Topics_DeleteTopic_Handler,
+		},
+		{
+			MethodName: "ResumeRetention",
+			Handler:    _Topics_ResumeRetention_Handler,
 		},
 		{
 			MethodName: "ListStreams",

@@ -866,8 +866,10 @@ type Receipt struct {
 	ExpectedRevision uint64                 `protobuf:"varint,2,opt,name=expected_revision,json=expectedRevision,proto3" json:"expected_revision,omitempty"`
 	Id               string                 `protobuf:"bytes,3,opt,name=id,proto3" json:"id,omitempty"`
 	Data             []byte                 `protobuf:"bytes,4,opt,name=data,proto3" json:"data,omitempty"`
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	// The earliest recorded time for the commit, in Unix nanoseconds.
+	NotBefore     int64 `protobuf:"varint,5,opt,name=not_before,json=notBefore,proto3" json:"not_before,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Receipt) Reset() {
@@ -926,6 +928,13 @@ func (x *Receipt) GetData() []byte {
 		return x.Data
 	}
 	return nil
+}
+
+func (x *Receipt) GetNotBefore() int64 {
+	if x != nil {
+		return x.NotBefore
+	}
+	return 0
 }
 
 // CommandLosses is appended to the encoded gesta.v1.ExecuteRequest of a forwarded command.
@@ -2826,12 +2835,14 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	" \x01(\fR\acommand\x12\x19\n" +
 	"\bnew_life\x18\v \x03(\fR\anewLife\x12B\n" +
 	"\x0eearlier_states\x18\f \x03(\v2\x1b.gesta.peer.v1.CarriedStateR\rearlierStates\x120\n" +
-	"\areceipt\x18\r \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\"l\n" +
+	"\areceipt\x18\r \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\"\x8b\x01\n" +
 	"\aReceipt\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12+\n" +
 	"\x11expected_revision\x18\x02 \x01(\x04R\x10expectedRevision\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12\x12\n" +
-	"\x04data\x18\x04 \x01(\fR\x04data\"r\n" +
+	"\x04data\x18\x04 \x01(\fR\x04data\x12\x1d\n" +
+	"\n" +
+	"not_before\x18\x05 \x01(\x03R\tnotBefore\"r\n" +
 	"\rCommandLosses\x12\x17\n" +
 	"\x06losses\x18\xe8\a \x01(\rR\x06losses\x12\x15\n" +
 	"\x05aside\x18\xe9\a \x01(\fR\x05aside\x121\n" +
