@@ -195,7 +195,9 @@ func (re *rescuer) fork(ctx context.Context, s meta.Shard) error {
 	st := local.Status()
 	next := s
 	next.Replicas, next.Leader, next.History = []uint64{re.roster.self}, 0, newHistory()
-	next.Forks = append(slices.Clone(s.Forks), meta.Fork{History: st.History, Offset: st.LastOffset})
+	next.Forks = append(slices.Clone(s.Forks), meta.Fork{
+		History: st.History, Offset: st.LastOffset, Recorded: st.LastRecorded, Forked: re.o.Clock.Now().UnixNano(),
+	})
 	if err := re.roster.meta.PutShard(ctx, next, 0); err != nil {
 		return err
 	}

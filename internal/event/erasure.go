@@ -62,6 +62,9 @@ type Erasure struct {
 	// Requested is the time of the request. Due is when the files must be rewritten, or zero if there is no deadline.
 	Requested time.Time `json:"requested"`
 	Due       time.Time `json:"due,omitzero"`
+	// Reimport lists the sources that may ingest the stream's events again, because a recovery or restore has rewound
+	// them. The erasure is not complete until it is repeated after they have caught up.
+	Reimport []string `json:"reimport,omitempty"`
 	// Removed is set once readers no longer receive the events.
 	Removed bool `json:"removed,omitempty"`
 	// Removal is the entry of the removal record that requires the files to be rewritten, or 0 if that is not due yet.

@@ -20,12 +20,16 @@ type Receipt struct {
 	// ID and Data are the event's ID and its JSON payload.
 	ID   string
 	Data []byte
+	// NotBefore is the value for Commit.NotBefore.
+	NotBefore int64
 }
 
 // Commit returns a commit that writes only the receipt. To store it with a decision, pass the result to Commit.With.
 func (r *Receipt) Commit() *Commit {
 	e := &Event{ID: r.ID, Type: receiptType, ContentType: "application/json", Data: r.Data}
-	return NewSystem(Inbox, r.Key, Expect{Kind: Exact, Revision: r.Expected}, e, nil)
+	c := NewSystem(Inbox, r.Key, Expect{Kind: Exact, Revision: r.Expected}, e, nil)
+	c.NotBefore = r.NotBefore
+	return c
 }
 
 // IsReceipt reports whether the append writes a receipt.
@@ -38,7 +42,7 @@ func (c *Commit) Receipt() *Receipt {
 	}
 	s := &c.Streams[len(c.Streams)-1]
 	_, _, data := eventwire.ViewPayload(s.Events[0].Bytes)
-	return &Receipt{Key: string(s.Key), Expected: s.Expect.Revision, ID: string(s.Events[0].ID), Data: data}
+	return &Receipt{Key: string(s.Key), Expected: s.Expect.Revision, ID: string(s.Events[0].ID), Data: data, NotBefore: c.NotBefore}
 }
 
 // IsReceiptConflict reports whether err means that a commit was refused because another receipt was written first.

@@ -36,5 +36,6 @@ func (c *Commit) With(other *Commit) *Commit {
 	c.Streams = append(c.Streams, other.Streams...)
 	c.NewLife = append(c.NewLife, other.NewLife...)
 	c.Bytes += other.Bytes
+	c.NotBefore = max(c.NotBefore, other.NotBefore)
 	return c
 }

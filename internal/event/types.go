@@ -44,6 +44,10 @@ type Commit struct {
 	FreesSpace bool
 	// NoCreate rejects the commit if a topic does not exist yet.
 	NoCreate bool
+	// NotBefore is the recorded time of the event that caused the commit, in Unix nanoseconds, or 0. The commit is not
+	// recorded earlier even if this shard's clock is behind, so that a restore to a time never includes an effect without
+	// its cause. It reaches another node only as part of a Receipt.
+	NotBefore int64
 	// Bytes is the total size of the canonical events, reply and snapshots. It counts toward queue and batch limits.
 	Bytes int
 }

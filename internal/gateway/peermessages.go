@@ -50,7 +50,7 @@ func receiptMessage(r *event.Receipt) *peerv1.Receipt {
 	if r == nil {
 		return nil
 	}
-	return &peerv1.Receipt{Key: r.Key, ExpectedRevision: r.Expected, Id: r.ID, Data: r.Data}
+	return &peerv1.Receipt{Key: r.Key, ExpectedRevision: r.Expected, Id: r.ID, Data: r.Data, NotBefore: r.NotBefore}
 }
 
 // receiptOf is the inverse of receiptMessage.
@@ -58,7 +58,7 @@ func receiptOf(m *peerv1.Receipt) *event.Receipt {
 	if m == nil {
 		return nil
 	}
-	return &event.Receipt{Key: m.GetKey(), Expected: m.GetExpectedRevision(), ID: m.GetId(), Data: m.GetData()}
+	return &event.Receipt{Key: m.GetKey(), Expected: m.GetExpectedRevision(), ID: m.GetId(), Data: m.GetData(), NotBefore: m.GetNotBefore()}
 }
 
 // replyOf converts the outcome or error of a forwarded command to a reply.

@@ -61,6 +61,10 @@ type Shard struct {
 type Fork struct {
 	History uint64 `json:"history"`
 	Offset  uint64 `json:"offset"`
+	// Recorded is the recorded time at Offset, and Forked is the time of the recovery, both in Unix nanoseconds. They
+	// are 0 if an older release has written the fork.
+	Recorded int64 `json:"recorded,omitempty"`
+	Forked   int64 `json:"forked,omitempty"`
 }
 
 // removal is the command that removes a member.

@@ -35,18 +35,27 @@ func (b *builder) release() {
 const recordOverhead = 64
 
 // addToEntry adds an accepted task to the entry that b is building, and returns the builder for the next task. It
-// proposes the entry first if the task does not fit, and starts a new entry if there is none.
+// proposes the entry first if the task does not fit or must be recorded later, and starts a new entry if there is none.
 func (c *Core) addToEntry(b *builder, t *task) *builder {
-	need := t.encodedSize()
-	if b != nil && len(b.data)+need > c.cfg.Limits.EntryBytes {
+	need, notBefore := t.encodedSize(), c.notBefore(t)
+	if b != nil && (len(b.data)+need > c.cfg.Limits.EntryBytes || b.prelude.Recorded < notBefore) {
 		c.propose(b)
 		b = nil
 	}
 	if b == nil {
-		b = c.newBuilder(need)
+		b = c.newBuilder(need, notBefore)
 	}
 	c.write(b, t)
 	return b
+}
+
+// notBefore returns the earliest recorded time for a task. It ignores a cause that is so far in the future that its
+// shard's clock must have jumped, because the jump would otherwise spread to this shard.
+func (c *Core) notBefore(t *task) int64 {
+	if at := t.call.Commit.NotBefore; at-c.now.UnixNano() <= int64(clockJumpThreshold) {
+		return at
+	}
+	return 0
 }
 
 // encodedSize returns an estimate of the bytes that the task's records take in an entry, erring on the high side.
@@ -65,7 +74,7 @@ func (t *task) encodedSize() int {
 
 // newBuilder starts the next entry. need is the encoded size of its first task; the buffer also has room for the queued
 // tasks that are likely to follow.
-func (c *Core) newBuilder(need int) *builder {
+func (c *Core) newBuilder(need int, notBefore int64) *builder {
 	for _, t := range c.queue[1:] {
 		if need >= c.cfg.Limits.EntryBytes {
 			break
@@ -75,7 +84,7 @@ func (c *Core) newBuilder(need int) *builder {
 	p := &c.proposed
 	b := builders.Get().(*builder)
 	*b = builder{data: b.data, shard: uint64(c.cfg.Number), lastOffset: p.lastOffset, lastTime: p.lastTime, firstReply: len(c.confirms.replies), proposal: &proposal{index: c.rep.Next()}}
-	p.lastTime = max(c.now.UnixNano(), p.lastTime)
+	p.lastTime = max(c.now.UnixNano(), p.lastTime, notBefore)
 	b.prelude = event.Prelude{Term: c.rep.Status().Term, FirstOffset: p.lastOffset + 1, Recorded: p.lastTime}
 	b.data = slices.Grow(b.data, need+2*recordOverhead)
 	b.start = len(b.data)

@@ -2,6 +2,7 @@ package shard
 
 import (
 	"sync/atomic"
+	"time"
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/replica"
@@ -10,7 +11,11 @@ import (
 
 // Fork is the point at which a forced recovery left an older history. The log contains that history's events up to
 // Offset, but no later ones.
-type Fork struct{ History, Offset uint64 }
+type Fork struct {
+	History, Offset uint64
+	// Recorded is the recorded time at Offset, and Forked is the time of the recovery, both in Unix nanoseconds.
+	Recorded, Forked int64
+}
 
 // Lineage holds the history to which a shard's positions belong after a forced recovery or a restore has forked its
 // log. Before any fork, that is the log's original history. The meta group stores the lineage. A nil Lineage means that
@@ -63,6 +68,22 @@ func (l *Lineage) forkOffset(history uint64) (offset uint64, known bool) {
 		}
 	}
 	return 0, false
+}
+
+// widen returns the length of the deduplication window at time now, given its configured length. For one window after a
+// recovery, it covers all IDs that it covered at the fork. The writers that the recovery has rewound repeat those IDs,
+// however old the restored data is.
+func (l *Lineage) widen(window time.Duration, now int64) time.Duration {
+	if l == nil || l.now.Load() == nil {
+		return window
+	}
+	var extra int64
+	for _, f := range l.now.Load().forks {
+		if f.Recorded != 0 && now-f.Forked < int64(window) {
+			extra = max(extra, now-f.Recorded)
+		}
+	}
+	return window + time.Duration(extra)
 }
 
 // Recover performs a forced recovery after a permanent loss of quorum: it makes the replica stored in dir the only

@@ -37,7 +37,7 @@ func (s *store) findCommand(topic, key, id []byte) (o event.Outcome, digest [32]
 		return o, digest, false, s.reportCorruption(err)
 	}
 	last, _, _ := s.tail.end()
-	w := s.status.Load().settings
+	w := s.Window()
 	if last-t.prior.Position.Offset >= w.IDWindowEvents || s.o.Clock.Now().UnixNano()-t.priorTime >= int64(w.IDWindow) {
 		return o, digest, false, nil
 	}

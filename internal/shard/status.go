@@ -18,6 +18,8 @@ type Status struct {
 	originalHistory uint64 // the history ID in the log's settings
 	// LastOffset is the offset of the newest applied event.
 	LastOffset uint64
+	// LastRecorded is the recorded time of the newest applied entry, in Unix nanoseconds.
+	LastRecorded int64
 	// LastEvent is the offset of the newest non-system event.
 	LastEvent uint64
 	// Serving is set if this replica is the leader and validates appends.

@@ -162,8 +162,8 @@ func (a *appliedState) idsChecked(t *task) bool {
 // inWindow reports whether an ID written at the given offset and time is still in the deduplication window. Its age is
 // measured at the time at which the new append would be recorded.
 func (c *Core) inWindow(offset uint64, at int64) bool {
-	s := &c.settings
-	return c.proposed.lastOffset-offset < s.IDWindowEvents && max(c.now.UnixNano(), c.proposed.lastTime)-at < int64(s.IDWindow)
+	s, now := &c.settings, max(c.now.UnixNano(), c.proposed.lastTime)
+	return c.proposed.lastOffset-offset < s.IDWindowEvents && now-at < int64(c.cfg.Lineage.widen(s.IDWindow, now))
 }
 
 // findDuplicate compares a task with the stored events that have its IDs. same is set if all events were written

@@ -87,6 +87,7 @@ func (b *builder) build(w *Write) (*event.Commit, error) {
 		whole.Type, whole.ContentType, whole.Data = checkpointFullType, contentTypeJSON, w.Full
 	}
 	c := event.NewSystem(event.Cursors, b.key, event.Expect{Kind: event.Exact, Revision: w.Expect}, &moved, whole)
+	c.NotBefore = w.notBefore
 	if err := b.addDefinitions(c, w.Tables); err != nil {
 		return nil, err
 	}

@@ -51,6 +51,9 @@ type Environment struct {
 	// Definitions returns the latest definition of each table in the source's topics, and possibly others. It is nil
 	// when the source is only being checked.
 	Definitions func(ctx context.Context) ([]*tabledef.Table, error)
+	// BackedUp returns the offset of the source's newest checkpoint in the log, and the offset up to which a backup
+	// contains the log. It is nil when the source is only being checked.
+	BackedUp func() (checkpoint, backedUp uint64, err error)
 	// Validate checks an event produced by the source against the registered schemas. It is nil if there is no
 	// registry.
 	Validate func(topic, typ string, version uint32, contentType string, data []byte) error
@@ -130,6 +133,8 @@ type Batch struct {
 	Due bool
 	// Marks lists the marks that the batch passes, for a Kafka-backed topic. A batch with marks is Due.
 	Marks []Mark
+	// NotBefore is the recorded time of the newest input event of a derived topic; see event.Commit.NotBefore.
+	NotBefore time.Time
 }
 
 // Mark is the end of an aborted transaction in a Kafka partition. A writer that takes over from another leaves a mark

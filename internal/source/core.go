@@ -28,7 +28,8 @@ type Core struct {
 	// at is the checkpoint including every received batch. If it has changes that are not yet part of a write, written
 	// is the checkpoint without them; otherwise written is nil.
 	at, written document
-	moved       bool // the unwritten changes include batches without events
+	moved       bool  // the unwritten changes include batches without events
+	notBefore   int64 // the latest Batch.NotBefore, in Unix nanoseconds
 
 	writes     []*Write      // writes not yet known to be committed, in order
 	sent       int           // number of writes that have been returned by Next
@@ -89,6 +90,7 @@ type Write struct {
 	Outcome event.Outcome
 
 	number         uint64 // the batch number, or 0 if the write has no batch
+	notBefore      int64
 	size           int
 	returned, done bool // whether the append has returned, and whether it is committed
 	resumes        bool // the write stores a resume patch
@@ -346,6 +348,9 @@ func (c *Core) Received(now time.Time, b Batch) {
 	if c.feed != feedOpen || c.mustClose {
 		return
 	}
+	if !b.NotBefore.IsZero() {
+		c.notBefore = max(c.notBefore, b.NotBefore.UnixNano())
+	}
 	write := len(b.Events) > 0 || len(b.Tables) > 0 || b.Due
 	if !write {
 		if c.moved = true; c.written == nil {
@@ -374,7 +379,7 @@ func (c *Core) enqueue(w *Write, patch []byte) {
 		w.Full, c.changes = c.at.encode(), 0
 		c.fullBytes = len(w.Full)
 	}
-	w.Expect = c.revision
+	w.Expect, w.notBefore = c.revision, c.notBefore
 	c.revision++
 	w.size = len(w.Patch) + len(w.Full) + sizeOf(w.Events) + definitionsSize(w.Tables)
 	c.writes, c.bytes = append(c.writes, w), c.bytes+w.size

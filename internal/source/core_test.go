@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/limits"
 )
 
 // Small events use more memory than their payloads. The core must stop accepting them when its memory limit is reached.
@@ -102,5 +103,22 @@ func TestObservedSourceRetriesQuickly(t *testing.T) {
 		if soon := longest <= maxObservedWait; soon != witnessed {
 			t.Errorf("observed = %t: retry after %s", witnessed, longest)
 		}
+	}
+}
+
+// A commit is recorded no earlier than any input that its checkpoint covers, even one that produced no event.
+func TestCommitsFollowTheirInputs(t *testing.T) {
+	now, c := time.Now(), NewCore(Settings{}, "me")
+	c.Next(now)
+	c.Loaded(now, storedCheckpoint{at: document{}}, nil)
+	c.Next(now)
+	c.Opened(now, nil)
+	newest := now.Add(time.Second)
+	c.Received(now, Batch{Number: 1, NotBefore: newest})
+	c.Received(now, Batch{Number: 2, NotBefore: now, Events: []Event{{Topic: "orders", Key: "7", Type: "Placed"}}})
+	lim := limits.Default()
+	commit, err := newBuilder("id/source", "copy", "refused", &lim, "me").build(c.Next(now).Write[0])
+	if err != nil || commit.NotBefore != newest.UnixNano() {
+		t.Errorf("the commit is %+v: %v", commit, err)
 	}
 }

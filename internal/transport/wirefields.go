@@ -73,6 +73,7 @@ func receiptField(c *wire.Codec, number uint32, p **event.Receipt) {
 		wire.Number(c, 2, &r.Expected)
 		c.Text(3, &r.ID)
 		c.Data(4, &r.Data)
+		wire.Number(c, 5, &r.NotBefore)
 	}
 	c.Close()
 }

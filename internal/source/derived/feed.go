@@ -186,7 +186,7 @@ func (f *feed) batch(p *chunk) source.Batch {
 	}
 	f.passed = f.passed || p.passed
 	due := starts || p.tombstone || f.flushDue() || f.unwritten >= dueOffsets || f.unwritten > 0 && time.Since(f.written) >= dueAfter
-	return f.numbered(source.Batch{Events: p.events, Patch: m.patch(), Due: due})
+	return f.numbered(source.Batch{Events: p.events, Patch: m.patch(), Due: due, NotBefore: p.recorded})
 }
 
 // Confirm does nothing, because there is no upstream system to notify.
