@@ -33,6 +33,7 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Topics_GetTopic_FullMethodName, needs: authz.Describe, topic: "name", http: "GET /v1/topics/{topic}"},
 	{rpc: gestav1.Topics_CreateTopic_FullMethodName, needs: authz.Append, topic: "name", http: "PUT /v1/topics/{topic}", created: true},
 	{rpc: gestav1.Topics_DeleteTopic_FullMethodName, needs: authz.Admin, topic: "name"},
+	{rpc: gestav1.Topics_ResumeRetention_FullMethodName, needs: authz.Admin, topic: "name", http: "POST /v1/topics/{topic}/resume-retention"},
 	{rpc: gestav1.Topics_ListStreams_FullMethodName, needs: authz.Read, topic: "topic"},
 	{rpc: gestav1.Topics_Counts_FullMethodName, needs: authz.Read, topic: "topic", http: "GET /v1/topics/{topic}/counts"},
 	{rpc: gestav1.Erasures_DeleteStream_FullMethodName, needs: authz.Admin, topic: "topic", http: "POST /v1/topics/{topic}/delete-stream"},

@@ -7,7 +7,7 @@ import (
 )
 
 type recoverCmd struct {
-	Dir                 string `arg:"" name:"dir" help:"Data directory of a stopped node, or a restored backup."`
+	Dir                 string `arg:"" name:"dir" help:"Data directory of a stopped node, or a copy of one."`
 	Accept              bool   `name:"accept-loss-of-acknowledged-events" help:"Confirm that acknowledged events that are missing from this directory will be lost."`
 	AllowReachableNodes bool   `name:"allow-reachable-nodes" former:"although-other-nodes-answer" help:"Proceed even if another node of the cluster is reachable. This results in two separate clusters (split brain)."`
 	Keep                bool   `name:"keep-tokens" xor:"tokens" help:"Keep the authentication tokens stored in the directory valid, including any that were revoked after the directory was copied. If the directory contains tokens, either this flag or --drop-tokens is required."`
@@ -18,12 +18,14 @@ type recoverCmd struct {
 // Help returns the detailed help for gesta recover.
 func (recoverCmd) Help() string {
 	return `Forced recovery is the last resort for disaster recovery after a cluster has permanently lost its quorum, and the final step of
-restoring a backup. The node becomes the only member of a new cluster, with the data in its directory:
+restoring a copy of a data directory. The node becomes the only member of a new cluster, with the data in its directory:
 
 - Acknowledged events that are not in this directory are lost.
 
 - Every shard starts a new history (like a PostgreSQL timeline). Positions beyond the end of the recovered data are rejected, so readers
 cannot silently skip the events that replace the lost ones.
+
+- Subscriptions, sources, retention, compaction and backups are paused until you resume them. Erasures continue.
 
 - All other nodes are removed. They can rejoin with empty data directories.
 
@@ -55,5 +57,6 @@ func (c *recoverCmd) Run(a *app) error {
 		return err
 	}
 	a.note("prepared %s with %s; start the node to complete the recovery", c.Dir, count(uint64(len(shards)), "shard"))
+	a.note("%s", node.RecoveryNotice)
 	return nil
 }

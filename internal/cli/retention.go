@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -45,6 +46,9 @@ func retentionDetails(k *client.TopicRetention, now time.Time) (pairs []string) 
 		return nil
 	}
 	pairs = []string{"retention", retentionText(k)}
+	if k.Paused {
+		pairs = append(pairs, "", "paused by a recovery, a restore or --paused; run \"gesta topics resume-retention\" to delete events again")
+	}
 	if k.From.After(now) {
 		pairs = append(pairs, "", "takes effect at "+timeText(k.From))
 	}
@@ -97,4 +101,37 @@ func clockText(s *client.ShardRetention) string {
 		text += "age-based deletion is delayed by the size of the jump until " + timeText(s.ClockTrusted)
 	}
 	return text + "; if the clock is correct, run gesta apply --now"
+}
+
+type topicsResumeRetentionCmd struct {
+	remote `embed:""`
+	All    bool   `name:"all" help:"Resume the retention of all topics."`
+	Topic  string `arg:"" name:"topic" optional:"" help:"Topic name. Required unless --all is set."`
+}
+
+// Help returns the detailed help for gesta topics resume-retention.
+func (topicsResumeRetentionCmd) Help() string {
+	return `A recovery, a restore and "gesta serve --paused" pause all retention policies, because they could delete the events that you have
+just restored. Once a policy resumes, it immediately deletes the events that have expired. To keep them, apply another policy first.`
+}
+
+func (c *topicsResumeRetentionCmd) Run(a *app) error {
+	if c.All == (c.Topic != "") {
+		return errs.New(errs.Invalid, "specify either a topic or --all")
+	}
+	server, err := a.connect(c.remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	resumed, err := server.ResumeRetention(a.ctx, c.Topic)
+	switch {
+	case err != nil:
+		return err
+	case len(resumed) == 0:
+		a.note("retention was not paused")
+	default:
+		a.note("resumed the retention of %s", strings.Join(resumed, ", "))
+	}
+	return nil
 }

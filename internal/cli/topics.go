@@ -15,6 +15,8 @@ type topicsCmd struct {
 	Counts   topicsCountsCmd   `cmd:"" name:"counts" help:"Show a histogram of a topic's events over time."`
 	Create   topicsCreateCmd   `cmd:"" name:"create" help:"Create a topic. Topics are also created automatically on the first append."`
 	Delete   topicsDeleteCmd   `cmd:"" name:"delete" help:"Delete a topic. To delete a topic that has events, pass --with-events."`
+
+	ResumeRetention topicsResumeRetentionCmd `cmd:"" name:"resume-retention" help:"Resume retention and compaction after a recovery or restore."`
 }
 
 // Help returns the detailed help for gesta topics list.

@@ -1,6 +1,10 @@
 package cluster
 
-import "context"
+import (
+	"context"
+
+	"github.com/gesta-db/gesta/internal/errs"
+)
 
 // completeRecovery completes a forced recovery after the data directory has been opened. Every shard gets a new
 // history, so that positions beyond this directory's data are rejected permanently, and all other nodes are removed, so
@@ -36,7 +40,7 @@ func (h *Host) completeRecovery(ctx context.Context) error {
 	}
 	// This may be a copy that runs alongside the real cluster. It must not contact external systems, or displace the
 	// real cluster there, until an operator resumes it.
-	if err := h.roster.meta.PauseOutward(ctx); err != nil {
+	if err := h.AutoPause(ctx); err != nil {
 		return err
 	}
 	if h.o.DropTokens {
@@ -45,4 +49,26 @@ func (h *Host) completeRecovery(ctx context.Context) error {
 		}
 	}
 	return h.o.Recovered()
+}
+
+// AutoPause pauses everything that a copy of a cluster must not do before an operator has inspected it: contacting
+// external systems, and deleting events under a retention policy. Erasures continue.
+func (h *Host) AutoPause(ctx context.Context) error {
+	m := h.roster.meta
+	if err := m.PauseOutward(ctx); err != nil {
+		return err
+	}
+	if topics := m.RetentionTopics(false); len(topics) > 0 {
+		// The pause needs a feature level that the release which wrote the directory may not have supported.
+		if err := h.reconciler.registerWithin(ctx); err != nil {
+			return err
+		}
+		if err := m.PauseRetention(ctx, topics, true); errs.CodeOf(err) == errs.Unsupported {
+			h.o.Logger.Warn("retention policies remain in effect", "error", err)
+		} else if err != nil {
+			return err
+		}
+	}
+	h.o.Logger.Warn("subscriptions, sources, retention and backups are paused until you resume them; gesta status shows what is still paused")
+	return nil
 }

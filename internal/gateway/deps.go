@@ -20,6 +20,9 @@ type Topics interface {
 	DeleteTopic(ctx context.Context, name string) error
 	// Topics returns, in name order, the topics whose names have the prefix and sort after the given name.
 	Topics(prefix, after string, limit int) (topics []Topic, more bool)
+	// ResumeRetention resumes the paused retention policy of a topic, or of all topics if name is empty. It returns the
+	// topics that were paused.
+	ResumeRetention(ctx context.Context, name string) (resumed []string, err error)
 	// Count returns the number of topics.
 	Count() int
 }

@@ -105,6 +105,20 @@ func (t topicsServer) GetTopic(ctx context.Context, q *gestav1.GetTopicRequest) 
 	return &gestav1.GetTopicResponse{Topic: m}, err
 }
 
+// ResumeRetention resumes the retention policies that a recovery or restore has paused.
+func (t topicsServer) ResumeRetention(ctx context.Context, q *gestav1.ResumeRetentionRequest) (*gestav1.ResumeRetentionResponse, error) {
+	if name := q.GetName(); name != "" {
+		if err := event.CheckTopic(name); err != nil {
+			return nil, err
+		}
+		if _, err := t.topics.lookupTopic(ctx, []byte(name)); err != nil {
+			return nil, err
+		}
+	}
+	resumed, err := t.topics.catalog.ResumeRetention(ctx, q.GetName())
+	return &gestav1.ResumeRetentionResponse{Topics: resumed}, err
+}
+
 // ListTopics lists, in name order, the topics on which the caller has any permission.
 func (t topicsServer) ListTopics(ctx context.Context, q *gestav1.ListTopicsRequest) (*gestav1.ListTopicsResponse, error) {
 	found, more := t.topics.catalog.Topics(q.GetPrefix(), q.GetAfter(), int(q.GetLimit()))

@@ -43,6 +43,10 @@ func (c *command) requiredLevel() (level uint32, what string) {
 		return FeatureMirrors, "a mirror or a table pattern"
 	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, isBackup):
 		return FeatureMirrors, "a backup"
+	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, confirmsBackedUp):
+		return FeatureMirrors, "a source with confirm: backed_up"
+	case c.Pause != nil && c.Pause.Retention:
+		return FeatureMirrors, "pausing retention"
 	case c.Declare != nil && c.Declare.ExtendsKafka():
 		return FeatureMirrors, "using Kafka with a schema registry, structured CloudEvents, SASL extensions or MSK IAM"
 	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, extendsStatements):

@@ -1,10 +1,6 @@
 package meta
 
 import (
-	"context"
-	"maps"
-	"slices"
-
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -43,19 +39,4 @@ func (s *state) backed() (all map[string]uint32) {
 		all[name] = t.Shard
 	}
 	return all
-}
-
-// PauseOutward pauses everything that connects to external systems: subscriptions, sources and Kafka-backed topics.
-func (m *Meta) PauseOutward(ctx context.Context) error {
-	for _, kind := range []string{resource.KindSubscription, resource.KindSource} {
-		if err := m.Pause(ctx, kind, "", true); err != nil {
-			return err
-		}
-	}
-	for _, name := range slices.Sorted(maps.Keys(m.Backed())) {
-		if err := m.Pause(ctx, resource.KindTopic, name, true); err != nil {
-			return err
-		}
-	}
-	return nil
 }

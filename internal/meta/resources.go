@@ -312,6 +312,10 @@ type pause struct {
 	// Of lists the resources. If it is empty, the command applies to all.
 	Of []ref `json:"of,omitempty"`
 	On bool  `json:"on,omitempty"`
+	// Auto sets Resource.AutoPaused. Releases that ignore it lose only the explanation of the pause.
+	Auto bool `json:"auto,omitempty"`
+	// Retention applies the command to the retention policies of topics instead.
+	Retention bool `json:"retention,omitempty"`
 	// Lane, if set, restricts the command to one of a subscription's Lanes.
 	Lane  *int `json:"lane,omitempty"`
 	Lanes int  `json:"lanes,omitempty"`
@@ -327,8 +331,11 @@ func (p *pause) apply(r *resource.Resource) {
 	case p.RetryForever != nil:
 		r.RetryForever = *p.RetryForever
 		return
+	case p.Retention:
+		pauseRetention(r, p.On)
+		return
 	case p.Lane == nil:
-		r.Paused, r.PausedLanes = p.On, nil
+		r.Paused, r.AutoPaused, r.PausedLanes = p.On, p.Auto, nil
 		r.Timeline = cmp.Or(p.Timeline, r.Timeline)
 		return
 	case r.Paused: // all its lanes are paused
@@ -342,7 +349,7 @@ func (p *pause) apply(r *resource.Resource) {
 		rest = append(rest, *p.Lane)
 		slices.Sort(rest)
 	}
-	r.Paused, r.PausedLanes = false, rest
+	r.Paused, r.AutoPaused, r.PausedLanes = false, false, rest
 }
 
 // pause applies a pause command to all its resources, or to none if one does not exist.

@@ -17,7 +17,7 @@ type Config struct {
 	MinFreeDisk  int64         // minimum free bytes on the data volume
 	MemoryLimit  int64         // soft memory limit in bytes; 0 derives it from the cache sizes
 	Insecure     bool          // allows non-loopback listeners without TLS
-	Paused       bool          // pauses all subscriptions and sources before they start
+	Paused       bool          // pauses subscriptions, sources, retention and backups before they start
 	TLSCert      string        // PEM file
 	TLSKey       string        // PEM file
 	TLSMode      string        // whether plaintext is accepted in addition to TLS

@@ -150,7 +150,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		}
 	}
 	if c.Paused {
-		if err := n.engine.host.Meta().PauseOutward(ctx); err != nil {
+		if err := n.engine.host.AutoPause(ctx); err != nil {
 			return err
 		}
 	}

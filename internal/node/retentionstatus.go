@@ -37,10 +37,10 @@ func (n *Node) retentionOf(ctx context.Context, t *gateway.Topic, all bool) *ges
 	}
 	k := &gestav1.TopicKeep{RuleJson: rule}
 	if r.Retention != nil {
-		k.From = timestamppb.New(r.Retention.From)
+		k.From, k.Paused = timestamppb.New(r.Retention.From), r.Retention.Paused
 	}
 	server := n.retention.Load()
-	if !all || server == nil {
+	if !all || server == nil || k.GetPaused() {
 		return k
 	}
 	ctx, cancel := context.WithTimeout(ctx, retentionStatusTimeout)

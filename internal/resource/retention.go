@@ -132,6 +132,8 @@ type RetentionState struct {
 	Before *Keep     `json:"before,omitempty"`
 	// ForcedAt is when an operator last skipped the grace period.
 	ForcedAt time.Time `json:"said,omitzero"`
+	// Paused suspends the policy after a recovery or restore. Applying another policy does not change it.
+	Paused bool `json:"paused,omitempty"`
 }
 
 // next returns the state after the retention policy changes, at the given time, from was to policy. A stricter
@@ -142,7 +144,7 @@ func (s *RetentionState) next(was, policy *Keep, at time.Time, immediately bool)
 	}
 	next := &RetentionState{From: at}
 	if s != nil {
-		if next.ForcedAt = s.ForcedAt; s.From.After(at) {
+		if next.ForcedAt, next.Paused = s.ForcedAt, s.Paused; s.From.After(at) {
 			was = s.Before
 		}
 	}

@@ -54,9 +54,18 @@ type PostgresSource struct {
 	// WALLimit is the maximum amount of write-ahead log (WAL) that the database may retain for this source. If the
 	// limit is exceeded, the source drops its replication slot and then needs a resync. Default: no limit.
 	WALLimit Size `json:"wal_limit,omitempty"`
+	// Confirm selects when the source lets the database discard changes. `committed` confirms them once they are in the
+	// log. `backed_up` waits until they are in a backup, so that the source continues without a gap after a restore to
+	// `latest`. The database then retains WAL for as long as no backup runs, up to wal_limit. Default: committed.
+	Confirm string `json:"confirm,omitempty" enum:"committed,backed_up"`
 	// OnGap is the action to take if the database no longer has changes that the source has not read. `stop` stops the
 	// source. `resync` takes a new snapshot of the tables, which is not possible for an outbox.
 	OnGap string `json:"on_gap,omitempty" enum:"stop,resync" default:"stop"`
+}
+
+// ConfirmsBackedUp reports whether the source confirms only the changes that a backup contains.
+func (s *Source) ConfirmsBackedUp() bool {
+	return s.Postgres != nil && s.Postgres.Confirm == "backed_up"
 }
 
 // EventsSource configures a derived topic.

@@ -27,6 +27,8 @@ type Resource struct {
 	Scopes []Scope `json:"scopes,omitempty"`
 	// Paused stops delivery or ingestion. Applying a new version does not change it.
 	Paused bool `json:"paused,omitempty"`
+	// AutoPaused is set if the cause of the pause is a recovery, a restore or the flag --paused.
+	AutoPaused bool `json:"auto_paused,omitempty"`
 	// PausedLanes lists a subscription's individually paused lanes.
 	PausedLanes []int `json:"paused_lanes,omitempty"`
 	// RetryForever suspends a subscription's OnError policy, so that failures are retried indefinitely.

@@ -38,10 +38,10 @@ type State struct {
 }
 
 // RuleOf returns the policy of a topic resource that is spread over the given number of shards, or nil if the topic
-// keeps everything.
+// keeps everything or its policy is paused.
 func RuleOf(r *resource.Resource, shards int) *Rule {
 	t, err := r.Topic()
-	if err != nil || t.Keep == nil {
+	if err != nil || t.Keep == nil || r.Retention != nil && r.Retention.Paused {
 		return nil
 	}
 	rule := ruleOf(t.Keep, shards)

@@ -100,6 +100,9 @@ func (t *Topics) applyLayout(topic gateway.Topic, l gateway.Layout) (gateway.Top
 	return topic, nil
 }
 
+// ResumeRetention implements gateway.Topics. No topic has a retention policy.
+func (t *Topics) ResumeRetention(context.Context, string) ([]string, error) { return nil, nil }
+
 // DeleteTopic implements gateway.Topics.
 func (t *Topics) DeleteTopic(_ context.Context, name string) error {
 	t.mu.Lock()

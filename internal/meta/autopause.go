@@ -1,0 +1,80 @@
+package meta
+
+import (
+	"context"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// PauseOutward pauses everything that connects to external systems: subscriptions, sources, Kafka-backed topics and
+// backups. It sets Resource.AutoPaused, except where an operator had already paused the resource.
+func (m *Meta) PauseOutward(ctx context.Context) error {
+	p, backed := pause{On: true, Auto: true}, m.Backed()
+	all, _, _ := m.Declared("")
+	for i := range all {
+		r := &all[i]
+		_, isBacked := backed[r.Name]
+		outward := slices.Contains([]string{resource.KindSubscription, resource.KindSource, resource.KindBackup}, r.Kind)
+		if !r.Paused && (outward || r.Kind == resource.KindTopic && isBacked) {
+			p.Of = append(p.Of, refOf(r))
+		}
+	}
+	if len(p.Of) == 0 {
+		return nil
+	}
+	return m.propose(ctx, command{Pause: &p})
+}
+
+// RetentionTopics returns the topics that have a retention policy, either those whose policy is paused or the others.
+func (m *Meta) RetentionTopics(paused bool) (names []string) {
+	all, _, _ := m.Declared(resource.KindTopic)
+	for i := range all {
+		if s := all[i].Retention; s != nil && s.Paused == paused {
+			names = append(names, all[i].Name)
+		}
+	}
+	return names
+}
+
+// PauseRetention pauses or resumes the retention policies of topics.
+func (m *Meta) PauseRetention(ctx context.Context, topics []string, on bool) error {
+	if len(topics) == 0 {
+		return nil
+	}
+	p := pause{On: on, Retention: true}
+	for _, name := range topics {
+		p.Of = append(p.Of, ref{resource.KindTopic, name})
+	}
+	return m.propose(ctx, command{Pause: &p})
+}
+
+// ResumeRetention resumes the paused retention policy of a topic, or of all topics if name is empty. It returns the
+// topics that were paused.
+func (m *Meta) ResumeRetention(ctx context.Context, name string) (resumed []string, err error) {
+	if err := m.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	resumed = slices.DeleteFunc(m.RetentionTopics(true), func(topic string) bool { return name != "" && topic != name })
+	return resumed, m.PauseRetention(ctx, resumed, false)
+}
+
+// pauseRetention sets the pause state of a topic's retention policy, if it has one. It does not modify the previous
+// RetentionState, which earlier states share.
+func pauseRetention(r *resource.Resource, on bool) {
+	if r.Retention != nil {
+		next := *r.Retention
+		next.Paused, r.Retention = on, &next
+	}
+}
+
+// confirmsBackedUp reports whether an item is a source with confirm: backed_up. An older member would confirm changes
+// that no backup contains.
+func confirmsBackedUp(item resource.Item) bool {
+	if item.Kind != resource.KindSource {
+		return false
+	}
+	body, _ := resource.Parse(item.Kind, item.Spec)
+	s, is := body.(*resource.Source)
+	return is && s.ConfirmsBackedUp()
+}

@@ -1,0 +1,45 @@
+package node
+
+import (
+	"fmt"
+
+	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// RecoveryNotice describes the state of a cluster after a forced recovery or a restore.
+const RecoveryNotice = "subscriptions, sources, retention and backups stay paused until you resume them; \"gesta status\" shows what is still paused"
+
+// pauseWarnings counts what a recovery, a restore or --paused has paused, and names the commands that resume it. It also
+// warns if no backup is running, provided that the cluster has a backup or is still recovering. The warnings contain no
+// resource names, because readiness checks need no credentials.
+func pauseWarnings(m *meta.Meta) (warnings []string) {
+	all, _, _ := m.Declared("")
+	autoPaused, backups, running := map[string]int{}, 0, 0
+	for i := range all {
+		r := &all[i]
+		if r.AutoPaused {
+			autoPaused[r.Kind]++
+		}
+		if r.Kind == resource.KindBackup {
+			if backups++; !r.Paused {
+				running++
+			}
+		}
+	}
+	add := func(what string, n int, command string) {
+		if n > 0 {
+			warnings = append(warnings, fmt.Sprintf("%s paused by a recovery, a restore or --paused: %d (gesta %s)", what, n, command))
+		}
+	}
+	add("sources", autoPaused[resource.KindSource]+autoPaused[resource.KindTopic], "sources resume NAME")
+	add("subscriptions", autoPaused[resource.KindSubscription], "subscriptions resume NAME")
+	add("retention policies", len(m.RetentionTopics(true)), "topics resume-retention --all")
+	switch {
+	case backups > 0 && running == 0:
+		warnings = append(warnings, "the cluster has no running backup (gesta backup resume)")
+	case backups == 0 && len(warnings) > 0:
+		warnings = append(warnings, "the cluster has no running backup")
+	}
+	return warnings
+}
