@@ -12,6 +12,8 @@
 //   - After Deliver has returned a refusal, no earlier attempt and no sender of an earlier term can get the command
 //     accepted. Only another call of Deliver in the same or a later term leads to a new decision.
 //   - A command is not decided after a later command of its pair has been, unless it is marked as late.
+//   - If a restore rewinds a sender to before it parked a command, Deliver refuses that command again, or reports the
+//     success of its late delivery.
 //
 // # Assumptions
 //

@@ -55,6 +55,8 @@ type Command struct {
 	// Late is set if the command was refused and later commands of its pair may have been delivered since. It then has
 	// a stream of its own, and every further attempt must be late too.
 	Late bool
+	// Parks is set if the sender keeps the refused commands that it moves past, in order to deliver them late.
+	Parks bool
 	// Execute makes one attempt, and reports whether it stored the receipt together with the decision's events.
 	Execute func(ctx context.Context, r *event.Receipt) (stored bool, err error)
 	// Refuses reports whether an error of Execute is one after which the sender may give up on the command.
@@ -85,7 +87,7 @@ func Deliver(ctx context.Context, s Store, c *Command) error {
 		if err != nil || last.Sequence == c.Sequence && !last.Refused {
 			return err
 		}
-		key = streamKey(fmt.Appendf(nil, "%x/%d/%d", c.Sender, c.Sequence.Recorded, c.Sequence.Revision), c.To)
+		key = c.ownKey(c.Sequence)
 	}
 	for range maxConflicts {
 		if err := c.attempt(ctx, s, key); !event.IsReceiptConflict(err) {
@@ -101,7 +103,13 @@ func (c *Command) attempt(ctx context.Context, s Store, key string) error {
 	if err != nil {
 		return err
 	}
-	switch order := last.Sequence.compare(c.Sequence); {
+	order := last.Sequence.compare(c.Sequence)
+	if c.Parks && !c.Late && (order > 0 || last.Refused) {
+		if done, err := c.checkParked(ctx, s, &last, order); done || err != nil {
+			return err
+		}
+	}
+	switch {
 	case order > 0, order == 0 && !last.Refused:
 		return nil
 	case order == 0 && last.Epoch == c.Fence.Epoch && last.Term > c.Fence.Term:
@@ -121,10 +129,46 @@ func (c *Command) attempt(ctx context.Context, s Store, key string) error {
 	}
 }
 
+// ownKey returns the key of the stream for the late deliveries of one of the pair's commands.
+func (c *Command) ownKey(of Sequence) string {
+	return streamKey(fmt.Appendf(nil, "%x/%d/%d", c.Sender, of.Recorded, of.Revision), c.To)
+}
+
+// checkParked preserves parked commands when a restore rewinds the sender but not the target. The pair's receipt then
+// shows only that the sender had moved past the command, and the sender no longer knows that it had parked it. A refusal
+// is therefore copied to the command's own stream before the next receipt replaces it.
+//
+// last is the pair's receipt, and order compares it with the command. done is set if the command needs no attempt.
+func (c *Command) checkParked(ctx context.Context, s Store, last *receipt, order int) (done bool, err error) {
+	if order == 0 && last.Epoch == c.Fence.Epoch {
+		return false, nil // an ordinary retry
+	}
+	of := c.Sequence
+	if order < 0 {
+		of = last.Sequence
+	}
+	key := c.ownKey(of)
+	own, revision, err := newest(ctx, s, c.To, key)
+	switch {
+	case err != nil:
+		return false, err
+	case order < 0 && revision == 0:
+		refused := Command{Sequence: last.Sequence, Fence: last.Fence}
+		if err = s.Append(ctx, c.To, refused.receipt(key, 0, true)); err != nil && !event.IsReceiptConflict(err) {
+			err = Unavailable(err)
+		}
+		return false, err
+	case order > 0 && own.Refused && own.Epoch != c.Fence.Epoch:
+		return true, errs.New(errs.Rejected, "the command was refused and parked before a recovery or restore; replay or skip it").
+			With("rejection_code", "parked_before_restore")
+	}
+	return order == 0 && revision > 0 && !own.Refused, nil // a late delivery was accepted
+}
+
 // receipt returns the command's receipt, which follows the given revision of a stream.
 func (c *Command) receipt(key string, after uint64, refused bool) *event.Receipt {
 	data, _ := json.Marshal(receipt{c.Sequence, c.Fence, refused}) // cannot fail for numbers
-	return &event.Receipt{Key: key, Expected: after, ID: rand.Text(), Data: data}
+	return &event.Receipt{Key: key, Expected: after, ID: rand.Text(), Data: data, NotBefore: c.Sequence.Recorded}
 }
 
 // newest returns the newest receipt of a stream and its revision. Both are zero if there is none.

@@ -61,6 +61,46 @@ func TestDeliver(t *testing.T) {
 	}
 }
 
+// TestParkedCommandsSurviveARestore rewinds the sender to before it parked commands, while the target keeps its receipts.
+func TestParkedCommandsSurviveARestore(t *testing.T) {
+	store, rejected := memoryStore{}, errs.New(errs.Rejected, "no")
+	for _, c := range []struct {
+		name     string
+		revision uint64
+		epoch    int64
+		late     bool
+		decision error
+		executed bool
+		want     errs.Code
+	}{
+		{name: "parked", revision: 1, decision: rejected, executed: true, want: errs.Rejected},
+		{name: "accepted", revision: 2, executed: true},
+		{name: "parked last", revision: 3, decision: rejected, executed: true, want: errs.Rejected},
+		{name: "replay of the last", revision: 3, late: true, executed: true},
+		{name: "stale attempt without a restore", revision: 1},
+		{name: "parked, after the restore", revision: 1, epoch: 1, want: errs.Rejected},
+		{name: "accepted, after the restore", revision: 2, epoch: 1},
+		{name: "replayed, after the restore", revision: 3, epoch: 1},
+		{name: "replay after the restore", revision: 1, epoch: 1, late: true, executed: true},
+		{name: "replayed, after another restore", revision: 1, epoch: 2},
+	} {
+		executed := false
+		err := Deliver(t.Context(), store, &Command{
+			Sender: []byte("s"), To: Target{"account", "ann"}, Sequence: Sequence{10, c.revision}, Fence: Fence{Epoch: c.epoch}, Late: c.late, Parks: true,
+			Execute: func(_ context.Context, r *event.Receipt) (bool, error) {
+				if executed = true; r.Commit().NotBefore != 10 {
+					t.Errorf("%s: the decision may be recorded before its cause", c.name)
+				}
+				return false, c.decision
+			},
+			Refuses: func(err error) bool { return errors.Is(err, rejected) },
+		})
+		if executed != c.executed || errs.CodeOf(err) != c.want {
+			t.Errorf("%s: executed is %v with error %v, want %v with code %q", c.name, executed, err, c.executed, c.want)
+		}
+	}
+}
+
 // TestStreamKeyIsStable checks a stored key, and that the parts of a target's name are not confused.
 func TestStreamKeyIsStable(t *testing.T) {
 	got := streamKey([]byte("s"), Target{"account", "ann"})
