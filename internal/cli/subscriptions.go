@@ -57,6 +57,7 @@ type subscriptionsPauseCmd struct {
 type subscriptionsResumeCmd struct {
 	laneFlag          `embed:""`
 	WithPolicy        bool `name:"with-policy" help:"Start applying the subscription's on_error policy. Needed only for a subscription created by gesta import-journal, which ignores its policy and retries failed events indefinitely until you pass this flag."`
+	FromFork          bool `name:"from-fork" help:"Continue a subscription in the state ahead from the point at which a recovery or restore forked the log. Its target keeps the data of the lost events. To remove that data from a table, use gesta subscriptions rebuild instead."`
 	namedSubscription `embed:""`
 }
 
@@ -218,17 +219,35 @@ func (c *subscriptionsPauseCmd) Run(a *app) error {
 }
 
 func (c *subscriptionsResumeCmd) Run(a *app) error {
-	return c.withClient(a, "resumed", func(s *client.Client) error {
-		switch {
-		case c.WithPolicy && c.Lane != nil:
-			return errs.New(errs.Invalid, "--with-policy applies to the whole subscription and cannot be combined with --lane")
-		case c.WithPolicy:
-			return s.ResumeWithPolicy(a.ctx, c.Name)
-		case c.Lane != nil:
-			return s.ResumeLane(a.ctx, c.Name, *c.Lane)
+	return c.withClient(a, "", func(s *client.Client) error {
+		if err := c.resume(a, s); err != nil {
+			return err
 		}
-		return s.ResumeSubscription(a.ctx, c.Name)
+		lanes, _ := s.SubscriptionLanes(a.ctx, c.Name) // the caller may lack the observe permission
+		if i := slices.IndexFunc(lanes, func(l client.SubscriptionLane) bool { return l.State == "ahead" && c.selects(l.Lane) }); i >= 0 {
+			a.note("%s is no longer paused, but cannot deliver events: %s", c.Name, lanes[i].Reason)
+		} else {
+			a.note("resumed %s", c.Name)
+		}
+		return nil
 	})
+}
+
+// resume makes the call that the flags select.
+func (c *subscriptionsResumeCmd) resume(a *app, s *client.Client) error {
+	switch {
+	case c.FromFork && (c.WithPolicy || c.Lane != nil):
+		return errs.New(errs.Invalid, "--from-fork cannot be combined with --with-policy or --lane")
+	case c.WithPolicy && c.Lane != nil:
+		return errs.New(errs.Invalid, "--with-policy applies to the whole subscription and cannot be combined with --lane")
+	case c.FromFork:
+		return s.ResumeFromFork(a.ctx, c.Name)
+	case c.WithPolicy:
+		return s.ResumeWithPolicy(a.ctx, c.Name)
+	case c.Lane != nil:
+		return s.ResumeLane(a.ctx, c.Name, *c.Lane)
+	}
+	return s.ResumeSubscription(a.ctx, c.Name)
 }
 
 func (c *subscriptionsRestartCmd) Run(a *app) error {

@@ -37,10 +37,10 @@ var subscriptionDocs = []metricDoc{
 	{Name: "gesta_subscription_unanswered_total", Kind: "counter", Labels: bySubscription,
 		Help: "Events for which the filter expression could not be evaluated, for example because of a missing field. These events are not delivered."},
 	{Name: "gesta_subscription_state", Labels: []string{"subscription", "state"},
-		Help: "Number of the subscription's lanes in each state: running, starting, retrying, stopped or paused. A subscription has one or more lanes per shard."},
+		Help: "Number of the subscription's lanes in each state: running, starting, retrying, stopped, paused or ahead. A subscription has one or more lanes per shard."},
 }
 
-var subscriptionStates = []string{subscription.Running, subscription.Starting, subscription.Retrying, subscription.Stopped, subscription.Paused}
+var subscriptionStates = []string{subscription.Running, subscription.Starting, subscription.Retrying, subscription.Stopped, subscription.Paused, subscription.Ahead}
 
 // subscriptionValues returns a subscription's metric values in the order of subscriptionDocs.
 func subscriptionValues(s *subscription.Summary, now time.Time) []float64 {

@@ -184,7 +184,7 @@ func (m *Subscriptions) localCheckpoint(ctx context.Context, at laneKey) (c Curs
 		return c, known && err == nil
 	}
 	got := make(chan []byte, 1)
-	if !w.post(func() { got <- w.core.known.Cursor }) {
+	if !w.post(func() { got <- w.core.storedCursor() }) {
 		return c, false
 	}
 	cursor := <-got

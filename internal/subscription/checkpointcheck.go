@@ -43,7 +43,7 @@ func (w *worker) verifyCheckpoint(ctx context.Context) time.Time {
 			got <- valid
 		}
 	}
-	if valid := c.load == ioDone && !c.known.Lost; !valid || c.Busy() || len(c.window.items) > 0 || c.health.stopped != "" {
+	if valid := c.load == ioDone && !c.known.Lost && c.ahead == nil; !valid || c.Busy() || len(c.window.items) > 0 || c.health.stopped != "" {
 		w.check.at = now
 		answer(valid)
 		return time.Time{}

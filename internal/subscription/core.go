@@ -37,6 +37,8 @@ type Settings struct {
 	Mirror bool
 	// Refusals records gesta.refused events as parked events instead of passing them to the sink. It requires Exact.
 	Refusals bool
+	// FromForkProblem is the reason why the sink cannot keep the data of lost events, or empty if it can.
+	FromForkProblem string
 	// Strict delivers one batch at a time, in log order. With Exact, a batch is one unit.
 	Strict bool
 	// PerCommit makes each commit one batch, which is retried and skipped as a whole. It requires Strict.
@@ -69,10 +71,11 @@ type Core struct {
 	cursor     Cursor // the checkpoint, including changes that have not been stored yet
 	known      Row    // with Exact, the row as of the last transaction
 	inDoubt    *inDoubt
-	epoch      uint64  // incremented to invalidate earlier reads and deliveries
-	load       ioState // progress of loading the checkpoint
-	loads      int     // number of times that the checkpoint was replaced by the stored one
-	loadFailed bool    // the last attempt to load the checkpoint failed
+	ahead      *aheadOfLog // nil unless the lane is in the state Ahead
+	epoch      uint64      // incremented to invalidate earlier reads and deliveries
+	load       ioState     // progress of loading the checkpoint
+	loads      int         // number of times that the checkpoint was replaced by the stored one
+	loadFailed bool        // the last attempt to load the checkpoint failed
 
 	window     window
 	retries    retries
@@ -135,11 +138,9 @@ func (c *Core) reset(at Cursor) {
 	c.deliveries, c.health.suspect = deliveries{inFlight: map[uint64]*Delivery{}}, nil
 }
 
-// Loaded initializes the core from the stored checkpoint. history is the log's current history. If it differs from the
-// checkpoint's, the restart number increases, so that sinks treat the following events as new even though they reuse
-// revisions.
-func (c *Core) Loaded(now time.Time, at Cursor, row Row, history uint64) {
-	c.now = now
+// Loaded initializes the core from the stored checkpoint. Call Forked next.
+func (c *Core) Loaded(now time.Time, at Cursor, row Row) {
+	c.now, c.ahead = now, nil
 	if c.loadFailed {
 		c.loadFailed, c.health.sinkDown, c.health.backoffs = false, false, 0
 	}
@@ -154,10 +155,6 @@ func (c *Core) Loaded(now time.Time, at Cursor, row Row, history uint64) {
 	c.reset(at)
 	c.known, c.writes = row, writeScheduler{at: at.Position.Offset}
 	c.loads++
-	if h := at.Position.History; h != 0 && h != history {
-		c.cursor.Restart = c.cursor.nextRestart(c.now)
-		c.writes.must = true
-	}
 }
 
 // reload requests that the checkpoint be read again, because another worker may have moved it.
@@ -344,7 +341,7 @@ func (c *Core) send(d *Delivery) {
 		it.state = inFlight
 		it.stream.inFlight++
 		d.retry = d.retry || it.stream.failing
-		it.event.Restart, it.event.Rewound = c.cursor.Restart, c.cursor.Rewound
+		it.event.Restart, it.event.Epoch, it.event.Rewound = c.cursor.restartAt(it.offset()), c.cursor.Restart, c.cursor.Rewound
 		it.event.Repeated = it.offset() <= c.cursor.Repeated
 		if d.replay != nil {
 			it.event.Late, it.event.Failures = d.replay.key.Alone != 0, c.cursor.Holds[d.replay.key].Tries

@@ -38,6 +38,7 @@ func (c *Core) Restart(now time.Time, at position.Position) {
 	next.Holds = maps.Clone(c.cursor.Holds)
 	maps.DeleteFunc(next.Holds, func(_ HoldKey, h Hold) bool { return !h.Refused || h.Offset > at.Offset })
 	c.reset(next)
+	c.ahead = nil
 	c.health.resume()
 	c.health.revision = 0
 	c.writes.must = true
@@ -129,18 +130,19 @@ func (c *Core) skipWaiting(p HoldKey, revision uint64) bool {
 	return false
 }
 
-// needsResume reports whether the checkpoint row is lost or paused. Either state requires an explicit decision, which
-// another command must not make as a side effect.
-func (c *Core) needsResume() bool { return c.known.Lost || c.known.Paused }
+// needsResume reports whether the checkpoint row is lost, paused or ahead of the log. Each requires an explicit decision,
+// which another command must not make as a side effect.
+func (c *Core) needsResume() bool { return c.known.Lost || c.known.Paused || c.ahead != nil }
 
 // errNeedsResume rejects an operator command while needsResume is true.
-var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or its checkpoint could not be loaded; check `gesta subscriptions describe` and resume it first")
+var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or ahead of the log, or its checkpoint could not be loaded; check `gesta subscriptions describe` and resume it first")
 
 // Resume continues after a stop. If a TxSink's table was lost or replaced, the checkpoint is written first to record
 // that the operator has accepted the current table. If the row was paused, it is read again, because clearing the flag
-// has changed it. Resume fails if the lane would start over and apply custom statements twice.
+// has changed it. Resume fails if the lane would start over and apply custom statements twice. A lane that is
+// ahead remains stopped.
 func (c *Core) Resume(now time.Time) error {
-	if err := c.checkStartOver(); err != nil {
+	if err := c.checkStartOver(); err != nil || c.ahead != nil {
 		return err
 	}
 	c.now = now

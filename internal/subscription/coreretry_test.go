@@ -26,7 +26,7 @@ func loadedCore(now time.Time, set Settings, at Cursor) *Core {
 	set.Batch = 1
 	c := NewCore(set)
 	c.Next(now)
-	c.Loaded(now, at, Row{}, 1)
+	c.Loaded(now, at, Row{})
 	return c
 }
 

@@ -17,6 +17,8 @@ type Cursor struct {
 	Ahead []uint64
 	// Restart is the time of the last restart or history change, in Unix milliseconds. See Event.Restart.
 	Restart int64
+	// Earlier holds the values that Restart had before each history change since the last restart, oldest first.
+	Earlier []EarlierRestart
 	// Rewound is the time of the last restart. It is set only with Settings.Commands; see Event.Rewound.
 	Rewound int64
 	// Repeated is the offset up to which events had been delivered before a rewind.
@@ -29,7 +31,9 @@ type Cursor struct {
 	// Accepted is the newest expiry that preceded the lane's start or restart, if it deleted events after Position. The
 	// lane skips those events; see event.Needs.
 	Accepted uint64
-	Holds    map[HoldKey]Hold
+	// Synced is set once a rebuild has caught up with the log.
+	Synced bool
+	Holds  map[HoldKey]Hold
 }
 
 // HoldKey identifies the target of a Hold: a stream, or a single event of a stream.

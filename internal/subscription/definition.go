@@ -18,7 +18,9 @@ type subscription struct {
 	id       string
 	change   uint64
 	declared time.Time
-	spec     *resource.Subscription
+	// planned is the resource version at which the lane was planned. It also counts the changes of other resources.
+	planned uint64
+	spec    *resource.Subscription
 	// from holds each scope's starting position in the shards that existed then. Other shards are read from the start.
 	from []position.List
 	// scopes partition the subscription's topics. If it is nil, a single scope contains all of them.
@@ -26,6 +28,7 @@ type subscription struct {
 	// paused stops all delivery. pausedLanes lists individually paused lanes, until forLane folds it into paused.
 	paused          bool
 	pausedLanes     []int
+	autoPaused      bool // see resource.Resource.AutoPaused
 	policySuspended bool // on_error is suspended, so failures are retried indefinitely
 	// reading is the schema view used to read events. schemaMark is a fingerprint of the schemas of the subscription's
 	// topics in that view, or 0 if their events are read as stored.
@@ -111,7 +114,7 @@ func (s *subscription) refills() bool {
 func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []subscription) {
 	for i := range declared {
 		r := &declared[i]
-		s := subscription{name: r.Name, id: r.ID, change: r.Version().Change, declared: r.Version().Time, paused: r.Paused, pausedLanes: r.PausedLanes, policySuspended: r.RetryForever}
+		s := subscription{name: r.Name, id: r.ID, change: r.Version().Change, declared: r.Version().Time, paused: r.Paused, autoPaused: r.AutoPaused, pausedLanes: r.PausedLanes, policySuspended: r.RetryForever}
 		var err error
 		if s.spec, err = r.Subscription(); err == nil {
 			err = s.parseScopes(r)
@@ -166,6 +169,12 @@ func settingsOf(s *resource.Subscription) Settings {
 		set.Refusals = (t.Mirror || len(t.Upsert) > 0) && !slices.Equal(s.Types, []string{resource.TypeRefused})
 		if t.Mirror {
 			set.forMirror()
+		}
+		switch {
+		case t.Version != "":
+			set.FromForkProblem = "its version column would make the table ignore new events that reuse a version"
+		case !t.Mirror && len(t.Upsert) == 0 && len(t.Statements) == 0:
+			set.FromForkProblem = "its table has one row per offset, and new events reuse the offsets of the lost ones"
 		}
 	}
 	return set

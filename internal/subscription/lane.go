@@ -46,9 +46,13 @@ func (r *laneRunner) definition() subscription {
 }
 
 // adopt takes over the name of the subscription's next definition, and reports whether the lane can continue to run
-// under that definition.
+// under that definition. A lane that awaits a rebuild reloads its checkpoint after any change of the resources, because
+// the end of a rebuild is such a change.
 func (r *laneRunner) adopt(next subscription) bool {
 	r.currentName.Store(&next.name)
+	if w, _ := r.Worker(); w != nil && w.awaitsRebuild.Load() && next.planned != r.sub.planned {
+		return false
+	}
 	return next.canKeepWorker(&r.sub)
 }
 

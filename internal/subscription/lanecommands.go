@@ -175,7 +175,7 @@ func (m *Subscriptions) waitFor(ctx context.Context, r *laneRunner, want uint64)
 // parked, because waiting would not help. A refusal or an incomplete table counts only once the lane has caught up,
 // since a later event can resolve it.
 func (s *Status) handled(upTo uint64) (bool, error) {
-	waits := s.preparing || s.Position.Offset < upTo
+	waits := s.preparing || s.State == Ahead || s.Position.Offset < upTo
 	var refusal error
 	for _, h := range s.Held {
 		if h.Offset > upTo {
@@ -202,7 +202,7 @@ func (s *Status) handled(upTo uint64) (bool, error) {
 // waitReason explains why the lane has not reached the offset.
 func (s *Status) waitReason(upTo uint64) string {
 	for _, h := range s.Held {
-		if h.Offset <= upTo && !h.Refused {
+		if h.Offset <= upTo && !h.Refused && s.State != Ahead {
 			return fmt.Sprintf("%s failed at revision %d (%s) and is being retried", h.HoldKey, h.Revision, h.Reason)
 		}
 	}

@@ -58,6 +58,11 @@ func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) e
 	return cmp.Or(failed, refused)
 }
 
+// ResumeFromFork continues the subscription's lanes that are ahead from the fork. Call Resume first.
+func (m *Subscriptions) ResumeFromFork(ctx context.Context, name string, lane *uint32) error {
+	return m.applyToAny(ctx, name, lane, func(r *laneRunner) error { return r.execute(ctx, (*Core).ResumeFromFork) })
+}
+
 // clearStop continues a lane that was stopped by a panic, by a delivery error, or by the pause flag in its sink. Even a
 // new worker may have read that flag before it was cleared.
 func (r *laneRunner) clearStop(ctx context.Context) error {

@@ -48,7 +48,8 @@ const MaxSwitchLag = 10_000
 
 // Behind returns the lag of a rebuild's checkpoint relative to the live one, in events. If the rebuild has a hold that
 // the live subscription lacks, waiting will not help, and the lag is math.MaxUint64. Refusals do not count, because
-// both tables lack those changes.
+// both tables lack those changes. If the live checkpoint belongs to another history, its offset may never be reached,
+// and the rebuild is behind until it has caught up with the log.
 func Behind(live, rebuilt []byte) (events uint64, err error) {
 	var was, now Cursor
 	for _, c := range []struct {
@@ -66,6 +67,12 @@ func Behind(live, rebuilt []byte) (events uint64, err error) {
 		if _, too := was.Holds[p]; !too && !h.Refused {
 			return math.MaxUint64, nil
 		}
+	}
+	if h := was.Position.History; h != 0 && now.Position.History != 0 && h != now.Position.History {
+		if now.Synced {
+			return 0, nil
+		}
+		return math.MaxUint64, nil
 	}
 	reached := max(was.Position.Offset, was.Reached)
 	return reached - min(now.Position.Offset, reached), nil
@@ -182,7 +189,7 @@ func validateRebuild(live *resource.Resource, all, sources []resource.Resource) 
 	case of.spec.Mirrors():
 		return refuse("is a mirror and cannot be rebuilt; %s", mirrorRepair(onlySourceOf(spec, sources)))
 	case live.Paused || len(live.PausedLanes) > 0:
-		return refuse("is paused: resume it first")
+		return refuse("is paused: resume it first with `gesta subscriptions resume %s`", live.Name)
 	case spec.Disabled:
 		return refuse("is disabled (disabled: true)")
 	}
@@ -234,8 +241,12 @@ func (m *Subscriptions) startReplacing(ctx context.Context, r *laneRunner, w *wo
 
 // switchTable repeatedly tries to switch from the live table to the rebuilt one.
 func (m *Subscriptions) switchTable(ctx context.Context, r *laneRunner, w *worker) {
+	end := uint64(math.MaxUint64) // the end of the log when the lane started, once it is known
 	for pause := rebuildInterval; retry.Sleep(ctx, pause) == nil; {
-		err := m.trySwitchTable(ctx, r, w)
+		if newest, err := m.newestOffset(ctx, r); err == nil {
+			end = min(end, newest)
+		}
+		err := m.trySwitchTable(ctx, r, w, end)
 		if errs.Escalate(ctx, err) {
 			return
 		}
@@ -250,16 +261,17 @@ func (m *Subscriptions) switchTable(ctx context.Context, r *laneRunner, w *worke
 }
 
 // trySwitchTable makes one attempt to switch the live table to the rebuild that the lane fills. It abandons a rebuild
-// that no longer matches the live subscription. It returns nil if the rebuild has not caught up yet.
-func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *worker) error {
+// that no longer matches the live subscription. It returns nil if the rebuild has not caught up yet. From
+// offset end on, the rebuild counts as caught up with the log.
+func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *worker, end uint64) error {
 	name, _ := rebuildTarget(r.name())
 	live, declared := m.o.Store.Resource(resource.KindSubscription, name)
 	rebuild, exists := m.o.Store.Resource(resource.KindSubscription, r.name())
-	table := w.src.TxSink.(Rebuilder)
+	table, state := w.src.TxSink.(Rebuilder), w.status(ctx, end).State // also makes the reader report its position
 	switch {
 	case !exists || rebuild.ID != r.sub.id: // the lane is about to stop
 		return nil
-	case !declared || len(rebuild.Versions) > 1 || !bytes.Equal(rebuild.Version().Spec, live.Version().Spec) || r.sub.outdated(&rebuild):
+	case !declared || len(rebuild.Versions) > 1 || !bytes.Equal(rebuild.Version().Spec, live.Version().Spec) || r.sub.outdated(&rebuild) || state == Ahead:
 		return m.restartRebuild(context.WithoutCancel(ctx), table, &rebuild, &live, declared)
 	case live.Paused || len(live.PausedLanes) > 0:
 		return errs.New(errs.Conflict, "subscription %s is paused: resume it so that the rebuild can finish", name)
@@ -271,7 +283,7 @@ func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *wo
 		if c.health.stopped != "" {
 			return errNeedsResume
 		}
-		c.writes.must = true
+		c.writes.must, c.cursor.Synced = true, c.cursor.Position.Offset >= end
 		return nil
 	})
 	if err != nil || r.lane.Number > 0 {
@@ -290,8 +302,8 @@ func (s *subscription) outdated(r *resource.Resource) bool {
 	return s.schemaMark != 0 && s.reading.Since(s.spec.Reads, r.Version().Change)
 }
 
-// restartRebuild abandons a rebuild whose live subscription or schemas have changed. It starts a new rebuild if the
-// live subscription still exists.
+// restartRebuild abandons a rebuild whose live subscription or schemas have changed, or that is ahead of the log. It
+// starts a new rebuild if the live subscription still exists.
 func (m *Subscriptions) restartRebuild(ctx context.Context, table Rebuilder, rebuild, live *resource.Resource, again bool) error {
 	if err := table.Abandon(ctx, rebuild.ID); err != nil {
 		return err

@@ -86,9 +86,9 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 			return 0, err
 		}
 	}
-	if !to.Dry || r.sub.hasStatements() || noRewind != nil {
+	if !to.Dry || r.sub.hasStatements() || noRewind != nil || w.awaitsRebuild.Load() {
 		err = order(func(c *Core) error {
-			if noRewind != nil && at.Offset < c.cursor.Reached {
+			if noRewind != nil && c.ahead == nil && at.Offset < c.cursor.Reached {
 				return noRewind
 			}
 			err := c.Rewind(time.Now(), at, to.Emptied && r.sub.paused, to.Dry)
@@ -108,7 +108,13 @@ func (w *worker) runOnce(ctx context.Context, do func(*Core) error) error {
 	if err != nil && !row.Lost {
 		return err
 	}
-	w.core.Loaded(time.Now(), at, row, at.Position.History)
+	fork, err := w.locate(ctx, &at)
+	if err != nil {
+		return err
+	}
+	w.core.Loaded(time.Now(), at, row)
+	w.core.Forked(time.Now(), fork)
+	w.core.writes.must = false // only the command decides whether anything is stored
 	if err := do(w.core); err != nil || !w.core.writes.must {
 		return err
 	}

@@ -113,10 +113,10 @@ func (c *Core) stopLost(f *Failure) {
 	c.Stop(f)
 }
 
-// Recheck reloads the checkpoint of a lane that cannot be resumed, in case an operator has restored it. It reports
-// whether it did so.
+// Recheck reloads the checkpoint of a lane that cannot be resumed, in case an operator has restored it or a rebuild
+// has replaced it. It reports whether it did so.
 func (c *Core) Recheck() bool {
-	if c.checkStartOver() == nil {
+	if c.checkStartOver() == nil && !c.awaitsRebuild() {
 		return false
 	}
 	c.reload()
@@ -196,8 +196,12 @@ func (w *worker) rememberReached() {
 	}
 }
 
-// Rewind is like Restart, but refuses to apply custom statements twice unless their tables have been emptied.
+// Rewind is like Restart. Unless the sink's tables have been emptied, it refuses to apply custom statements twice, and to
+// leave the data of lost events in the sink.
 func (c *Core) Rewind(now time.Time, at position.Position, emptied, dry bool) error {
+	if c.ahead != nil && !emptied {
+		return c.errAhead("was not restarted, because that would leave the data of lost events in its target")
+	}
 	if err := c.checkRewind(at.Offset); err != nil && !emptied {
 		return err
 	}

@@ -170,6 +170,12 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 	if err := validateRebuild(&live, declared, sources); err != nil {
 		return nil, err
 	}
+	// A rebuild that a recovery has interrupted may contain lost events.
+	if old, ok := s.store.Resource(resource.KindSubscription, live.Name+rebuildSuffix); ok && old.AutoPaused && !q.GetDryRun() {
+		if _, err := s.cancelRebuild(ctx, &gestav1.RebuildSubscriptionRequest{Name: live.Name, Cancel: true}); err != nil {
+			return nil, err
+		}
+	}
 	all, err := broadcast(ctx, s, gestav1.Subscriptions_RebuildSubscription_FullMethodName, q, s.rebuildable)
 	sum := &gestav1.RebuildSubscriptionResponse{Rebuild: live.Name + rebuildSuffix}
 	for _, a := range all {

@@ -12,6 +12,9 @@ import (
 // then applies it to transactional sinks and stopped lanes. A pause from any other cause, such as a forced recovery, is
 // not written to sinks.
 func (s *Server) PauseSubscription(ctx context.Context, q *gestav1.PauseSubscriptionRequest) (*gestav1.PauseSubscriptionResponse, error) {
+	if q.GetFromFork() && (q.GetPaused() || q.GetName() == "") {
+		return nil, errs.New(errs.Invalid, "from_fork applies only to resuming one subscription").With("field", "from_fork")
+	}
 	if err := s.storePause(ctx, q); err != nil {
 		return nil, err
 	}
@@ -83,5 +86,9 @@ func (s *Server) pause(ctx context.Context, q *gestav1.PauseSubscriptionRequest)
 	if q.GetPaused() {
 		return &gestav1.PauseSubscriptionResponse{}, s.local.Pause(ctx, q.GetName(), q.Lane)
 	}
-	return &gestav1.PauseSubscriptionResponse{}, s.local.Resume(ctx, q.GetName(), q.Lane)
+	err := s.local.Resume(ctx, q.GetName(), q.Lane)
+	if err == nil && q.GetFromFork() {
+		err = s.local.ResumeFromFork(ctx, q.GetName(), q.Lane)
+	}
+	return &gestav1.PauseSubscriptionResponse{}, err
 }

@@ -243,7 +243,7 @@ func (w *simulation) load(s *simWorker) {
 	}
 	at := w.cursor()
 	s.version = w.version
-	s.core.Loaded(w.now, at.clone(), w.row, simHistory)
+	s.core.Loaded(w.now, at.clone(), w.row)
 }
 
 // cursor returns the stored checkpoint.

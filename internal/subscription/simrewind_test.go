@@ -61,7 +61,7 @@ func (w *simulation) loadRewound(c *Core) {
 			at.Applied = Applied{Origin: w.set.Origin, Topics: map[string]uint64{"t": at.Reached}}
 		}
 	}
-	if c.Loaded(w.now, at, row, simHistory); row.Lost {
+	if c.Loaded(w.now, at, row); row.Lost {
 		c.stopLost(&Failure{Fault: FaultStop})
 	}
 }

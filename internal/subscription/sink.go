@@ -21,9 +21,11 @@ type Event struct {
 	Cluster string
 	// State is the entity's state after the event, if the subscription requests it. It is nil after a deletion.
 	State *event.State
-	// Restart is the time of the last restart or history change, in Unix milliseconds. A sink can discard stale
-	// deliveries by tracking the highest pair of restart and revision.
+	// Restart is the time of the last restart, or of the last history change that precedes the event in the log, in Unix
+	// milliseconds. A sink can discard stale deliveries by tracking the highest pair of restart and revision.
 	Restart int64
+	// Epoch is like Restart, but includes the history changes that follow the event.
+	Epoch int64
 	// Rewound is like Restart, but a history change does not affect it. It is set only for commands to entities, which
 	// are executed again after a restart, but not after a restore.
 	Rewound int64

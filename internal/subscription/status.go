@@ -23,6 +23,7 @@ const (
 	Stopped  = "stopped"  // until an operator resumes the lane
 	Paused   = "paused"
 	Starting = "starting"
+	Ahead    = "ahead" // stopped, because the sink has events that a recovery or restore removed from the log
 )
 
 // Status describes the current state of a lane.
@@ -98,6 +99,8 @@ func (c *Core) Status(now time.Time) Status {
 		s.LastError = h.last.Error()
 	}
 	switch retrying := h.sinkDown || h.tries > 0 || h.stuck(now); {
+	case c.ahead != nil && s.loaded:
+		s.State, s.Reason = Ahead, c.aheadReason()
 	case h.stopped != "" && c.set.Mirror && h.tries > 0:
 		s.State, s.Reason = Stopped, h.stopped+c.mirrorRemedy()
 	case h.stopped != "":
@@ -240,7 +243,7 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	if !s.loaded {
 		s.preparing = r.sub.spec.Mirrors() && !r.sub.paused
 		lost = errors.Join(lost, r.Guard(func() error { return m.idleStatus(ctx, r, &s) }))
-	} else if s.State == Stopped && s.scanned < head {
+	} else if (s.State == Stopped || s.State == Ahead) && s.scanned < head {
 		_ = r.Guard(func() error { return m.countUnread(ctx, r, &s) }) // on failure, the lag remains an upper bound
 	}
 	cause := r.Panic()
@@ -253,6 +256,8 @@ func (m *Subscriptions) status(ctx context.Context, r *laneRunner) Status {
 	switch {
 	case why == Paused && r.sub.spec.Disabled:
 		s.State, s.Reason = Paused, errDisabled(s.Subscription).Error()
+	case why == Paused && r.sub.autoPaused:
+		s.State, s.Reason = Paused, "paused by a recovery, a restore or --paused; resume it with `gesta subscriptions resume "+s.Subscription+"`"
 	case why == Paused:
 		s.State, s.Reason = Paused, "paused by an operator; resume it with `gesta subscriptions resume`"
 	case cause != nil:

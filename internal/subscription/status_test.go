@@ -182,7 +182,7 @@ func TestRefusedFromTheStart(t *testing.T) {
 func TestCursorNotWritten(t *testing.T) {
 	c, now := NewCore(testSettings), time.Now()
 	c.Next(now)
-	c.Loaded(now, Cursor{}, Row{}, 1)
+	c.Loaded(now, Cursor{}, Row{})
 	c.writes.must = true
 	for range 20 {
 		if k := c.Next(now); k.Write != nil {
@@ -211,7 +211,7 @@ func TestSinkRecovers(t *testing.T) {
 	}
 	now = now.Add(time.Minute)
 	c.Next(now)
-	c.Loaded(now, Cursor{}, Row{}, 1)
+	c.Loaded(now, Cursor{}, Row{})
 	if s := c.Status(now); s.State != Running || s.Reason != "" {
 		t.Errorf("%+v", s)
 	}

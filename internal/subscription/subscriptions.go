@@ -141,7 +141,7 @@ func (m *Subscriptions) supervise(ctx context.Context, shards func() map[uint32]
 			m.pruneDeleted(declared, change)
 		}
 		for i := range all {
-			all[i].secretVersion = m.o.Secrets.Version(all[i].secrets)
+			all[i].secretVersion, all[i].planned = m.o.Secrets.Version(all[i].secrets), change
 		}
 		rotated := func(s subscription) bool { return m.o.Secrets.Version(s.secrets) != s.secretVersion }
 		topics, topicsChanged := m.topics()

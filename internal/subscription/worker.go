@@ -83,6 +83,8 @@ type worker struct {
 	postponed     []PostponedChange // as of the last checkPostponed
 
 	tables atomic.Pointer[tableCatalog] // the catalog of the latest unitReader, for status reports
+	// awaitsRebuild publishes Core.awaitsRebuild to other goroutines.
+	awaitsRebuild atomic.Bool
 }
 
 // Throttle prioritizes appends over deliveries.
@@ -168,6 +170,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 		return time.Time{}
 	}
 	w.processCommands()
+	w.awaitsRebuild.Store(w.core.awaitsRebuild())
 	w.count()
 	w.checkPostponed()
 	w.rememberReached()
@@ -234,23 +237,35 @@ func (w *worker) load(ctx context.Context) {
 	if errs.Escalate(ctx, err) {
 		return
 	}
-	_, end, headErr := w.log.Head(ctx, []byte(event.Cursors), []byte(w.logCursor.key))
-	if headErr != nil || err != nil && !row.Lost {
-		err = errors.Join(err, headErr)
+	fork, logErr := w.locate(ctx, &at)
+	if logErr != nil || err != nil && !row.Lost {
+		err = errors.Join(err, logErr)
 		w.post(func() { w.core.LoadFailed(time.Now(), err) })
 		return
 	}
-	at.Reached = min(at.Reached, end.Offset) // after a forced recovery, the log may end earlier
-	if at.Position.Offset == 0 {
-		at.Position = position.Position{Shard: w.src.Lane.Shard, History: end.History}
-	}
 	w.post(func() {
-		w.core.Loaded(time.Now(), at, row, end.History)
-		if row.Lost {
+		w.core.Loaded(time.Now(), at, row)
+		if w.core.Forked(time.Now(), fork); row.Lost {
 			w.core.stopLost(asFailure(err))
 		}
 		w.updateOrigin()
 	})
+}
+
+// locate relates a checkpoint that was just read to the log's current history. A checkpoint without a history gets the
+// current one.
+func (w *worker) locate(ctx context.Context, at *Cursor) (Fork, error) {
+	_, end, err := w.log.Head(ctx, []byte(event.Cursors), []byte(w.logCursor.key))
+	if err != nil {
+		return Fork{}, err
+	}
+	if at.Position.Offset == 0 && (at.Position.History == 0 || at.Reached == 0) {
+		at.Position = position.Position{Shard: w.src.Lane.Shard, History: end.History}
+	}
+	if at.Position.History == end.History {
+		at.Reached = min(at.Reached, end.Offset) // it may come from a checkpoint of an earlier history
+	}
+	return findFork(ctx, w.log, at, end)
 }
 
 // loadCursor reads the checkpoint from the sink or the log. A lane without one starts at its configured position.

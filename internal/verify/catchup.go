@@ -111,7 +111,7 @@ func (s *stage) check(ctx context.Context) (stalled string, snapshot bool) {
 		return "", now.snapshot
 	case now.state == "paused":
 		return s.name + " is paused", false
-	case now.state == "stopped" || s.failed():
+	case now.state == "stopped" || now.state == "ahead" || s.failed():
 		return strings.TrimSuffix(fmt.Sprintf("%s is %s: %s", s.name, now.state, now.reason), ": "), false
 	}
 	return "", false

@@ -52,6 +52,7 @@ type Sink struct {
 	kind, command *filter.Name
 	key, data     *filter.Value
 	removals      bool // the subscription explicitly selects tombstones
+	parks         bool // the subscription parks individual events
 }
 
 var _ subscription.Sink = (*Sink)(nil)
@@ -59,7 +60,7 @@ var _ subscription.Sink = (*Sink)(nil)
 // Open returns the sink for a subscription with the given unique ID. An error means that the definition is invalid.
 func Open(id string, s *resource.Subscription, options Options) (*Sink, error) {
 	to, language := s.To.Entity, filter.NewValues(s.WithState)
-	o := &Sink{subscription: id, options: options, removals: slices.Contains(s.Types, event.Tombstone)}
+	o := &Sink{subscription: id, options: options, removals: slices.Contains(s.Types, event.Tombstone), parks: s.OnError == resource.ParkEvent}
 	var err error
 	if o.kind, err = language.Name("to.entity.kind", resource.Template(to.Kind).All()); err != nil {
 		return nil, err
@@ -128,8 +129,8 @@ func (o *Sink) send(ctx context.Context, e *subscription.Event, c *entity.Call) 
 		Sender:   fmt.Appendf(nil, "subscription/%s/%d/%s/%s", o.subscription, e.Rewound, v.Topic, v.Key),
 		To:       inbox.Target{Kind: c.Kind, Key: c.Key},
 		Sequence: inbox.Sequence{Recorded: v.Recorded, Revision: v.Revision},
-		Fence:    inbox.Fence{Epoch: e.Restart, Term: o.options.Term},
-		Late:     e.Late, Execute: execute, Refuses: countsAgainstEvent,
+		Fence:    inbox.Fence{Epoch: e.Epoch, Term: o.options.Term},
+		Late:     e.Late, Parks: o.parks, Execute: execute, Refuses: countsAgainstEvent,
 	})
 }
 

@@ -179,6 +179,7 @@ func (w *world) replay() {
 func (w *world) elect() {
 	w.term++
 	sink := *w.sink
+	sink.parks = w.set.OnError == subscription.ParkEvent
 	sink.options = Options{Execute: w.execute, Receipts: w, Term: w.term}
 	w.workers = append(w.workers, &worker{core: subscription.NewCore(w.set), sink: &sink})
 }
@@ -229,7 +230,10 @@ func (w *world) start(k *worker) {
 	}
 	work := k.core.Next(w.now)
 	if work.Load {
-		later(func() { k.core.Loaded(w.now, w.stored(&w.checkpoint), subscription.Row{}, w.history) })
+		later(func() {
+			k.core.Loaded(w.now, w.stored(&w.checkpoint), subscription.Row{})
+			k.core.Forked(w.now, subscription.Fork{History: w.history, Offset: uint64(len(w.events)), Known: true})
+		})
 	}
 	if write := work.Write; write != nil {
 		later(func() {
