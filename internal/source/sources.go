@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -37,6 +38,8 @@ type Options struct {
 	Topics        Topics
 	// Cluster returns the cluster ID, which may be assigned after the node starts. It may be nil.
 	Cluster func() string
+	// BackedUp returns the offset up to which a backup contains a shard's log. It may be nil.
+	BackedUp func(shard uint32) uint64
 	// Limits are the limits of a commit.
 	Limits *limits.Limits
 	Logger *slog.Logger
@@ -269,6 +272,13 @@ func (m *Sources) open(s *source, shard uint32, log Log) (Connector, error) {
 		ID: s.id, Name: s.name, Shard: shard, Cluster: m.cluster(), From: s.from, Scopes: s.scopes, Limits: m.o.Limits, Validate: m.o.Validate, Encode: m.o.Encode, JSON: m.o.JSON, Reading: s.reading,
 		Has:     func(topic, key string) bool { return m.o.Topics.Has(topic, key, shard) },
 		Written: streamLister{log, s.name}, Backing: s.backing,
+		BackedUp: func() (checkpoint, backedUp uint64, err error) {
+			heads, _, err := log.Streams([]byte(event.Cursors), []byte(cursorKey(s.id)), nil, false, 1)
+			if err != nil || len(heads) == 0 || m.o.BackedUp == nil {
+				return math.MaxUint64, 0, err
+			}
+			return heads[0].Offset, m.o.BackedUp(shard), nil
+		},
 		Definitions: func(ctx context.Context) ([]*tabledef.Table, error) {
 			return definitions.load(ctx, log, s.spec, m.o.Topics)
 		},

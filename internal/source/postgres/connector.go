@@ -40,6 +40,8 @@ type settings struct {
 	source      *resource.Source
 	selector    *resource.TableSelector
 	environment source.Environment
+	// backedUp is Environment.BackedUp if the source has confirm: backed_up, and nil otherwise.
+	backedUp func() (checkpoint, backedUp uint64, err error)
 }
 
 // Connector captures changes from a PostgreSQL database.
@@ -74,6 +76,9 @@ func New(at source.Environment, s *resource.Source, url string) (*Connector, err
 			schema, name := resource.SplitTable(table)
 			set.tables = append(set.tables, tableName{schema, name})
 		}
+	}
+	if s.ConfirmsBackedUp() {
+		set.backedUp = at.BackedUp
 	}
 	if !set.outbox {
 		set.source, set.selector, set.environment = s, s.Selector("", false), at

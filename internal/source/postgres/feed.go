@@ -2,6 +2,7 @@ package postgres
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -45,6 +46,7 @@ type feed struct {
 	queue  *cdc.Queue
 	stream atomic.Pointer[stream]
 	state  cdc.State
+	backup backupGate
 
 	draining atomic.Int32  // number of Drain calls; while positive, every keepalive writes the checkpoint
 	passed   atomic.Uint64 // position up to which the server has sent everything
@@ -131,6 +133,7 @@ func (f *feed) follow(ctx context.Context) error {
 		return err
 	}
 	f.stream.Store(st)
+	f.committed(f.at.At)
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	var reporting sync.WaitGroup
@@ -146,6 +149,12 @@ func (f *feed) follow(ctx context.Context) error {
 			st.close()
 		}
 	})
+	if f.connector.backedUp != nil {
+		reporting.Go(func() {
+			defer errs.Contain(ctx)
+			f.confirmBackedUp(ctx, st)
+		})
+	}
 	defer reporting.Wait()
 	defer cancel(nil)
 	err = st.run(&streamListener{st, f, func() error { return f.states.save(ctx) }, assembler})
@@ -203,15 +212,23 @@ func (l *streamListener) notice(e *pgconn.PgError) error {
 func (f *feed) Next(ctx context.Context) (source.Batch, error) { return f.queue.Take(ctx) }
 
 // Confirm implements source.Feed. It lets the server discard the WAL up to the end of the given batch.
-func (f *feed) Confirm(number uint64) {
-	upTo := f.queue.Confirm(number)
-	if st := f.stream.Load(); st != nil {
-		st.confirm(LSN(upTo))
+func (f *feed) Confirm(number uint64) { f.committed(LSN(f.queue.Confirm(number))) }
+
+// committed confirms a position that is in the log, either now or once a backup contains it.
+func (f *feed) committed(at LSN) {
+	if f.connector.backedUp != nil {
+		f.backup.commit(at)
+	} else if st := f.stream.Load(); st != nil {
+		st.confirm(at)
 	}
 }
 
 // Status implements source.Feed.
-func (f *feed) Status() source.FeedStatus { return f.state.Status() }
+func (f *feed) Status() source.FeedStatus {
+	s := f.state.Status()
+	s.Warnings = append(slices.Clip(s.Warnings), f.backup.warnings()...)
+	return s
+}
 
 // Close implements source.Feed.
 func (f *feed) Close() {

@@ -37,7 +37,7 @@ type stream struct {
 	writing sync.Mutex
 
 	mu        sync.Mutex
-	confirmed LSN // position committed to the log
+	confirmed LSN // position up to which the server may discard WAL; the server ignores 0
 	reported  LSN // position last sent to the server
 	awaited   LSN // position that the server is waiting for, or 0
 	since     time.Time
@@ -49,7 +49,7 @@ func startStream(s session, slot string, from LSN, publications []string) (*stre
 	if err != nil {
 		return nil, err
 	}
-	st := &stream{conn: hijacked.Conn, frontend: hijacked.Frontend, wake: make(chan struct{}, 1), confirmed: from}
+	st := &stream{conn: hijacked.Conn, frontend: hijacked.Frontend, wake: make(chan struct{}, 1)}
 	st.frontend.SendQuery(&pgproto3.Query{String: fmt.Sprintf("START_REPLICATION SLOT %s LOGICAL %s (proto_version '1', messages 'true', publication_names %s)",
 		quoted(slot), from, literal(list(publications)))})
 	if err = st.frontend.Flush(); err == nil {
@@ -143,7 +143,7 @@ func (s *stream) await(end LSN) {
 	}
 }
 
-// confirm records the position that is committed to the log. It does not block.
+// confirm records the position up to which the server may discard WAL. It does not block.
 func (s *stream) confirm(to LSN) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -192,7 +192,7 @@ func (s *stream) due() (bool, error) {
 		s.awaited = 0
 		return true, nil
 	case time.Since(s.since) > confirmTimeout:
-		return false, errors.New("the database is waiting for the source to confirm its WAL position, possibly to shut down, but the changes have not been committed to Gesta's log")
+		return false, errors.New("the database is waiting for the source to confirm its WAL position, possibly to shut down, but the changes have not been committed to Gesta's log or, with confirm: backed_up, to a backup")
 	}
 	return s.confirmed > s.reported, nil
 }
