@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/event"
@@ -21,6 +22,7 @@ func (n *Node) serveErasures(work *retention.Retention) {
 	server := retention.NewErasures(work, retention.ErasureOptions{
 		Topic: n.topicPlacement, Removed: group.Removed, Replicas: n.replicas, Self: n.ID(), ErasedUpTo: n.erasedUpTo, Readers: n.erasureReaders, Limits: &n.config.Limits,
 		TopicEvents: n.topicEvents, UsersOf: group.UsersOf, DropTopic: n.dropTopic, Lineage: n.lineage(), Files: n.sinkFiles,
+		Reimports: n.reimports,
 		Allow: func(ctx context.Context) error {
 			return group.Require(ctx, meta.FeatureRemovals, "deleting events")
 		},
@@ -189,4 +191,34 @@ func (n *Node) erasureReaders(ctx context.Context, shards []uint32) (all []reten
 		}
 	}
 	return all
+}
+
+// catchUpTimeout limits how long an erasure waits for a source that may import its stream again.
+const catchUpTimeout = 3 * time.Second
+
+// reimports returns the sources that ingest a topic from an external system and that a recovery or restore has paused. It
+// also returns those among earlier that have not caught up with that system.
+func (n *Node) reimports(ctx context.Context, topic string, earlier []string) (names []string) {
+	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
+	defer cancel()
+	declared, _, _ := n.engine.host.Meta().Declared(resource.KindSource)
+	for i := range declared {
+		r := &declared[i]
+		if s, err := r.Source(); err != nil || s.Events != nil || !s.MayWrite(topic) {
+			continue
+		}
+		if r.AutoPaused || slices.Contains(earlier, r.Name) && !n.hasCaughtUp(ctx, r.Name) {
+			names = append(names, r.Name)
+		}
+	}
+	return names
+}
+
+// hasCaughtUp reports whether a source has ingested all upstream changes, and has no snapshot in progress.
+func (n *Node) hasCaughtUp(ctx context.Context, name string) bool {
+	if n.sourceServer.Drain(ctx, name) != nil {
+		return false
+	}
+	list, err := n.sourceServer.ListSources(ctx, &gestav1.ListSourcesRequest{Name: name})
+	return err == nil && !slices.ContainsFunc(list.GetSources(), func(s *gestav1.SourceStatus) bool { return s.GetPhase() == "reading" })
 }

@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -35,8 +36,12 @@ type eraseRequest struct {
 	// is empty if the request is never retried.
 	ID string `json:",omitempty"`
 
-	duplicate bool // set if an earlier attempt of this request succeeded
+	duplicate bool     // set if an earlier attempt of this request succeeded
+	reimport  []string // the value for Erasure.Reimport
 }
+
+// erasesStream reports whether the request erases all events of a stream.
+func (q *eraseRequest) erasesStream() bool { return q.Erase && q.Event == "" && !q.Expedite }
 
 // execute records an erasure in the log and returns it with its offset. The offset is 0 if nothing was written.
 func (w *Worker) execute(ctx context.Context, q *eraseRequest) (e event.Erasure, offset uint64, err error) {
@@ -76,9 +81,9 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 		return e, 0, nil
 	case newest == nil:
 		// The events may have expired, in which case sinks and derived topics still need the tombstone. The log records
-		// only whether any stream of the topic has.
+		// only whether any stream of the topic has. A stream that a source may import again needs a receipt.
 		floor := w.Shard.Floor([]byte(q.Topic))
-		if floor == 0 || !q.Erase {
+		if floor == 0 && len(q.reimport) == 0 || !q.Erase {
 			return e, 0, nil
 		}
 		e.End = floor + 1
@@ -138,7 +143,7 @@ func (w *Worker) findEarlierErasure(ctx context.Context, q *eraseRequest, e *eve
 	end, tombstone := e.End, e.Offset
 	*e = *before
 	e.End, e.Offset, e.Removal = end, tombstone, 0
-	if !q.Erase || !before.Due.IsZero() && (!q.Now || before.Removal > 0) {
+	if !q.Erase || !before.Due.IsZero() && (!q.Now || before.Removal > 0) && slices.Equal(before.Reimport, q.reimport) {
 		*e = *before
 		return true, at, nil
 	}
@@ -279,6 +284,9 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 	}
 	if before != nil && before.Removal == 0 {
 		e.Due = earlierDeadline(e.Due, before.Due)
+	}
+	if e.Reimport = q.reimport; before != nil && !q.erasesStream() {
+		e.Reimport = before.Reimport
 	}
 	if q.Dry {
 		return e, 0, nil

@@ -40,7 +40,8 @@ const (
 	HolderSource       = "source"
 	HolderTopic        = "topic" // a derived topic to which no source propagates erasures
 	HolderSink         = "sink"  // an earlier destination of a subscription
-	HolderFile         = "file"  // a SQLite file
+	HolderBackup       = "backup"
+	HolderFile         = "file" // a SQLite file
 )
 
 // Reader describes the progress of a subscription, or of the source of a derived topic, in one shard.
@@ -83,6 +84,11 @@ type ErasureOptions struct {
 	ErasedUpTo func() map[uint32]uint64
 	// Files returns the sinks' files on this node that may contain erased events.
 	Files func(ctx context.Context) []Holder
+	// Reimports returns the sources of a topic that a recovery or restore has paused, and those among earlier that have
+	// not caught up since. It may be nil.
+	Reimports func(ctx context.Context, topic string, earlier []string) []string
+	// Backups returns the cluster's backups. It may be nil.
+	Backups func(ctx context.Context) []Backup
 	// Lineage finds the copies in derived topics.
 	Lineage Lineage
 	// Removed returns the nodes that were removed from the cluster.
@@ -283,6 +289,9 @@ func (s *Erasures) handleRequests(ctx context.Context, requests []eraseRequest) 
 		if _, err := s.executeLocal(ctx, &place, tries); err != nil {
 			return nil, err
 		}
+	}
+	if err := s.findReimports(ctx, &place, requests); err != nil {
+		return nil, err
 	}
 	if all, err = s.executeLocal(ctx, &place, requests); err != nil {
 		return nil, err

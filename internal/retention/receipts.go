@@ -214,6 +214,8 @@ type clusterState struct {
 	replicas map[uint32][]string
 	removed  []string
 	readers  []Reader
+	backups  []Backup
+	now      time.Time
 }
 
 // collectClusterState collects the inputs to the receipts of the given erasures.
@@ -224,7 +226,11 @@ func (s *Erasures) collectClusterState(ctx context.Context, all []eraseResult) *
 	}
 	// Readers come first, so that the report on a file is at least as new as the progress of its subscription.
 	readers := s.o.Readers(ctx, slices.Sorted(maps.Keys(shards)))
-	return &clusterState{files: s.collectFileProgress(ctx), replicas: s.o.Replicas(), removed: s.o.Removed(), readers: readers}
+	o := &clusterState{files: s.collectFileProgress(ctx), replicas: s.o.Replicas(), removed: s.o.Removed(), readers: readers, now: s.r.o.Clock.Now()}
+	if s.o.Backups != nil && len(all) > 0 {
+		o.backups = s.o.Backups(ctx)
+	}
+	return o
 }
 
 // receipt returns the state of an erasure and the parties that may still have its events.
@@ -237,10 +243,14 @@ func (o *clusterState) receipt(f *eraseResult) (state string, holders []Holder) 
 	switch {
 	case !f.Removed:
 		state = StateRequested
-	case len(holders) > 0:
+	case len(holders) > 0, len(f.Reimport) > 0:
 		state = StateRemoved
 	default:
 		state = StateErased
+	}
+	holders = append(holders, f.reimportHolders()...)
+	for i := range o.backups {
+		holders = append(holders, o.backups[i].holders(&f.Erasure, o.now)...)
 	}
 	for _, node := range o.removed {
 		holders = append(holders, Holder{HolderRemovedNode, node, "removed from the cluster; its disk may contain the events until its data directory is deleted"})

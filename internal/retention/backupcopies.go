@@ -1,0 +1,84 @@
+package retention
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// Backup describes what a backup's repository can restore.
+type Backup struct {
+	Name string
+	// Err is set if the repository could not be read.
+	Err error
+	// Window is how far back the current timeline can be restored. Lifetime is the longest time for which it keeps data
+	// that has left the log, including monthly points. Grace is the delay between an object's expiry and its deletion.
+	Window, Lifetime, Grace time.Duration
+	Timelines               []Timeline
+}
+
+// Timeline is the part of a repository that one cluster has written. Only the current one expires.
+type Timeline struct {
+	ID      string
+	Current bool
+	// Ranges lists the restorable periods, and Points the named restore points by name.
+	Ranges []Period
+	Points map[string]time.Time
+}
+
+// Period is a closed interval of time.
+type Period struct{ From, To time.Time }
+
+// rewriteMargin is how long after an erasure's deadline a backup may still refer to files that contain the events.
+const rewriteMargin = time.Hour
+
+// holders returns the parts of the backup that may contain an erasure's events.
+func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
+	add := func(format string, args ...any) {
+		all = append(all, Holder{HolderBackup, b.Name, fmt.Sprintf(format, args...)})
+	}
+	if b.Err != nil {
+		add("may contain the events; its repository could not be read: %v", b.Err)
+		return all
+	}
+	// A backup of any time between the first event and the rewriting of the files may contain the events. An event that
+	// was erased earlier has no time, and a deletion has no deadline.
+	until, rewritten := now.Add(rewriteMargin), e.Removal > 0 && !e.Due.IsZero()
+	if !e.Due.IsZero() && (rewritten || e.Due.After(now)) {
+		until = e.Due.Add(rewriteMargin)
+	}
+	for _, t := range b.Timelines {
+		if !t.Current {
+			if overlaps(t.Ranges, e.Since, until) || len(pointsIn(t.Points, e.Since, until)) > 0 {
+				add("the old timeline %s keeps a copy until you run \"gesta backup delete --timeline %[1]s\"", t.ID)
+			}
+			continue
+		}
+		for _, name := range pointsIn(t.Points, e.Since, until) {
+			add("the restore point %s keeps a copy until you run \"gesta backup delete %[1]s\"", name)
+		}
+		expires := until.Add(b.Lifetime + b.Grace)
+		switch {
+		case e.Due.IsZero():
+			add("keeps a copy until the files have been rewritten and have left its retention window; use gesta erase to set a deadline")
+		case now.Before(until.Add(b.Window + b.Grace)), overlaps(t.Ranges, e.Since, until) && now.Before(expires):
+			add("keeps a copy until %s", expires.UTC().Format(time.DateOnly))
+		case overlaps(t.Ranges, e.Since, until):
+			add("keeps a copy that should have expired on %s; see \"gesta backup status\"", expires.UTC().Format(time.DateOnly))
+		}
+	}
+	return all
+}
+
+// overlaps reports whether any of the periods has a time in [from, to].
+func overlaps(all []Period, from, to time.Time) bool {
+	return slices.ContainsFunc(all, func(p Period) bool { return !p.To.Before(from) && !p.From.After(to) })
+}
+
+// pointsIn returns the sorted names of the points in [from, to].
+func pointsIn(points map[string]time.Time, from, to time.Time) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(points)), func(name string) bool { return points[name].Before(from) || points[name].After(to) })
+}

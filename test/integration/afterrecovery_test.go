@@ -1,0 +1,351 @@
+package integration
+
+import (
+	"context"
+	"os"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/internal/vfs"
+)
+
+// recoveryFixture is a node that is restored from copies of its data directory. Its sinks and its upstream system are
+// not restored with it. It runs in virtual time.
+type recoveryFixture struct {
+	erasureFixture
+	hook     keyRecorder
+	upstream drainableUpstream
+}
+
+func newRecoveryFixture(t *testing.T) *recoveryFixture {
+	x := &recoveryFixture{upstream: drainableUpstream{newFakeUpstream()}}
+	x.t, x.config, x.files = t, testConfig(t, t.TempDir()), &sqlite.Files{Dir: t.TempDir()}
+	x.config.Limits.IDWindow = 30 * time.Second
+	x.start()
+	return x
+}
+
+func (x *recoveryFixture) start() {
+	x.n = start(x.t, x.config, node.WithSinks(map[string]subscription.Factory{
+		"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
+			sink, err := x.files.Open(s)
+			return subscription.Receiver{TxSink: sink}, err
+		},
+		"http": func(*resource.Subscription) (subscription.Receiver, error) {
+			return subscription.Receiver{Sink: &x.hook}, nil
+		},
+	}), node.WithSources(map[string]source.Factory{
+		"postgres": func(source.Environment, *resource.Source) (source.Connector, error) { return x.upstream, nil },
+	}))
+	x.db = clientOf(x.t, x.n)
+	x.settle()
+}
+
+// copyData returns a copy of the data directory.
+func (x *recoveryFixture) copyData() (dir string) {
+	closeNode(x.t, x.n)
+	dir = x.t.TempDir()
+	x.check(os.CopyFS(dir, os.DirFS(x.config.Data)))
+	x.start()
+	return dir
+}
+
+// restore replaces the node with one that is recovered from a copy, after a downtime.
+func (x *recoveryFixture) restore(dir string, downtime time.Duration) {
+	closeNode(x.t, x.n)
+	<-time.After(downtime)
+	x.config.Data = x.t.TempDir()
+	x.check(os.CopyFS(x.config.Data, os.DirFS(dir)))
+	x.check(os.RemoveAll(x.config.Data + "/admin.token")) // the copy has lost its file mode
+	_, err := node.Recover(vfs.OS(), x.config.Data, node.Recovery{})
+	x.check(err)
+	x.start()
+}
+
+func (x *recoveryFixture) resume(names ...string) {
+	x.t.Helper()
+	for _, name := range names {
+		x.check(x.db.ResumeSubscription(x.t.Context(), name))
+	}
+	x.settle()
+}
+
+func (x *recoveryFixture) rebuild(name string) {
+	x.t.Helper()
+	_, err := x.db.RebuildSubscription(x.t.Context(), name, false)
+	x.check(err)
+	x.settle()
+}
+
+// expectLane checks the state of a subscription's only lane, and that its reason contains the given texts.
+func (x *recoveryFixture) expectLane(name, state string, texts ...string) (reason string) {
+	x.t.Helper()
+	lanes, err := x.db.SubscriptionLanes(x.t.Context(), name)
+	x.check(err)
+	if lanes[0].State != state {
+		x.t.Errorf("%s is %s, want %s: %s", name, lanes[0].State, state, lanes[0].Reason)
+	}
+	x.expectText(lanes[0].Reason, texts...)
+	return lanes[0].Reason
+}
+
+func (x *recoveryFixture) expectText(got string, texts ...string) {
+	x.t.Helper()
+	for _, want := range texts {
+		if !strings.Contains(got, want) {
+			x.t.Errorf("%q does not contain %q", got, want)
+		}
+	}
+}
+
+// expectRows checks the table of a subscription that sqliteTable has defined with copiesName.
+func (x *recoveryFixture) expectRows(name, want string) {
+	x.t.Helper()
+	file, err := x.files.Reader(name + ".db")
+	x.check(err)
+	defer file.Close()
+	var got string
+	x.check(file.QueryRow("select group_concat(id || '=' || name, ' ') from (select * from t order by id)").Scan(&got))
+	if got != want {
+		x.t.Errorf("%s has the rows %q, want %q", name, got, want)
+	}
+}
+
+func (x *recoveryFixture) warnings() string {
+	s, err := x.db.Status(x.t.Context())
+	x.check(err)
+	return strings.Join(s.Reasons, "; ")
+}
+
+// keyRecorder is a sink that records the idempotency key and the restart number of each delivery, by event ID.
+type keyRecorder struct {
+	mu       sync.Mutex
+	keys     map[string][]string
+	restarts map[string]int64
+}
+
+func (k *keyRecorder) Deliver(_ context.Context, events []subscription.Event) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if k.keys == nil {
+		k.keys, k.restarts = map[string][]string{}, map[string]int64{}
+	}
+	for _, e := range events {
+		var r eventwire.Recorded
+		if err := eventwire.DecodeRecorded(e.Recorded, &r); err != nil {
+			return err
+		}
+		k.keys[r.ID] = append(k.keys[r.ID], string(subscription.AppendName(nil, e.Subscription, &r, e.Restart)))
+		k.restarts[r.ID] = e.Restart
+	}
+	return nil
+}
+
+func (k *keyRecorder) Close() {}
+
+// drainableUpstream is a fakeUpstream that retains all changes, and whose feeds can be drained.
+type drainableUpstream struct{ *fakeUpstream }
+
+type drainableFeed struct{ *upstreamFeed }
+
+func (u drainableUpstream) Open(ctx context.Context, at source.Cursor) (source.Feed, error) {
+	u.mu.Lock()
+	u.forgotten = 0
+	u.mu.Unlock()
+	f, err := u.fakeUpstream.Open(ctx, at)
+	if err != nil {
+		return nil, err
+	}
+	return drainableFeed{f.(*upstreamFeed)}, nil
+}
+
+func (f drainableFeed) Drain(context.Context) (number uint64, err error) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return uint64(len(f.txs) - f.began), nil
+}
+
+// TestTablesAheadOfTheLog restores a node whose tables have rows of lost events, and takes each way out.
+func TestTablesAheadOfTheLog(t *testing.T) {
+	testkit.Slow(t, "restores a node twice")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x, ctx := newRecoveryFixture(t), t.Context()
+		x.put("seats", "a1", "", "free")
+		x.put("quiet", "q1", "", "old")
+		x.apply(strings.Join([]string{
+			sqliteTable("rebuilt", "seats", "", copiesName), sqliteTable("kept", "seats", "", copiesName),
+			sqliteTable("versioned", "seats", "", copiesName+", version: revision"), sqliteTable("events", "seats", "", ""),
+			sqliteTable("quiet", "quiet", "", copiesName),
+		}, "\n---\n"))
+		backup := x.copyData()
+		for range 20 { // more than the restored log will have
+			x.put("seats", "a1", "", "sold")
+		}
+		x.put("seats", "a2", "", "sold")
+		x.settle()
+		x.restore(backup, 0)
+
+		x.expectLane("rebuilt", "paused", "recovery", "gesta subscriptions resume rebuilt")
+		x.resume("rebuilt", "kept", "versioned", "events", "quiet")
+		x.expectLane("quiet", "running") // it has no lost event
+		x.resume("rebuilt")
+		x.expectLane("rebuilt", "ahead", "ahead of the log by 2", "only copy", "rebuild rebuilt", "resume rebuilt --from-fork")
+		for _, dry := range []bool{true, false} {
+			_, err := x.db.RestartSubscription(ctx, "rebuilt", client.SubscriptionRestart{DryRun: dry})
+			if client.CodeOf(err) != client.CodeInvalid || !strings.Contains(err.Error(), "gesta subscriptions rebuild rebuilt") {
+				t.Errorf("restart: %v", err)
+			}
+		}
+		brief, cancel := context.WithTimeout(ctx, 2*time.Second)
+		defer cancel()
+		if x.db.WaitForSubscription(brief, "rebuilt", "") == nil {
+			t.Error("waiting succeeded for a table that is ahead")
+		}
+
+		x.rebuild("rebuilt")
+		x.expectRows("rebuilt", "a1=free")
+		x.expectLane("rebuilt", "running")
+		x.check(x.db.ResumeFromFork(ctx, "kept"))
+		for _, name := range []string{"versioned", "events"} {
+			if err := x.db.ResumeFromFork(ctx, name); client.CodeOf(err) != client.CodeInvalid {
+				t.Errorf("resuming %s from the fork: %v", name, err)
+			}
+			if reason := x.expectLane(name, "ahead"); strings.Contains(reason, "--from-fork") {
+				t.Errorf("%s advises what it refuses: %s", name, reason)
+			}
+		}
+		x.rebuild("versioned")
+		x.put("seats", "a1", "", "held")
+		x.put("quiet", "q1", "", "new")
+		x.settle()
+		x.expectRows("rebuilt", "a1=held")
+		x.expectRows("versioned", "a1=held")
+		x.expectRows("kept", "a1=held a2=sold")
+		x.expectRows("quiet", "q1=new")
+
+		// The checkpoints now belong to a history that a second restore does not contain.
+		x.restore(backup, 0)
+		x.resume("rebuilt")
+		x.expectLane("rebuilt", "ahead", "another restore")
+		if err := x.db.ResumeFromFork(ctx, "rebuilt"); client.CodeOf(err) != client.CodeInvalid {
+			t.Errorf("resuming from an unknown fork: %v", err)
+		}
+		x.rebuild("rebuilt")
+		x.expectRows("rebuilt", "a1=free")
+		x.expectLane("rebuilt", "running")
+
+		// An operator who has emptied a paused table may restart it.
+		_, err := x.db.RestartSubscription(ctx, "kept", client.SubscriptionRestart{})
+		if client.CodeOf(err) != client.CodeInvalid {
+			t.Errorf("restart while paused: %v", err)
+		}
+		_, err = x.db.RestartSubscription(ctx, "kept", client.SubscriptionRestart{Emptied: true})
+		x.check(err)
+		x.resume("kept")
+		x.expectLane("kept", "running")
+	})
+}
+
+// TestRepeatsAfterARestore checks that events up to the fork are redelivered with their original keys, and that their
+// IDs are still known although the copy is older than the deduplication window.
+func TestRepeatsAfterARestore(t *testing.T) {
+	testkit.Slow(t, "restores a node")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x, ctx := newRecoveryFixture(t), t.Context()
+		x.put("orders", "o-1", "first", "a")
+		x.apply("{kind: subscription, name: hook, topic: orders, from: start, to: {http: {url: 'http://localhost/hook'}}}")
+		x.check(x.db.PauseSubscription(ctx, "hook"))
+		x.put("orders", "o-1", "survivor", "b")
+		backup := x.copyData()
+		x.resume("hook")
+		x.put("orders", "o-1", "lost", "c")
+		x.restore(backup, time.Hour)
+
+		x.put("orders", "o-1", "survivor", "b")
+		x.put("orders", "o-1", "new", "d")
+		x.resume("hook")
+		if topic, err := x.db.Topic(ctx, "orders"); err != nil || topic.Events != 3 {
+			t.Errorf("the topic has %d events, want 3: %v", topic.Events, err)
+		}
+		x.hook.mu.Lock()
+		defer x.hook.mu.Unlock()
+		if keys := x.hook.keys["survivor"]; len(keys) != 2 || keys[0] != keys[1] {
+			t.Errorf("the surviving event was delivered with the keys %q", keys)
+		}
+		if x.hook.restarts["new"] <= x.hook.restarts["lost"] {
+			t.Errorf("an event that reuses a revision has no higher restart number: %v", x.hook.restarts)
+		}
+	})
+}
+
+// TestRetentionAndErasureAfterARestore checks that a restored node deletes nothing under a retention policy until it is
+// resumed. Erasure works meanwhile, but its receipts stay open while a source may import the streams again.
+func TestRetentionAndErasureAfterARestore(t *testing.T) {
+	testkit.Slow(t, "restores a node and waits for retention")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x, ctx := newRecoveryFixture(t), t.Context()
+		customer := func(key string) source.Event {
+			return source.Event{Topic: "customers", Key: key, Type: "Joined", Data: []byte(`{}`)}
+		}
+		x.upstream.happen(customer("c-1"))
+		x.apply("{kind: topic, name: meters, keep: {age: 1m}}\n---\n" +
+			"{kind: source, name: shop, topic: customers, postgres: {url: 'postgres://x/y', tables: [public.customers]}}")
+		x.put("meters", "m-1", "", "410")
+		backup := x.copyData()
+		x.upstream.happen(customer("c-1"), customer("c-2"))
+		x.restore(backup, 2*time.Minute)
+		x.expectText(x.warnings(), "sources paused", "gesta topics resume-retention", "no running backup")
+
+		erase := func(want string) {
+			t.Helper()
+			_, err := x.db.Erase(ctx, "customers", []string{"c-1", "c-2"}, client.EraseOptions{Now: true})
+			x.check(err)
+			<-time.After(20 * time.Second)
+			receipts := 0
+			for e, err := range x.db.Erasures(ctx, "customers") {
+				x.check(err)
+				receipts++
+				if open := reasonsFor(e, "source", "shop") != ""; e.State != want || open != (want != "erased") {
+					t.Errorf("%s is %s, want %s: %v", e.Key, e.State, want, e.Holders)
+				}
+			}
+			if receipts != 2 {
+				t.Errorf("%d receipts, want 2", receipts)
+			}
+		}
+		erase("removed")
+		erase("removed") // the source is still paused
+		x.check(x.db.ResumeSource(ctx, "shop", false))
+		x.settle()
+		erase("erased")
+
+		meters, err := x.db.Topic(ctx, "meters")
+		if err != nil || meters.Events != 1 || !meters.Keep.Paused {
+			t.Fatalf("before retention was resumed: %+v, %v", meters, err)
+		}
+		if resumed, err := x.db.ResumeRetention(ctx, ""); err != nil || len(resumed) != 1 {
+			t.Fatalf("resumed %v: %v", resumed, err)
+		}
+		for wait := 0; meters.Events > 0; wait++ {
+			if wait == 100 {
+				t.Fatalf("after retention was resumed: %+v", meters.Keep)
+			}
+			x.settle()
+			meters, err = x.db.Topic(ctx, "meters")
+			x.check(err)
+		}
+		if got := x.warnings(); got != "" {
+			t.Errorf("after everything was resumed: %s", got)
+		}
+	})
+}
