@@ -167,6 +167,7 @@ func TestInvalidValuesAreRejected(t *testing.T) {
 		"insecure: true\nreplcas: 3":               "replcas",
 		"insecure: true\nreplicas: many":           "replicas",
 		"insecure: true\ninitialMembers: 0":        "initialMembers",
+		"insecure: true\nrestore: {enabled: true}": "replicas=0",
 		"insecure: true\ndiscovery: consul":        "discovery",
 		"insecure: true\npersistence: {size: big}": "size",
 	} {

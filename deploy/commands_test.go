@@ -25,7 +25,7 @@ func TestDocumentedCommands(t *testing.T) {
 		if !strings.Contains(command, "--reuse-values") {
 			values = map[string]any{}
 		}
-		for _, set := range regexp.MustCompile(`--set (\S+)`).FindAllStringSubmatch(command, -1) {
+		for _, set := range regexp.MustCompile(`--set '?([^\s']+)`).FindAllStringSubmatch(command, -1) {
 			if err := strvals.ParseInto(set[1], values); err != nil {
 				t.Fatalf("%s: %v", command, err)
 			}

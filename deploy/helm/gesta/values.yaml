@@ -24,6 +24,19 @@ insecure: false
 # admin.
 adminTokenSecret: ""
 
+# Secret whose keys are the secrets that resources refer to, such as a backup's credentials and encryption key.
+resourceSecrets: ""
+
+# Backups are resources; see docs/operations/kubernetes.md. A backup to S3 needs no value here.
+backup:
+  # Existing ReadWriteMany PersistentVolumeClaim for a backup to a directory. All pods mount it at /backup.
+  claimName: ""
+
+# Creates the volume of pod 0, and a Job that restores a backup into it. Requires replicas: 0.
+restore:
+  enabled: false
+  args: [] # arguments of "gesta backup restore", except --data
+
 # Peer discovery. Enable it after the cluster has bootstrapped. Pods with empty volumes then only join and never
 # bootstrap, even if all volumes are lost, and changing replicas no longer restarts pods. srv and dns query the headless
 # service. kubernetes lists the release's pods through the API and adds a Role for that. With TLS, dns and kubernetes

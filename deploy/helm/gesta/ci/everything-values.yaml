@@ -5,6 +5,9 @@ image:
   tag: "1.2.3"
   pullSecrets: [registry]
 discovery: kubernetes
+resourceSecrets: gesta-secrets
+backup:
+  claimName: gesta-backup
 settings:
   log:
     level: debug

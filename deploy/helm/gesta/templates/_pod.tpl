@@ -44,6 +44,10 @@
 - name: GESTA_ADMIN_TOKEN_FILE
   value: /etc/gesta-admin/token
 {{- end }}
+{{- if get .Values "resourceSecrets" }}
+- name: GESTA_SECRETS
+  value: /etc/gesta-secrets
+{{- end }}
 # Used by `kubectl exec … -- /gesta status`.
 - name: GESTA_ADDR
   value: $(GESTA_NODE_ID).{{ include "gesta.domain" . }}:7070
@@ -64,4 +68,81 @@ httpGet:
   {{- if $root.Values.tls.secretName }}
   scheme: HTTPS
   {{- end }}
+{{- end }}
+
+{{/* The settings that the nodes share with the restore Job, whose volume must be usable by pod 0. */}}
+{{- define "gesta.podSettings" -}}
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 65532
+  runAsGroup: 65532
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile:
+    type: RuntimeDefault
+{{- with .Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . }}
+  {{- end }}
+{{- end }}
+{{- with .Values.priorityClassName }}
+priorityClassName: {{ . }}
+{{- end }}
+{{- with .Values.nodeSelector }}
+nodeSelector:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.tolerations }}
+tolerations:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.affinity }}
+affinity:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{- define "gesta.claimSpec" -}}
+accessModes: [ReadWriteOnce]
+{{- with .Values.persistence.storageClassName }}
+storageClassName: {{ . }}
+{{- end }}
+resources:
+  requests:
+    storage: {{ .Values.persistence.size }}
+{{- end }}
+
+{{/* Values that an upgrade with --reuse-values can lack are read with get. */}}
+{{- define "gesta.backupClaim" -}}
+{{ get (get .Values "backup" | default dict) "claimName" }}
+{{- end }}
+
+{{/* Takes the root context, and whether the repository is mounted read-only. */}}
+{{- define "gesta.backupMounts" -}}
+{{- $root := index . 0 -}}
+{{- if get $root.Values "resourceSecrets" }}
+- name: secrets
+  mountPath: /etc/gesta-secrets
+  readOnly: true
+{{- end }}
+{{- if include "gesta.backupClaim" $root }}
+- name: backup
+  mountPath: /backup
+  readOnly: {{ index . 1 }}
+{{- end }}
+{{- end }}
+
+{{- define "gesta.backupVolumes" -}}
+{{- with get .Values "resourceSecrets" }}
+- name: secrets
+  secret:
+    secretName: {{ . }}
+    defaultMode: 0440
+{{- end }}
+{{- with include "gesta.backupClaim" . }}
+- name: backup
+  persistentVolumeClaim:
+    claimName: {{ . }}
+{{- end }}
 {{- end }}

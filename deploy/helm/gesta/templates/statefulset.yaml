@@ -39,35 +39,7 @@ spec:
       automountServiceAccountToken: {{ eq .Values.discovery "kubernetes" }}
       enableServiceLinks: false # service link variables would be read as unknown GESTA_* settings
       terminationGracePeriodSeconds: {{ add .Values.preStopSeconds .Values.drainSeconds 10 }}
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 65532
-        runAsGroup: 65532
-        fsGroup: 65532
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile:
-          type: RuntimeDefault
-      {{- with .Values.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . }}
-        {{- end }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.affinity }}
-      affinity:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
+      {{- include "gesta.podSettings" . | nindent 6 }}
       topologySpreadConstraints:
         {{- range $key := list "kubernetes.io/hostname" "topology.kubernetes.io/zone" }}
         - maxSkew: 1
@@ -135,6 +107,9 @@ spec:
               mountPath: /etc/gesta-admin
               readOnly: true
             {{- end }}
+            {{- with include "gesta.backupMounts" (list . false) }}
+            {{- . | trim | nindent 12 }}
+            {{- end }}
       volumes:
         - name: settings
           configMap:
@@ -151,6 +126,9 @@ spec:
             secretName: {{ . }}
             defaultMode: 0440
         {{- end }}
+        {{- with include "gesta.backupVolumes" . }}
+        {{- . | trim | nindent 8 }}
+        {{- end }}
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -159,10 +137,4 @@ spec:
           {{- toYaml . | nindent 10 }}
         {{- end }}
       spec:
-        accessModes: [ReadWriteOnce]
-        {{- with .Values.persistence.storageClassName }}
-        storageClassName: {{ . }}
-        {{- end }}
-        resources:
-          requests:
-            storage: {{ .Values.persistence.size }}
+        {{- include "gesta.claimSpec" . | nindent 8 }}
