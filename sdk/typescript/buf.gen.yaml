@@ -1,0 +1,22 @@
+# Used by `npm run generate`. The output is committed.
+version: v2
+clean: true
+inputs:
+  - directory: ../../api
+    types:
+      - gesta.v1.Log.Append
+      - gesta.v1.Log.Head
+      - gesta.v1.Log.Read
+      - gesta.v1.Cursors.GetCursor
+      - gesta.v1.Cursors.SetCursor
+      - gesta.v1.Entities.Execute
+      - gesta.v1.Entities.State
+      - gesta.v1.Entities.Delete
+      - gesta.v1.Runtime.Attach
+      - gesta.v1.Subscriptions.Consume
+      - gesta.v1.Cluster.Status
+      - gesta.v1.Node.Status
+plugins:
+  - local: protoc-gen-es
+    out: src/gen
+    opt: [target=ts, import_extension=js]

@@ -1,0 +1,390 @@
+/// <reference lib="esnext.disposable" preserve="true" />
+
+import { randomUUID } from "node:crypto";
+
+import { create, type DescMessage, type DescMethod, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
+import { timestampDate } from "@bufbuild/protobuf/wkt";
+
+import { Cluster } from "./cluster.js";
+import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber } from "./codec.js";
+import type { AnyEntity, CommandInput, Entity } from "./entity.js";
+import { GestaError, invalid, messageOf } from "./errors.js";
+import { encodeEvent, type NewEvent } from "./events.js";
+import { type Cursor as CursorMessage, Cursors } from "./gen/gesta/v1/cursors_pb.js";
+import { Entities, type EntityState } from "./gen/gesta/v1/entities_pb.js";
+import { type ExpectationSchema, Log, StreamState } from "./gen/gesta/v1/log_pb.js";
+import { modelOf } from "./model.js";
+import { type CallOptions, type ClientOptions, resolveOptions } from "./options.js";
+import { type Reader, reader, type ReadOptions, type Scope, startingPoint } from "./read.js";
+import { interruption, unary, type Write } from "./retry.js";
+import { DRAIN_TIMEOUT_MS, serve, type ServeOptions } from "./serve.js";
+import { type DeliveryHandler, subscribe, type SubscribeOptions } from "./subscribe.js";
+import { linked, within } from "./time.js";
+
+/** A precondition on a stream: none, no events, at least one event, or exactly this revision. */
+export type Expect = "any" | "none" | "exists" | number;
+
+/** The part of a commit for one stream. */
+export interface StreamAppend {
+  topic: string;
+  key: string;
+  events: readonly NewEvent[];
+  expect?: Expect | undefined;
+}
+
+export interface CommitOptions extends CallOptions {
+  /** An idempotency key for the whole commit, scoped to its first stream. Missing event IDs are derived from it. */
+  id?: string | undefined;
+  /** Fails with `not_found` instead of creating a topic. */
+  noCreate?: boolean | undefined;
+  /** Allows appending to a deleted stream. */
+  newLife?: boolean | undefined;
+}
+
+export interface AppendOptions extends CommitOptions {
+  /** Fails with `conflict` unless the stream meets this precondition. */
+  expect?: Expect | undefined;
+}
+
+/** The range that a commit wrote to one stream. */
+export interface StreamResult {
+  /** The revision of the last event, which is the `expect` of the next append. */
+  revision: number;
+  firstRevision: number;
+  /** The shard offset of the last event. */
+  offset: number;
+  firstOffset: number;
+}
+
+export interface WriteResult {
+  /** The position of the last event. A read `after` it continues with the next event. */
+  position: string;
+  /** Whether the write was a duplicate. The result is then that of the original. */
+  repeated: boolean;
+}
+
+export interface CommitResult extends WriteResult {
+  /** One entry for each stream, in order. */
+  streams: StreamResult[];
+  /** Whether another producer's record precedes the events in a Kafka-backed topic, despite the precondition. */
+  overtaken: boolean;
+}
+
+export type AppendResult = StreamResult & Omit<CommitResult, "streams">;
+
+/** The last event of a stream. A stream without events has revision 0. */
+export interface Head {
+  revision: number;
+  offset: number;
+  position: string;
+  recorded: Date | undefined;
+}
+
+/** A named position that the server stores. */
+export interface Cursor {
+  name: string;
+  position: string;
+  updated: Date | undefined;
+}
+
+export interface SetCursorOptions extends CallOptions {
+  /** Fails with `conflict` unless the cursor is at this position. An empty string requires that it does not exist. */
+  expect?: string | undefined;
+}
+
+export interface DeleteOptions extends CallOptions {
+  /** The idempotency key within the entity. The default is random, and deduplicates only the client's own retries. */
+  id?: string | undefined;
+  /** Fails with `conflict` unless the entity meets this precondition. */
+  expect?: Exclude<Expect, "exists"> | undefined;
+  /** Passed to the handler and stored with the events. */
+  metadata?: Readonly<Record<string, string>> | undefined;
+}
+
+export interface ExecuteOptions extends DeleteOptions {
+  /** Includes the state after the command in the result. */
+  returnState?: boolean | undefined;
+}
+
+export interface DeleteResult extends WriteResult {
+  /** The entity's revision after the write. */
+  revision: number;
+}
+
+export interface ExecuteResult<Reply = unknown, State = unknown> extends DeleteResult {
+  reply: Reply;
+  /** The state after the command, if `returnState` is set. */
+  state: State | undefined;
+  /** The number of events that the command produced. */
+  eventCount: number;
+  /** Whether another producer's record precedes the event in a Kafka-backed topic. */
+  overtaken: boolean;
+}
+
+export interface StateOptions extends CallOptions {
+  /** A past point: a revision, a time, or "-2h", "id:ID" or "pos:POSITION". The default is the current state. */
+  at?: number | Date | string | undefined;
+  /** Ignores snapshots and folds all events. */
+  fromEvents?: boolean | undefined;
+}
+
+export interface StateResult<State = unknown> {
+  state: State;
+  revision: number;
+  position: string;
+}
+
+/** The limit on an encoded request. It exceeds the server's own limits, whose errors are more specific. */
+const MAX_REQUEST_BYTES = 32 << 20;
+
+// A RecordedEvent can be appended again, so its additional members are allowed.
+const eventMembers = ["type", "data", "id", "version", "contentType", "time", "source", "metadata", "tags", "topic", "key", "revision", "offset", "recorded"];
+const callOptions = ["signal", "timeoutMs"];
+const commitOptions = [...callOptions, "id", "noCreate", "newLife"];
+const appendOptions = [...commitOptions, "expect"];
+const deleteOptions = [...callOptions, "id", "expect", "metadata"];
+const executeOptions = [...deleteOptions, "returnState"];
+
+/**
+ * A connection to a Gesta cluster. It connects on first use, retries safely and fails over between nodes. Share one
+ * client within a process. Every call fails with a {@link GestaError}.
+ */
+export class Client {
+  readonly #cluster: Cluster;
+  readonly #stopping = new AbortController();
+  readonly #background = new Set<Promise<void>>(); // running handlers and consumers
+  #closed: Promise<void> | undefined;
+
+  constructor(options: ClientOptions = {}) {
+    this.#cluster = new Cluster(resolveOptions(options));
+  }
+
+  /** Appends events to a stream, and resolves when they are durable. */
+  async append(topic: string, key: string, events: readonly NewEvent[], options: AppendOptions = {}): Promise<AppendResult> {
+    checkMembers(options, appendOptions, "options");
+    const { streams, position, repeated, overtaken } = await this.#commit([{ topic, key, events, expect: options.expect }], options, () => "");
+    const { revision, firstRevision, offset, firstOffset } = streams[0] as StreamResult;
+    return { revision, firstRevision, offset, firstOffset, position, repeated, overtaken };
+  }
+
+  /** Atomically appends events to several streams of one shard. */
+  async commit(streams: readonly StreamAppend[], options: CommitOptions = {}): Promise<CommitResult> {
+    checkMembers(options, commitOptions, "options");
+    checkArray(streams, "streams").forEach((stream, i) => checkMembers(stream, ["topic", "key", "events", "expect"], `streams.${i}`));
+    return this.#commit(streams, options, (i) => `streams.${i}.`);
+  }
+
+  async #commit(streams: readonly StreamAppend[], options: CommitOptions, prefix: (stream: number) => string): Promise<CommitResult> {
+    const commandId = checkString(options.id ?? "", "id");
+    const ids: string[] = commandId ? [commandId] : [];
+    const request = {
+      commandId,
+      noCreate: Boolean(options.noCreate),
+      newLife: Boolean(options.newLife),
+      streams: streams.map(({ topic, key, events, expect = "any" }, s) => ({
+        topic: checkString(topic, `${prefix(s)}topic`),
+        key: checkString(key, `${prefix(s)}key`),
+        ...(expect !== "any" && { expectation: expectation(expect, `${prefix(s)}expect`) }),
+        events: checkArray(events, `${prefix(s)}events`).map((event, i) => {
+          const field = `${prefix(s)}events.${i}`;
+          checkMembers(event, eventMembers, field);
+          const message = encodeEvent(event, `${field}.`);
+          // With a command ID, the server derives the event IDs, so that a repeated call is the same commit.
+          if (!commandId) ids.push((message.id ||= randomUUID()));
+          return message;
+        }),
+      })),
+    };
+    const response = await this.#call(Log.method.append, request, options, { ids });
+    return {
+      streams: response.streams.map((s) => ({
+        revision: toNumber(s.lastRevision, "revision"),
+        firstRevision: toNumber(s.firstRevision, "revision"),
+        offset: toNumber(s.lastOffset, "offset"),
+        firstOffset: toNumber(s.firstOffset, "offset"),
+      })),
+      position: response.position,
+      repeated: response.repeated,
+      overtaken: response.overtaken,
+    };
+  }
+
+  /** Returns the latest revision of a stream. It is linearizable. */
+  async head(topic: string, key: string, options: CallOptions = {}): Promise<Head> {
+    checkMembers(options, callOptions, "options");
+    const stream = { topic: checkString(topic, "topic"), key: checkString(key, "key") };
+    const { revision, offset, position, recordedTime } = await this.#call(Log.method.head, { stream }, options);
+    return { revision: toNumber(revision, "revision"), offset: toNumber(offset, "offset"), position, recorded: recordedTime && timestampDate(recordedTime) };
+  }
+
+  /** Reads a stream, a topic or a shard. After a lost connection, the read resumes without gaps or duplicates. */
+  read(scope: Scope, options: ReadOptions = {}): Reader {
+    return reader(this.#cluster, scope, options);
+  }
+
+  /** Returns a cursor. Fails with `not_found` if it does not exist. */
+  async cursor(name: string, options: CallOptions = {}): Promise<Cursor> {
+    checkMembers(options, callOptions, "options");
+    return cursorOf((await this.#call(Cursors.method.getCursor, { name: checkString(name, "name") }, options)).cursor);
+  }
+
+  /** Durably creates or moves a cursor. It has no ID, so it is not retried after an unknown outcome. */
+  async setCursor(name: string, position: string, options: SetCursorOptions = {}): Promise<Cursor> {
+    checkMembers(options, [...callOptions, "expect"], "options");
+    const request = {
+      name: checkString(name, "name"),
+      position: checkString(position, "position"),
+      ...(options.expect !== undefined && { expectedPosition: checkString(options.expect, "expect") }),
+    };
+    return cursorOf((await this.#call(Cursors.method.setCursor, request, options, { ids: [] })).cursor);
+  }
+
+  /**
+   * Joins the consumer group of a subscription and calls `handle` for each event, at least once. If the callback throws,
+   * the event is redelivered. Reconnects without limit, and resolves when the signal is aborted or the client is closed.
+   */
+  async subscribe(name: string, handle: DeliveryHandler, options: SubscribeOptions = {}): Promise<void> {
+    if (typeof handle !== "function") throw invalid("handle", "must be a function");
+    return this.#run(options.signal, (stop) => subscribe(this.#cluster, name, handle, options, stop));
+  }
+
+  /** Validates a command and sends it to an entity. Resolves when the outcome is durable. */
+  execute<State, C, E, Reply>(entity: Entity<State, C, E, Reply>, key: string, command: NoInfer<CommandInput<C>>, options?: ExecuteOptions): Promise<ExecuteResult<Reply, State>>;
+  /** Sends a command to an entity whose definition this program does not have. */
+  execute(kind: string, key: string, command: { type: string; data?: unknown }, options?: ExecuteOptions): Promise<ExecuteResult>;
+  async execute(entity: AnyEntity | string, key: string, command: { type: string; data?: unknown }, options: ExecuteOptions = {}): Promise<ExecuteResult> {
+    checkMembers(options, executeOptions, "options");
+    checkMembers(command, ["type", "data"], "command");
+    const name = checkString(command.type, "command.type");
+    const payload = typeof entity === "string" ? encode(command.data, "data") : modelOf(entity).writeCommand(name, command.data);
+    const request = { ...entityWrite(entity, key, options), command: name, payload, returnState: Boolean(options.returnState), asJson: typeof entity === "string" };
+    const response = await this.#call(Entities.method.execute, request, options, { ids: [request.id] });
+    return {
+      reply: response.reply && decode(response.reply),
+      state: response.state && stateOf(entity, response.state),
+      revision: toNumber(response.revision, "revision"),
+      position: response.position,
+      repeated: response.repeated,
+      eventCount: response.events,
+      overtaken: response.overtaken,
+    };
+  }
+
+  /** Returns an entity's current or past state. Fails with `not_found` if it has no events, or `gone` if it is deleted. */
+  state<State, C, E, Reply>(entity: Entity<State, C, E, Reply>, key: string, options?: StateOptions): Promise<StateResult<State>>;
+  /** Returns the state of an entity whose definition this program does not have. */
+  state(kind: string, key: string, options?: StateOptions): Promise<StateResult>;
+  async state(entity: AnyEntity | string, key: string, options: StateOptions = {}): Promise<StateResult> {
+    checkMembers(options, [...callOptions, "at", "fromEvents"], "options");
+    const { at } = options;
+    const request = {
+      kind: kindOf(entity),
+      key: checkString(key, "key"),
+      fromEvents: Boolean(options.fromEvents),
+      asJson: typeof entity === "string",
+      ...(typeof at === "number" && { moment: { case: "revision" as const, value: BigInt(checkInteger(at, "at")) } }),
+      ...(typeof at !== "number" && at !== undefined && { moment: { case: "at" as const, value: startingPoint(at, "at") } }),
+    };
+    const { state, revision, position } = await this.#call(Entities.method.state, request, options);
+    return { state: state && stateOf(entity, state), revision: toNumber(revision, "revision"), position };
+  }
+
+  /** Deletes an entity by appending a tombstone. Its events remain, and later commands fail with `gone`. */
+  async deleteEntity(entity: AnyEntity | string, key: string, options: DeleteOptions = {}): Promise<DeleteResult> {
+    checkMembers(options, deleteOptions, "options");
+    const request = entityWrite(entity, key, options);
+    const { revision, position, repeated } = await this.#call(Entities.method.delete, request, options, { ids: [request.id] });
+    return { revision: toNumber(revision, "revision"), position, repeated };
+  }
+
+  /**
+   * Decides the commands of one or more entity kinds. Reconnects without limit, and resolves when the signal is aborted
+   * or the client is closed. Fails if a server refuses the handler, for example because another service serves the kind.
+   */
+  async serve(entities: AnyEntity | readonly AnyEntity[], options: ServeOptions): Promise<void> {
+    if (typeof options !== "object") throw invalid("options", 'must be an object such as { service: "orders" }');
+    return this.#run(options.signal, (stop) => serve(this.#cluster, [entities].flat(), options, stop));
+  }
+
+  /**
+   * Stops the handlers and consumers, waits up to 10 seconds for their work in progress, and closes the connections.
+   * Other calls in progress then fail.
+   */
+  close(): Promise<void> {
+    return (this.#closed ??= this.#close());
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    this.#stopping.abort();
+    if (this.#background.size > 0) await within(Promise.allSettled(this.#background), DRAIN_TIMEOUT_MS);
+    this.#cluster.close();
+  }
+
+  /** Runs a handler or a consumer, which `close` stops and waits for. */
+  async #run(signal: AbortSignal | undefined, run: (stop: AbortSignal) => Promise<void>): Promise<void> {
+    const closed = interruption(this.#cluster, undefined);
+    if (closed) throw closed;
+    const [stop, detach] = linked(signal, this.#stopping.signal);
+    const running = run(stop.signal);
+    this.#background.add(running);
+    try {
+      await running;
+    } finally {
+      this.#background.delete(running);
+      detach();
+    }
+  }
+
+  async #call<I extends DescMessage, O extends DescMessage>(
+    method: DescMethod & { input: I; output: O },
+    request: NoInfer<MessageInitShape<I>>,
+    options: CallOptions,
+    write?: Write,
+  ): Promise<MessageShape<O>> {
+    const encoded = toBinary<I>(method.input, create<I>(method.input, request));
+    if (encoded.length > MAX_REQUEST_BYTES) {
+      const details = { limit: String(MAX_REQUEST_BYTES) };
+      throw new GestaError("too_large", `a request of ${encoded.length} bytes exceeds the client's limit of ${MAX_REQUEST_BYTES}; split it`, { details });
+    }
+    return fromBinary<O>(method.output, await unary(this.#cluster, method, encoded, options, write));
+  }
+}
+
+function expectation(expect: Exclude<Expect, "any">, field: string): MessageInitShape<typeof ExpectationSchema> {
+  if (expect === "none") return { rule: { case: "state", value: StreamState.NONE } };
+  if (expect === "exists") return { rule: { case: "state", value: StreamState.EXISTS } };
+  if (typeof expect !== "number") throw invalid(field, `must be "any", "none", "exists" or a revision as a number, got ${String(expect)}`);
+  return { rule: { case: "revision", value: BigInt(checkInteger(expect, field)) } };
+}
+
+function kindOf(entity: AnyEntity | string): string {
+  return typeof entity === "string" ? checkString(entity, "kind") : modelOf(entity).kind;
+}
+
+/** Returns the fields that a command and a deletion share. */
+function entityWrite(entity: AnyEntity | string, key: string, { id, expect = "any", metadata }: DeleteOptions) {
+  return {
+    kind: kindOf(entity),
+    key: checkString(key, "key"),
+    id: checkString(id ?? "", "id") || randomUUID(),
+    metadata: checkMetadata(metadata, "metadata"),
+    ...(expect !== "any" && { expectedRevision: BigInt(expect === "none" ? 0 : checkInteger(expect, "expect")) }),
+  };
+}
+
+function stateOf(entity: AnyEntity | string, state: EntityState): unknown {
+  try {
+    return typeof entity === "string" ? decode(state) : modelOf(entity).readState(state);
+  } catch (cause) {
+    // The code invalid would tell the caller of a command that nothing was written.
+    throw new GestaError("internal", `the call succeeded, but the handler's state does not fit this definition: ${messageOf(cause)}`, { cause });
+  }
+}
+
+function cursorOf(cursor: CursorMessage | undefined): Cursor {
+  return { name: cursor?.name ?? "", position: cursor?.position ?? "", updated: cursor?.updated && timestampDate(cursor.updated) };
+}

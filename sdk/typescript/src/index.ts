@@ -1,0 +1,43 @@
+export type {
+  AppendOptions,
+  AppendResult,
+  CommitOptions,
+  CommitResult,
+  Cursor,
+  DeleteOptions,
+  DeleteResult,
+  ExecuteOptions,
+  ExecuteResult,
+  Expect,
+  Head,
+  SetCursorOptions,
+  StateOptions,
+  StateResult,
+  StreamAppend,
+  StreamResult,
+  WriteResult,
+} from "./client.js";
+export { Client } from "./client.js";
+export type { Encoded, Schema } from "./codec.js";
+export { bytes } from "./codec.js";
+export type {
+  AnyEntity,
+  Command,
+  CommandInput,
+  CommandSchemas,
+  Context,
+  Decision,
+  Entity,
+  EntityDefinition,
+  EntityEvent,
+  EventInput,
+  EventSchemas,
+} from "./entity.js";
+export { entity } from "./entity.js";
+export type { Details, ErrorCode } from "./errors.js";
+export { GestaError, Park, park, reject, Rejection, Retry, retryAfter } from "./errors.js";
+export type { Envelope, NewEvent, RecordedEvent } from "./events.js";
+export type { CallOptions, ClientOptions, Logger, TlsOptions, TokenSource } from "./options.js";
+export type { Batch, Reader, ReadOptions, Scope } from "./read.js";
+export type { ServeOptions } from "./serve.js";
+export type { Delivery, DeliveryHandler, SubscribeOptions } from "./subscribe.js";

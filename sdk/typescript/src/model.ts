@@ -1,0 +1,241 @@
+import { create } from "@bufbuild/protobuf";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+
+import { checkArray, checkInteger, checkMembers, checkString, decode, decodeAs, difference, encode, normalize, type Payload, type Schema, synchronous } from "./codec.js";
+import type { AnyEntity, CommandSchemas, Context, Entity, EntityDefinition, EventSchemas } from "./entity.js";
+import { GestaError, invalid, messageOf, reject, Rejection, Retry } from "./errors.js";
+import { encodeEvent, MAX_UINT32, type NewEvent, type RecordedEvent } from "./events.js";
+import { type EntityState, EntityStateSchema } from "./gen/gesta/v1/entities_pb.js";
+import type { Event } from "./gen/gesta/v1/event_pb.js";
+import { type EntityKind, EntityKindSchema } from "./gen/gesta/v1/runtime_pb.js";
+
+/** The type of the event that deletes an entity. */
+const TOMBSTONE = "gesta.deleted";
+
+const definitionMembers = [
+  ...["kind", "state", "initial", "commands", "events", "decide", "fold", "ignored", "stateType", "stateVersion", "oldStates"],
+  ...["snapshotEvery", "idleMs", "timeoutMs", "newLife", "checkReplay", "concurrency", "queue", "entityQueue"],
+];
+const eventMembers = ["type", "data", "version", "id", "time", "source", "metadata", "tags"];
+
+/** An event as `fold` receives it. */
+export interface DecodedEvent {
+  type: string;
+  version: number;
+  data: unknown;
+}
+
+/** An accepted command. Its events have been encoded and read back, but not folded. */
+export interface Accepted {
+  events: { stored: Event; decoded: DecodedEvent }[];
+  reply: Payload | undefined;
+  delete: boolean;
+}
+
+/** Returns the model of an entity that any copy of this package has defined. */
+export function modelOf(entity: AnyEntity): Model {
+  const model = (entity as Partial<Entity> | undefined)?.model;
+  if (!model) throw invalid("entity", "must be the result of entity()");
+  return model;
+}
+
+/** A validated entity definition. It calls the user's functions and schemas, and does no I/O. */
+export class Model {
+  readonly kind: string;
+  /** The description of the kind for the server. */
+  readonly description: EntityKind;
+
+  readonly #commands: Map<string, Schema>;
+  readonly #events = new Map<string, Map<number, Schema>>();
+  readonly #ignored: Map<string, readonly number[]>;
+  readonly #stateType: string;
+  readonly #stateVersion: number;
+
+  constructor(readonly definition: EntityDefinition<Schema, CommandSchemas, EventSchemas, unknown>) {
+    const d = definition;
+    checkMembers(d, definitionMembers, "entity");
+    this.kind = checkString(d.kind, "kind");
+    if (!/^[a-z0-9._-]{1,128}$/.test(d.kind)) throw invalid("kind", `must be 1 to 128 characters of [a-z0-9._-], got ${JSON.stringify(d.kind)}`);
+    for (const name of ["initial", "decide", "fold"] as const) {
+      if (typeof d[name] !== "function") throw invalid(name, "must be a function");
+      if (Object.prototype.toString.call(d[name]) !== "[object Function]") throw invalid(name, "must be synchronous, and not a generator");
+    }
+    checkSchema(d.state, "state");
+    this.#commands = new Map(entries(d.commands, "commands").map(([name, schema]) => [name, checkSchema(schema, `commands.${name}`)]));
+    for (const [type, versions] of entries(d.events, "events")) this.#addEvent(type, versions);
+    this.#ignored = new Map(entries(d.ignored ?? {}, "ignored"));
+    this.#stateType = checkString(d.stateType ?? d.kind, "stateType");
+    this.#stateVersion = uint32(d.stateVersion, "stateVersion");
+    this.description = this.#describe();
+    this.writeState(this.initial(), 0);
+  }
+
+  #addEvent(type: string, schemas: EventSchemas[string]): void {
+    const field = `events.${type}`;
+    if (type.startsWith("gesta.")) throw invalid(field, "the prefix gesta. is reserved");
+    const versions = isSchema(schemas) ? [["0", schemas] as const] : entries(schemas, field);
+    if (versions.length === 0 || versions.some(([version]) => !/^\d+$/.test(version))) {
+      throw invalid(field, "must be a Standard Schema, or an object that maps versions to schemas");
+    }
+    this.#events.set(type, new Map(versions.map(([version, schema]) => [uint32(Number(version), field), checkSchema(schema, `${field}.${version}`)])));
+  }
+
+  #describe(): EntityKind {
+    const d = this.definition;
+    const every = d.snapshotEvery;
+    return create(EntityKindSchema, {
+      name: this.kind,
+      commands: [...this.#commands.keys()].sort().map((name) => ({ name })),
+      events: [...this.#events].map(([name, versions]) => ({ name, versions: [...versions.keys()] })),
+      ignored: [...this.#ignored].map(([name, versions]) => ({ name, versions: checkArray(versions, `ignored.${name}`).map((v) => uint32(v, `ignored.${name}`)) })),
+      state: { name: this.#stateType, version: this.#stateVersion, reads: Object.keys(d.oldStates ?? {}).map((v) => uint32(Number(v), "oldStates")) },
+      ...(every === "never" && { snapshots: { policy: { case: "never", value: true } } }),
+      ...(every !== "never" && every !== undefined && { snapshots: { policy: { case: "every", value: checkInteger(every, "snapshotEvery", 1, MAX_UINT32) } } }),
+      ...(d.idleMs !== undefined && { idle: durationFromMs(checkInteger(d.idleMs, "idleMs", 1000)) }),
+      ...(d.timeoutMs !== undefined && { timeout: durationFromMs(checkInteger(d.timeoutMs, "timeoutMs", 1, 300_000)) }),
+      newLife: Boolean(d.newLife),
+      checkReplay: Boolean(d.checkReplay),
+      concurrency: uint32(d.concurrency, "concurrency"),
+      queue: uint32(d.queue, "queue"),
+      entityQueue: uint32(d.entityQueue, "entityQueue"),
+    });
+  }
+
+  initial(): unknown {
+    return synchronous(this.definition.initial(), "initial");
+  }
+
+  #commandSchema(type: string): Schema {
+    const schema = this.#commands.get(type);
+    if (!schema) throw invalid("command", `${this.kind} has no command ${JSON.stringify(type.slice(0, 80))}`);
+    return schema;
+  }
+
+  /** Encodes a command's data, and checks that the handler will accept it. Throws `invalid`. */
+  writeCommand(type: string, data: unknown): Payload {
+    const schema = this.#commandSchema(type);
+    const payload = encode(normalize(schema, data, "data"), "data");
+    decodeAs(schema, payload, "data");
+    return payload;
+  }
+
+  /** Decides a command. Throws if `decide` does, or if it returns something that cannot be stored and read back. */
+  decide(state: unknown, type: string, payload: Payload, context: Context): Accepted | Rejection | Retry {
+    let data: unknown;
+    try {
+      data = decodeAs(this.#commandSchema(type), payload, "data");
+    } catch (error) {
+      if (!(error instanceof GestaError) || error.code !== "invalid") throw error;
+      return this.#commands.has(type) ? reject("invalid", error.message, error.details) : reject("unknown_command", error.message);
+    }
+    let result: unknown;
+    try {
+      result = synchronous(this.definition.decide(state as never, { type, data }, context), "decide");
+    } catch (error) {
+      if (!(error instanceof Rejection || error instanceof Retry)) throw error;
+      result = error;
+    }
+    return result instanceof Rejection || result instanceof Retry ? result : this.#accept(result);
+  }
+
+  #accept(decision: unknown): Accepted {
+    if (typeof decision !== "object" || decision === null || Array.isArray(decision)) {
+      throw invalid("decision", "decide must return an object such as { events: [...] }, or the result of reject()");
+    }
+    checkMembers(decision, ["events", "reply", "delete"], "decision");
+    const { events = [], reply, delete: deletes } = decision as { events?: NewEvent[]; reply?: unknown; delete?: boolean };
+    return {
+      events: checkArray(events, "events").map((event, i) => this.writeEvent(event, `events.${i}`)),
+      reply: reply === undefined ? undefined : encode(reply, "reply"),
+      delete: Boolean(deletes),
+    };
+  }
+
+  /** Encodes an event and reads it back, so that an event that cannot be replayed is never stored. */
+  writeEvent(event: NewEvent, field: string): Accepted["events"][number] {
+    checkMembers(event, eventMembers, field);
+    const version = event.version ?? Math.max(0, ...(this.#events.get(event.type)?.keys() ?? []));
+    const data = normalize(this.#eventSchema(event.type, version, `${field}.`), event.data, `${field}.data`);
+    const stored = encodeEvent({ ...event, version, data }, `${field}.`);
+    return { stored, decoded: this.#decodeEvent(stored.type, version, stored, `${field}.`) };
+  }
+
+  #eventSchema(type: string, version: number, prefix: string): Schema {
+    const schema = this.#events.get(type)?.get(version);
+    if (!schema) throw invalid(`${prefix}type`, `${this.kind} has no event ${type} with version ${version}; add it to events or ignored`);
+    return schema;
+  }
+
+  #decodeEvent(type: string, version: number, payload: Payload, prefix: string): DecodedEvent {
+    return { type, version, data: decodeAs(this.#eventSchema(type, version, prefix), payload, `${prefix}data`) };
+  }
+
+  #skips(type: string, version: number): boolean {
+    const versions = this.#ignored.get(type);
+    return versions !== undefined && !this.#events.get(type)?.has(version) && (versions.length === 0 || versions.includes(version));
+  }
+
+  parseEvent({ type, version, data }: Pick<RecordedEvent, "type" | "version" | "data">): DecodedEvent | undefined {
+    if (type === TOMBSTONE || this.#skips(type, version)) return undefined;
+    const { data: encoded } = encode(data, "data");
+    return this.#decodeEvent(type, version, { contentType: "", data: encoded }, "");
+  }
+
+  fold(state: unknown, event: DecodedEvent): unknown {
+    const next = synchronous(this.definition.fold(state, event), "fold");
+    if (next === undefined) throw new GestaError("internal", `fold returned no state for the event ${event.type}`);
+    return next;
+  }
+
+  /** Returns the state after a stored event. A tombstone resets the state. */
+  replay(state: unknown, event: Event): unknown {
+    if (event.type === TOMBSTONE) return this.initial();
+    if (this.#skips(event.type, event.schemaVersion)) return state;
+    return this.fold(state, this.#decodeEvent(event.type, event.schemaVersion, event, ""));
+  }
+
+  /** Encodes a state as a snapshot. Throws if the snapshot would be loaded as a different state. */
+  writeState(state: unknown, revision: number): EntityState {
+    const payload = encode(state, "state");
+    const advice = "the state must survive JSON and its schema unchanged, and dates and bigints are stored as strings";
+    let loaded: unknown;
+    try {
+      loaded = decodeAs(this.definition.state, payload, "state");
+    } catch (cause) {
+      if (!(cause instanceof GestaError)) throw cause;
+      throw new GestaError("invalid", `${messageOf(cause)}; ${advice}`, { details: cause.details, cause });
+    }
+    const field = difference(state, loaded, "state");
+    if (field) throw invalid(field, `changes when it is stored and loaded; ${advice}`);
+    // A schema may reorder members. Encoding its output gives the same bytes after a replay, which checkReplay requires.
+    return create(EntityStateSchema, { type: this.#stateType, version: this.#stateVersion, ...encode(loaded, "state"), revision: BigInt(revision) });
+  }
+
+  /** Decodes a snapshot of the current version, or of one in `oldStates`. */
+  readState(snapshot: EntityState): unknown {
+    const { type, version } = snapshot;
+    if (type !== this.#stateType) throw invalid("state", `has the type ${JSON.stringify(type)}, expected ${JSON.stringify(this.#stateType)}`);
+    if (version === this.#stateVersion) return decodeAs(this.definition.state, snapshot, "state");
+    const convert = this.definition.oldStates?.[version];
+    if (!convert) throw invalid("state", `has version ${version}, but stateVersion is ${this.#stateVersion} and oldStates has no entry for it`);
+    return synchronous(convert(decode(snapshot)), `oldStates[${version}]`);
+  }
+}
+
+function isSchema(value: unknown): value is Schema {
+  return typeof (value as Partial<Schema> | null | undefined)?.["~standard"]?.validate === "function";
+}
+
+function checkSchema(value: unknown, field: string): Schema {
+  if (!isSchema(value)) throw invalid(field, "must be a Standard Schema, such as a zod, valibot or arktype schema");
+  return value;
+}
+
+function entries<T>(value: Readonly<Record<string, T>>, field: string): [string, T][] {
+  if (typeof value !== "object" || (value as unknown) === null) throw invalid(field, "must be an object");
+  return Object.entries(value);
+}
+
+function uint32(value: number | undefined, field: string): number {
+  return checkInteger(value ?? 0, field, 0, MAX_UINT32);
+}

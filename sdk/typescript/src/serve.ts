@@ -1,0 +1,155 @@
+import { create, fromBinary, type MessageInitShape, toBinary } from "@bufbuild/protobuf";
+
+import type { Cluster } from "./cluster.js";
+import { checkInteger, checkMembers, checkString } from "./codec.js";
+import type { Stream } from "./connection.js";
+import type { AnyEntity } from "./entity.js";
+import { invalid } from "./errors.js";
+import { MAX_UINT32 } from "./events.js";
+import { HandlerFrameSchema, Runtime, type ServerFrame, ServerFrameSchema } from "./gen/gesta/v1/runtime_pb.js";
+import { type Model, modelOf } from "./model.js";
+import type { Logger } from "./options.js";
+import { asFailure, Reconnector } from "./retry.js";
+import { type Failure, unavailable } from "./status.js";
+import { onAbort } from "./time.js";
+import { Worker } from "./worker.js";
+
+export interface ServeOptions {
+  /** The name that all processes of the service share: 1 to 128 characters of [a-z0-9._-]. */
+  service: string;
+  /** The program's version, for display. */
+  build?: string | undefined;
+  /** The name of this process within the service. By default, the server assigns one. */
+  process?: string | undefined;
+  /** The maximum number of commands in flight to this process. The default is 1,024. */
+  credit?: number | undefined;
+  /** The limit on the encoded size of the cached states. The default is 64 MiB. */
+  cacheBytes?: number | undefined;
+  /** Called with the node's ID each time a server accepts the handler. */
+  onAttach?: ((nodeId: string) => void) | undefined;
+  /** Stops the handler after the commands in progress have been decided. */
+  signal?: AbortSignal | undefined;
+}
+
+const PROTOCOL_VERSION = 1;
+/** How long a handler that is stopping waits for the server to move its entities. */
+export const DRAIN_TIMEOUT_MS = 10_000;
+/** How long the server has to process the last results after Goodbye. */
+const GOODBYE_TIMEOUT_MS = 2000;
+/** The size at which results are sent even if the frame has more tasks. */
+const RESULT_FRAME_BYTES = 256 << 10;
+
+const encodeFrame = (frame: MessageInitShape<typeof HandlerFrameSchema>) => toBinary(HandlerFrameSchema, create(HandlerFrameSchema, frame));
+
+/**
+ * Serves entities until `stop` is aborted.
+ * @internal
+ */
+export async function serve(cluster: Cluster, entities: readonly AnyEntity[], options: ServeOptions, stop: AbortSignal): Promise<void> {
+  checkMembers(options, ["service", "build", "process", "credit", "cacheBytes", "onAttach", "signal"], "options");
+  const models = new Map<string, Model>();
+  for (const model of entities.map(modelOf)) {
+    if (models.has(model.kind)) throw invalid("entities", `the kind ${model.kind} is listed twice`);
+    models.set(model.kind, model);
+  }
+  const hello = encodeFrame({
+    hello: {
+      protocol: PROTOCOL_VERSION,
+      service: checkString(options.service, "service"),
+      build: checkString(options.build ?? "", "build"),
+      process: checkString(options.process ?? "", "process"),
+      credit: checkInteger(options.credit ?? 1024, "credit", 1, MAX_UINT32),
+      kinds: [...models.values()].map((model) => model.description),
+    },
+  });
+  const cacheBytes = checkInteger(options.cacheBytes ?? 64 << 20, "cacheBytes");
+  const { logger } = cluster.settings;
+  const reconnector = new Reconnector(cluster, `the handler of ${options.service}`, stop);
+  while (!stop.aborted) {
+    let attachment: Attachment | undefined;
+    let failure: Failure | undefined;
+    try {
+      const stream = await reconnector.open(Runtime.method.attach, hello, cluster.closed);
+      attachment = new Attachment(stream, new Worker(models, cacheBytes, logger), logger);
+      await attachment.run(stop, (nodeId) => {
+        reconnector.responded();
+        options.onAttach?.(nodeId);
+      });
+    } catch (error) {
+      failure = asFailure(error);
+      if (attachment?.welcomed && failure.error.code === "internal") failure = unavailable(failure.message, "lost");
+    }
+    if (stop.aborted as boolean) return;
+    if (!failure) cluster.tokens.expire(); // the server drains a handler whose token is about to expire
+    await reconnector.recover(failure, { anyCluster: true });
+  }
+}
+
+/** A handler's connection to one node. Its cached states end with it. */
+class Attachment {
+  welcomed = false;
+
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(
+    private readonly stream: Stream,
+    private readonly worker: Worker,
+    private readonly logger: Logger,
+  ) {}
+
+  async run(stop: AbortSignal, attached: (nodeId: string) => void): Promise<void> {
+    const detach = onAbort(stop, () => this.#drain());
+    try {
+      for (let data; (data = await this.stream.receive()); ) {
+        const frame = fromBinary(ServerFrameSchema, data);
+        if (frame.welcome) {
+          this.welcomed = true;
+          attached(frame.welcome.nodeId);
+        }
+        this.#process(frame);
+      }
+    } finally {
+      detach();
+      clearTimeout(this.#timer);
+      this.stream.cancel();
+    }
+  }
+
+  #process({ evicts, tasks, faults, drain }: ServerFrame): void {
+    for (const evict of evicts) this.worker.evict(evict);
+    // Concatenated messages merge, so each result can be encoded on its own.
+    let results: Uint8Array[] = [];
+    let bytes = 0;
+    let credit = 0;
+    const flush = () => {
+      if (results.length > 0) this.stream.send(Buffer.concat([...results, encodeFrame({ credit })]));
+      results = [];
+      bytes = credit = 0;
+    };
+    for (const task of tasks) {
+      const result = this.worker.process(task);
+      if (!result) continue;
+      const encoded = encodeFrame({ results: [result] });
+      results.push(encoded);
+      bytes += encoded.length;
+      credit += Math.max(task.commands.length, 1);
+      if (bytes >= RESULT_FRAME_BYTES) flush();
+    }
+    flush();
+    for (const { kind, key, code, message } of faults) this.logger.error(`the server rejected a result for ${kind}/${key}: ${code}: ${message}`);
+    if (drain) this.#goodbye("finished"); // tasks are synchronous, so none is in progress
+  }
+
+  #drain(): void {
+    if (!this.welcomed) return this.stream.cancel();
+    this.stream.send(encodeFrame({ drain: { reason: "process is shutting down" } }));
+    this.#timer ??= setTimeout(() => this.#goodbye("drain timed out"), DRAIN_TIMEOUT_MS);
+  }
+
+  #goodbye(reason: string): void {
+    this.stream.send(encodeFrame({ goodbye: { reason } }));
+    this.stream.end();
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.stream.cancel(), GOODBYE_TIMEOUT_MS);
+  }
+}

@@ -1,0 +1,103 @@
+// Converts gRPC statuses to errors.
+
+import { status as Status, type StatusObject } from "@grpc/grpc-js";
+
+import { type ErrorCode, GestaError } from "./errors.js";
+import { decodeEntry } from "./events.js";
+import { FieldReader } from "./protobuf.js";
+
+/** The metadata key that names the expected cluster, and the `reason` with which another cluster rejects a call. */
+export const CLUSTER_HEADER = "gesta-cluster";
+
+/** The failure of one attempt. */
+export class Failure extends Error {
+  constructor(
+    readonly error: GestaError,
+    /** `server` if a node reported the error, `lost` if the request may have arrived, and `refused` if it did not. */
+    readonly origin: "server" | "lost" | "refused",
+  ) {
+    super(error.message);
+  }
+
+  get retryable(): boolean {
+    return ["busy", "no_leader", "unavailable", "unknown_outcome"].includes(this.error.code);
+  }
+
+  /** Reports whether the failure proves that no attempt was or will be written, even one that is still in flight. */
+  get definitive(): boolean {
+    const { code, details } = this.error;
+    return this.origin === "server" && (code === "invalid" || code === "gone" || (code === "conflict" && Boolean(details.lasting)));
+  }
+}
+
+export function unavailable(message: string, origin: "lost" | "refused", cause?: unknown): Failure {
+  return new Failure(new GestaError("unavailable", message, { cause }), origin);
+}
+
+/** The statuses that a proxy or gRPC itself produces before the server's handler runs. */
+const refusals: Partial<Record<Status, ErrorCode>> = {
+  [Status.UNAUTHENTICATED]: "unauthenticated",
+  [Status.PERMISSION_DENIED]: "forbidden",
+  [Status.UNIMPLEMENTED]: "unsupported",
+};
+
+export function failureOf(address: string, status: StatusObject): Failure {
+  const error = serverError(status);
+  if (error) return new Failure(error, "server");
+  const tooLarge = status.code === Status.RESOURCE_EXHAUSTED && status.details.includes("larger than max");
+  const code = tooLarge ? "too_large" : refusals[status.code];
+  const message = describe(address, status.details);
+  return code ? new Failure(new GestaError(code, message), "refused") : unavailable(message, "lost");
+}
+
+/** Returns the error in a status's google.rpc.ErrorInfo, if it has one from Gesta. */
+function serverError({ metadata, details: message }: StatusObject): GestaError | undefined {
+  const [encoded] = metadata.get("grpc-status-details-bin");
+  if (!Buffer.isBuffer(encoded)) return undefined;
+  try {
+    for (const status = new FieldReader(encoded); status.next(); ) {
+      const error = status.field === 3 ? decodeErrorInfo(status.message(), message) : undefined;
+      if (error) return error;
+    }
+  } catch {
+    // Malformed details did not come from a Gesta server.
+  }
+  return undefined;
+}
+
+function decodeErrorInfo(any: FieldReader, message: string): GestaError | undefined {
+  let type = "";
+  let info: FieldReader | undefined;
+  while (any.next()) {
+    if (any.field === 1) type = any.string();
+    else if (any.field === 2) info = any.message();
+  }
+  if (!info || !type.endsWith("/google.rpc.ErrorInfo")) return undefined;
+  let reason = "";
+  let domain = "";
+  const details: Record<string, string> = {};
+  while (info.next()) {
+    if (info.field === 1) reason = info.string();
+    else if (info.field === 2) domain = info.string();
+    else if (info.field === 3) decodeEntry(info.message(), details);
+  }
+  return domain === "gesta" ? new GestaError(reason as ErrorCode, message, { details }) : undefined;
+}
+
+/** Advice for transport errors. The first match wins. */
+const hints: [RegExp, string][] = [
+  [/ECONNREFUSED/, "refused the connection; check that a server is running there, or start one with: gesta serve"],
+  [/Name resolution failed|ENOTFOUND/, "cannot be resolved; check the host name"],
+  [/self.signed|unable to (verify|get)/, "has a certificate signed by an untrusted authority; set tls.ca or GESTA_TLS_CA"],
+  [/does not match certificate/, "has a certificate that is not valid for this host name"],
+  [/certificate has expired/, "has an expired certificate"],
+  [/alert (bad certificate|certificate|unknown ca)/, "requires a trusted client certificate; set tls.cert and tls.key"],
+  [/wrong version number|packet length too long/, "does not use TLS; connect without TLS, or configure a certificate on the server"],
+  [/unknown (method|service)/, "does not support this call; upgrade the node, or check that this is its gRPC port (7070 by default)"],
+  [/No connection established/, "did not respond as a gRPC server; check that this is the gRPC port (7070 by default), and whether it requires TLS"],
+];
+
+function describe(address: string, transportError: string): string {
+  const hint = hints.find(([pattern]) => pattern.test(transportError));
+  return hint ? `${address} ${hint[1]}` : `${address}: ${transportError}`;
+}

@@ -1,0 +1,164 @@
+import assert from "node:assert";
+import { inspect } from "node:util";
+
+import { checkMembers, decode, difference, encode, type Payload } from "../codec.js";
+import type { CommandInput, Context, Entity, EventInput } from "../entity.js";
+import { type Details, GestaError, Rejection, Retry } from "../errors.js";
+import type { NewEvent } from "../events.js";
+import type { Event } from "../gen/gesta/v1/event_pb.js";
+import { type Accepted, type Model, modelOf } from "../model.js";
+
+/** An entity with a history. It is immutable, so several tests can share one. */
+export interface Scenario<State, C, E> {
+  /** Decides a command. `context` overrides what `decide` receives by default. */
+  when(command: CommandInput<C>, context?: Partial<Pick<Context, "key" | "id" | "metadata" | "now">>): Outcome<State, C, E>;
+  /** Asserts the entity's state. */
+  state(expected: State): this;
+}
+
+/** The outcome of a command. Each assertion throws an AssertionError on a mismatch, and `when` sends the next command. */
+export interface Outcome<State, C, E> extends Scenario<State, C, E> {
+  /** Asserts that the command was accepted with exactly these events. Envelope members are compared only if given. */
+  emits(...events: EventInput<E>[]): this;
+  /** Asserts that the command was accepted with this reply, or with none if it is undefined. */
+  replies(reply: unknown): this;
+  /** Asserts that the command was rejected with this code and at least these details. Malformed data has the code "invalid". */
+  rejects(code: string, details?: Details): this;
+  /** Asserts that `decide` asked for a retry. */
+  retries(): this;
+  /** Asserts that the command deleted the entity. */
+  deletes(): this;
+}
+
+/**
+ * Starts a given/when/then test, which needs no server. Each command is decided on a replayed state, again on the same
+ * state, and on a state that is restored from a snapshot. The test fails if the decisions or the resulting states
+ * differ, or if `decide` modifies the state.
+ */
+export function given<State, C, E, Reply>(entity: Entity<State, C, E, Reply>, ...history: NoInfer<EventInput<E>>[]): Scenario<State, C, E> {
+  const model = modelOf(entity);
+  const events = (history as unknown[] as NewEvent[]).map((event, i) => model.writeEvent(event, `history.${i}`).stored);
+  return new Step(model, events, 0, undefined) as unknown as Scenario<State, C, E>;
+}
+
+type Decided = Accepted | Rejection | Retry;
+
+class Step {
+  constructor(
+    private readonly model: Model,
+    /** The events since the last deletion. */
+    private readonly events: readonly Event[],
+    /** The revision of the last tombstone, or 0. */
+    private readonly deletedAt: number,
+    private readonly decided: Decided | undefined,
+  ) {}
+
+  when(command: { type: string; data?: unknown }, overrides: Partial<Context> = {}): Step {
+    const { model } = this;
+    checkMembers(command, ["type", "data"], "command");
+    if (this.deletedAt > 0 && !model.definition.newLife) assert.fail("the entity is deleted; the server returns gone unless the kind sets newLife");
+    const revision = this.deletedAt + this.events.length;
+    const payload = encode(command.data, "data");
+    const decide = (state: unknown) => {
+      const { key = "key", id = "command", metadata = {}, now = new Date(1_700_000_000_000) } = overrides;
+      return model.decide(state, command.type, payload, { kind: model.kind, key, id, revision, metadata: { ...metadata }, now: new Date(now) });
+    };
+
+    const state = this.#replay();
+    const snapshot = model.writeState(state, revision);
+    const decided = decide(state);
+    assertSame(state, model.readState(snapshot), "decide modified the state");
+    assertSame(describe(decide(state)), describe(decided), "decide is not deterministic");
+    const restored = model.readState(snapshot);
+    assertSame(describe(decide(restored)), describe(decided), "the decision differs on a state that is restored from a snapshot");
+    if (decided instanceof Rejection || decided instanceof Retry) return new Step(model, this.events, this.deletedAt, decided);
+
+    const stored = decided.events.map((event) => event.stored);
+    const ids = stored.map((event) => event.id).filter(Boolean);
+    if (new Set(ids).size < ids.length) assert.fail("the decision has duplicate event IDs, which the server rejects");
+    const next = new Step(model, [...this.events, ...stored], this.deletedAt, decided);
+    const folded = stored.reduce((s, event) => model.replay(s, event), restored);
+    assertSame(folded, next.#replay(), "the state after a snapshot differs from the replayed state");
+    return decided.delete ? new Step(model, [], revision + stored.length + 1, decided) : next;
+  }
+
+  /** Returns the state after the history, and checks that it is deterministic and can be stored. */
+  #replay(): unknown {
+    const { model } = this;
+    const replay = () => this.events.reduce((state, event) => model.replay(state, event), model.initial());
+    // Comparing with a snapshot also detects an initial state that is shared between entities and modified by fold.
+    const first = model.readState(model.writeState(replay(), 0));
+    const second = replay();
+    assertSame(second, first, "initial or fold is not deterministic");
+    return second;
+  }
+
+  state(expected: unknown): this {
+    assertSame(this.#replay(), expected, "unexpected state");
+    return this;
+  }
+
+  emits(...events: NewEvent[]): this {
+    const actual = this.#accepted().events.map(({ stored }, i) => describeEvent(stored, events[i] ?? {}));
+    const expected = events.map((event, i) => describeEvent(this.model.writeEvent(event, `events.${i}`).stored, event));
+    assertSame(actual, expected, "unexpected events");
+    return this;
+  }
+
+  replies(reply: unknown): this {
+    assertSame(decodeOptional(this.#accepted().reply), decode(encode(reply, "reply")), "unexpected reply");
+    return this;
+  }
+
+  rejects(code: string, details: Details = {}): this {
+    const { decided } = this;
+    if (!(decided instanceof Rejection) || decided.code !== code) this.#fail(`the rejection ${code}`);
+    assertSame(decided.details, { ...decided.details, ...details }, "unexpected details");
+    return this;
+  }
+
+  retries(): this {
+    if (!(this.decided instanceof Retry)) this.#fail("a retry");
+    return this;
+  }
+
+  deletes(): this {
+    if (!this.#accepted().delete) this.#fail("a deletion");
+    return this;
+  }
+
+  #accepted(): Accepted {
+    const { decided } = this;
+    if (!decided || decided instanceof Rejection || decided instanceof Retry) this.#fail("the command to be accepted");
+    return decided;
+  }
+
+  #fail(expected: string): never {
+    if (!this.decided) throw new GestaError("invalid", "call when() before asserting an outcome");
+    assert.fail(`expected ${expected}, got ${show(describe(this.decided))}`);
+  }
+}
+
+const decodeOptional = (payload: Payload | undefined) => payload && decode(payload);
+const show = (value: unknown) => inspect(value, { depth: null });
+
+function describe(decided: Decided): object {
+  if (decided instanceof Rejection) return { rejection: decided.code, message: decided.message, details: decided.details };
+  if (decided instanceof Retry) return { retryAfterMs: decided.delayMs, message: decided.message };
+  return { events: decided.events.map(({ stored }) => describeEvent(stored)), reply: decodeOptional(decided.reply), delete: decided.delete };
+}
+
+/** Describes an event as it is stored. With `only`, it omits the envelope members that `only` lacks. */
+function describeEvent(event: Event, only?: object): object {
+  const { id, source, metadata, tags, time } = event;
+  const envelope = Object.entries({ id, source, metadata, tags, time: time && `${time.seconds}s ${time.nanos}ns` });
+  const shown = envelope.filter(([name, value]) => (only ? name in only : Object.keys(value ?? "").length > 0));
+  return { type: event.type, version: event.schemaVersion, data: decode(event), ...Object.fromEntries(shown) };
+}
+
+function assertSame(actual: unknown, expected: unknown, problem: string): void {
+  const path = difference(actual, expected, "$");
+  if (path === undefined) return;
+  const message = `${problem} (at ${path})\nactual: ${show(actual)}\nexpected: ${show(expected)}`;
+  throw new assert.AssertionError({ message, actual, expected, operator: "deepStrictEqual" });
+}

@@ -1,0 +1,235 @@
+// The handler's side of gesta.v1.Runtime, as a state machine without I/O.
+
+import type { MessageInitShape } from "@bufbuild/protobuf";
+import { durationFromMs } from "@bufbuild/protobuf/wkt";
+
+import { encode, NO_PAYLOAD, toNumber } from "./codec.js";
+import { messageOf, Rejection, Retry, stackOf, truncate } from "./errors.js";
+import type { EntityState } from "./gen/gesta/v1/entities_pb.js";
+import { type Command, type DecisionSchema, type Evict, type ResultSchema, type Task, TaskBase } from "./gen/gesta/v1/runtime_pb.js";
+import type { Accepted, Model } from "./model.js";
+import type { Logger } from "./options.js";
+
+export type Result = MessageInitShape<typeof ResultSchema>;
+type Decision = MessageInitShape<typeof DecisionSchema>;
+
+const MAX_TEXT_BYTES = 4 << 10;
+/** The limit on the optional states in one result. The server computes omitted states from the events. */
+const MAX_OPTIONAL_STATE_BYTES = 4 << 20;
+/** The approximate size of a session without its state. */
+const SESSION_OVERHEAD = 256;
+
+/** The handler's copy of an entity. */
+interface Session {
+  model: Model;
+  key: string;
+  id: bigint;
+  revision: number;
+  state: unknown;
+  /** Whether a state of this session has been encoded and read back. */
+  checked: boolean;
+  /** The size of the state when it was last encoded or decoded. */
+  stateBytes: number;
+  /** The size of the events that have been folded since. */
+  foldedBytes: number;
+}
+
+/** A task of which the first part has been received. Without a session, it has failed or its session is missing. */
+interface OpenTask {
+  first: Task;
+  session?: Session | undefined;
+  failure?: string;
+}
+
+/** The states that the server still wants in a task's result. */
+interface WantedStates {
+  /** The revision at which a snapshot is due, or Infinity. */
+  at: number;
+  every: boolean;
+  budget: number;
+}
+
+/** The idle sessions, with least-recently-used eviction. The server resends an evicted entity when it is needed. */
+class SessionCache {
+  readonly #entries = new Map<string, { session: Session; bytes: number }>();
+  #bytes = 0;
+
+  constructor(private readonly maxBytes: number) {}
+
+  /** Removes and returns an entity's session. With `id`, it does so only if the session has that ID. */
+  take(kind: string, key: string, id?: bigint): Session | undefined {
+    const entry = this.#entries.get(`${kind}/${key}`);
+    if (!entry || (id !== undefined && entry.session.id !== id)) return undefined;
+    this.#entries.delete(`${kind}/${key}`);
+    this.#bytes -= entry.bytes;
+    return entry.session;
+  }
+
+  put(session: Session): void {
+    const { model, key } = session;
+    this.take(model.kind, key);
+    const bytes = SESSION_OVERHEAD + key.length + session.stateBytes + session.foldedBytes;
+    this.#entries.set(`${model.kind}/${key}`, { session, bytes });
+    this.#bytes += bytes;
+    if (this.#bytes <= this.maxBytes) return;
+    for (const { session: oldest } of this.#entries.values()) {
+      if (this.#bytes <= this.maxBytes || oldest === session) break;
+      this.take(oldest.model.kind, oldest.key);
+    }
+  }
+}
+
+/** Executes the tasks of one attachment. A session leaves the cache while a task uses it, and returns only on success. */
+export class Worker {
+  readonly #cache: SessionCache;
+  readonly #open = new Map<bigint, OpenTask>();
+
+  constructor(
+    private readonly models: ReadonlyMap<string, Model>,
+    cacheBytes: number,
+    private readonly logger: Logger,
+  ) {
+    this.#cache = new SessionCache(cacheBytes);
+  }
+
+  evict({ kind, key, session }: Evict): void {
+    this.#cache.take(kind, key, session);
+    for (const [id, { first }] of this.#open) {
+      if (first.session === session && first.kind === kind && first.key === key) this.#open.delete(id);
+    }
+  }
+
+  /** Processes a task or one part of it. Returns the result after the last part. */
+  process(part: Task): Result | undefined {
+    const continued = this.#open.get(part.id);
+    const task = continued ?? { first: part };
+    if (part.more) this.#open.set(part.id, task);
+    else this.#open.delete(part.id);
+    try {
+      if (!continued) task.session = this.#begin(part);
+      if (task.session) replay(task.session, part);
+      if (task.session && !part.more) return this.#finish(task.session, task.first, part);
+    } catch (error) {
+      // The state may be half changed, so the session is dropped and none of the task's commands is accepted.
+      this.logger.error(`failed to load or update ${task.first.kind}/${task.first.key}: ${stackOf(error)}`);
+      task.session = undefined;
+      task.failure = truncate(messageOf(error), MAX_TEXT_BYTES);
+    }
+    if (part.more) return undefined;
+    return task.failure === undefined ? { taskId: part.id, missing: true } : { taskId: part.id, failure: { message: task.failure } };
+  }
+
+  #begin({ kind, key, session: id, base, revision, carried }: Task): Session | undefined {
+    const model = this.models.get(kind);
+    if (!model) throw new Error(`this handler does not serve the entity kind ${kind}`);
+    if (base !== TaskBase.COLD) {
+      const cached = this.#cache.take(kind, key, id);
+      return cached && cached.revision <= revision ? cached : undefined;
+    }
+    if (id !== 0n) this.#cache.take(kind, key);
+    const state = carried ? model.readState(carried) : model.initial();
+    return { model, key, id, state, revision: toNumber(carried?.revision ?? 0, "revision"), checked: false, stateBytes: carried?.data.length ?? 0, foldedBytes: 0 };
+  }
+
+  #finish(session: Session, first: Task, last: Task): Result {
+    if (BigInt(session.revision) !== first.revision) {
+      throw new Error(`the task is for revision ${first.revision}, but its snapshot and events end at revision ${session.revision}`);
+    }
+    const state = first.wantState || last.wantState ? snapshot(session) : undefined;
+    const wanted = { at: Number(first.stateAt || last.stateAt) || Infinity, every: first.everyState || last.everyState, budget: MAX_OPTIONAL_STATE_BYTES };
+    const decisions: Decision[] = [];
+    let deleted = false;
+    for (const command of last.commands) {
+      // After a deletion, only the server knows how to answer.
+      const decision: Decision = deleted ? retry(new Retry(1, "the previous command deleted the entity")) : this.#decide(session, command, wanted);
+      deleted ||= decision.outcome?.case === "acceptance" && Boolean(decision.outcome.value.delete);
+      decisions.push(decision);
+    }
+    const kept = session.id !== 0n && !deleted;
+    if (kept) {
+      measure(session);
+      this.#cache.put(session);
+    }
+    return { taskId: first.id, decisions, kept, revision: kept ? BigInt(session.revision) : 0n, ...(state && { state }) };
+  }
+
+  #decide(session: Session, command: Command, wanted: WantedStates): Decision {
+    const { model, key, revision } = session;
+    const context = { kind: model.kind, key, id: command.id, revision, metadata: command.metadata, now: new Date(Number(command.receivedUnixNanos / 1_000_000n)) };
+    let outcome;
+    try {
+      outcome = model.decide(session.state, command.name, command.payload ?? NO_PAYLOAD, context);
+    } catch (error) {
+      this.logger.error(`failed to decide ${command.name} for ${model.kind}/${key}: ${stackOf(error)}`);
+      return { outcome: { case: "failure", value: { message: truncate(messageOf(error), MAX_TEXT_BYTES) } } };
+    }
+    if (outcome instanceof Retry) return retry(outcome);
+    if (outcome instanceof Rejection) {
+      return { outcome: { case: "rejection", value: { code: outcome.code, message: truncate(outcome.message, MAX_TEXT_BYTES), details: outcome.details } } };
+    }
+    return apply(session, outcome, command.returnState, wanted);
+  }
+}
+
+function retry({ delayMs, message }: Retry): Decision {
+  const after = durationFromMs(Math.min(Math.max(delayMs, 1), 60_000));
+  return { outcome: { case: "retry", value: { after, message: truncate(message, MAX_TEXT_BYTES) } } };
+}
+
+function replay(session: Session, { events }: Task): void {
+  for (const { event, revision } of events) {
+    if (!event || revision <= session.revision) continue; // already included in the snapshot
+    try {
+      session.state = session.model.replay(session.state, event);
+    } catch (cause) {
+      throw new Error(`cannot fold ${event.type} at revision ${revision}: ${messageOf(cause)}`, { cause });
+    }
+    session.revision = toNumber(revision, "revision");
+    session.foldedBytes += event.data.length;
+  }
+}
+
+/** Folds the events of an accepted command, and attaches the states that the server wants. */
+function apply(session: Session, accepted: Accepted, returnState: boolean, wanted: WantedStates): Decision {
+  const { events, reply } = accepted;
+  const states: EntityState[] = [];
+  for (const { stored, decoded } of events) {
+    session.state = session.model.fold(session.state, decoded);
+    session.revision++;
+    session.foldedBytes += stored.data.length;
+    if (wanted.every && wanted.budget > 0) {
+      states.push(snapshot(session));
+      wanted.budget -= session.stateBytes;
+    }
+  }
+  if (accepted.delete) session.revision++; // the tombstone
+  const complete = events.length > 0 && states.length === events.length;
+  const due = session.revision >= wanted.at;
+  if (due) wanted.at = Infinity;
+  const state = complete || due || returnState ? snapshot(session) : undefined;
+  // Checking each session once reveals a state that cannot be stored at the first command, not at the first snapshot.
+  if (events.length > 0 && !session.checked) snapshot(session);
+  const value = {
+    events: events.map(({ stored }) => stored),
+    delete: accepted.delete,
+    earlierStates: complete ? states.slice(0, -1) : [],
+    ...(reply && { reply }),
+    ...(state && { state }),
+  };
+  return { outcome: { case: "acceptance", value } };
+}
+
+function snapshot(session: Session): EntityState {
+  const state = session.model.writeState(session.state, session.revision);
+  session.checked = true;
+  session.stateBytes = state.data.length;
+  session.foldedBytes = 0;
+  return state;
+}
+
+/** Updates the size estimate of a state if many events have been folded since it was last encoded. */
+function measure(session: Session): void {
+  if (session.foldedBytes < (16 << 10) + 2 * session.stateBytes) return;
+  session.stateBytes = encode(session.state, "state").data.length;
+  session.foldedBytes = 0;
+}

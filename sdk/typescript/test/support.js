@@ -1,0 +1,77 @@
+import { execFile, spawn } from "node:child_process";
+import { once } from "node:events";
+import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+
+import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import * as grpc from "@grpc/grpc-js";
+import { Client } from "gestadb";
+
+/** Long enough for a loaded machine. No test waits for it to expire. */
+export const timeoutMs = 60_000;
+
+// The tests must not use the developer's own cluster, credentials or proxy.
+for (const name of Object.keys(process.env)) if (/^(GESTA_|(grpc|https?)_proxy$)/i.test(name)) delete process.env[name];
+
+export function memoryLogger() {
+  const lines = [];
+  return { lines, warn: (line) => lines.push(line), error: (line) => lines.push(line) };
+}
+
+/** Returns a client that is closed when the test ends. */
+export function connect(t, options) {
+  const db = new Client({ timeoutMs, logger: memoryLogger(), ...options });
+  t.after(() => db.close());
+  return db;
+}
+
+/** Calls a function until it returns a truthy value. */
+export async function eventually(check) {
+  for (const deadline = Date.now() + timeoutMs; !(await check()); await sleep(20)) {
+    if (Date.now() > deadline) throw new Error(`timed out waiting for ${check}`);
+  }
+}
+
+/**
+ * Starts a gRPC server until the test ends. Each route is a method and a function of the request and the call. For a
+ * unary method, it returns the response; for a streaming one, it writes to the call.
+ */
+export async function fakeServer(t, ...routes) {
+  const server = new grpc.Server();
+  for (const [method, handle] of routes) {
+    const unary = method.methodKind === "unary";
+    server.register(
+      `/${method.parent.typeName}/${method.name}`,
+      async (call, respond) => {
+        const response = await handle(call.request, call);
+        if (unary) respond(null, response);
+      },
+      (message) => Buffer.from(toBinary(method.output, create(method.output, message))),
+      (data) => fromBinary(method.input, data),
+      unary ? "unary" : "serverStream",
+    );
+  }
+  const port = await promisify(server.bindAsync.bind(server))("127.0.0.1:0", grpc.ServerCredentials.createInsecure());
+  t.after(() => server.forceShutdown());
+  return { port, address: `127.0.0.1:${port}` };
+}
+
+/** Runs a program to its end, and returns its output. */
+export async function run(program, args, { env, cwd } = {}) {
+  return (await promisify(execFile)(program, args, { env: { ...process.env, ...env }, cwd })).stdout;
+}
+
+/** Starts a Node.js program, which is killed when the test ends. */
+export function start(t, args, { env, cwd } = {}) {
+  const child = spawn(process.execPath, args, { env: { ...process.env, ...env }, cwd, stdio: ["ignore", "pipe", "inherit"] });
+  const exited = once(child, "close");
+  const lines = [];
+  createInterface({ input: child.stdout }).on("line", (line) => lines.push(line));
+  const stop = async (signal) => {
+    child.kill(signal);
+    return (await exited)[0];
+  };
+  t.after(() => stop("SIGKILL"));
+  return { lines, stop };
+}
