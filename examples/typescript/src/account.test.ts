@@ -1,26 +1,32 @@
-// Unit tests for the account. They need no server: node --test
-import assert from "node:assert";
+// Unit tests for the account. They need no server.
+
 import { test } from "node:test";
 
-import { decide, empty, events, fold, Rejected } from "./account";
+import { given } from "gestadb/testing";
 
-const given = (...history: [string, any][]) =>
-  history.reduce((a, [type, data]) => fold(a, type, events[type].at(-1)!, data), empty);
+import { accounts } from "./account.js";
 
-const opened: [string, any] = ["Opened", { owner: "Ann", limit: 100 }];
+const opened = { type: "Opened", data: { owner: "Ann", limit: 100 } } as const;
 
-test("withdraw", () => {
-  assert.deepEqual(decide(given(opened), "Withdraw", { amount: 100 }).events, [{ type: "Withdrawn", data: { amount: 100 } }]);
+test("a withdrawal may use the overdraft limit", () => {
+  given(accounts, opened)
+    .when({ type: "Withdraw", data: { amount: 100 } })
+    .emits({ type: "Withdrawn", data: { amount: 100 } })
+    .replies({ balance: -100, available: 0 });
 });
 
-test("insufficient funds", () => {
-  const state = given(opened, ["Held", { id: "h", amount: 60 }]);
-  assert.throws(
-    () => decide(state, "Withdraw", { amount: 41 }),
-    (no: Rejected) => no.code === "insufficient_funds" && no.details.available === "40",
-  );
+test("a hold reduces the available amount until it is released", () => {
+  given(accounts, opened, { type: "Held", data: { id: "hotel", amount: 60 } })
+    .when({ type: "Withdraw", data: { amount: 41 } })
+    .rejects("insufficient_funds", { available: "40" })
+    .when({ type: "Release", data: { id: "hotel" } })
+    .replies({ balance: 0, available: 100 });
 });
 
-test("accounts opened before limits existed", () => {
-  assert.equal(fold(empty, "Opened", 1, { owner: "Ann" }).limit, 0);
+test("accounts that were opened before limits existed have none", () => {
+  given(accounts, { type: "Opened", version: 1, data: { owner: "Ann" } }).state({ owner: "Ann", limit: 0, balance: 0, holds: {} });
+});
+
+test("closing an empty account deletes it", () => {
+  given(accounts, opened).when({ type: "Close" }).emits({ type: "Closed" }).deletes();
 });

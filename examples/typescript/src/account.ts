@@ -1,126 +1,128 @@
-// The bank account entity: two pure functions with no dependency on the server.
+// The bank account entity: schemas and two pure functions. Amounts are in the smallest unit of the currency.
 
-export interface Account {
-  readonly owner: string;
-  readonly limit: number; // overdraft limit
-  readonly balance: number;
-  readonly holds: Readonly<Record<string, number>>; // amounts reserved but not yet captured
-}
+import { entity, type EntityEvent, type EventInput, reject } from "gestadb";
+import { z } from "zod";
 
-export const empty: Account = { owner: "", limit: 0, balance: 0, holds: {} };
+export const state = z.object({
+  owner: z.string(),
+  limit: z.int(), // overdraft limit
+  balance: z.int(),
+  holds: z.record(z.string(), z.int()), // reserved amounts, by hold ID
+});
+type Account = z.infer<typeof state>;
 
-export interface Event {
-  type: string;
-  data: Record<string, unknown>;
-}
+const amount = z.object({ amount: z.int() });
+const holdId = z.object({ id: z.string().refine((id) => id !== "__proto__", "is reserved") });
+const hold = holdId.extend(amount.shape);
+const nothing = z.object({});
 
-/** A command rejected by a business rule. */
-export class Rejected extends Error {
-  constructor(
-    readonly code: string,
-    message: string,
-    readonly details: Record<string, string> = {},
-  ) {
-    super(message);
-  }
-}
-
-// The commands, and the events with their readable versions. The newest version is emitted.
-export const commands = ["Open", "Deposit", "Withdraw", "Hold", "Capture", "Release", "Close"];
-export const events: Record<string, number[]> = {
-  Opened: [1, 2], Deposited: [0], Withdrawn: [0], Held: [0], Captured: [0], Released: [0], Closed: [0],
+const commands = {
+  Open: z.object({ owner: z.string(), limit: z.int().default(0) }),
+  Deposit: amount,
+  Withdraw: amount,
+  Hold: hold,
+  Capture: holdId,
+  Release: holdId,
+  Close: nothing,
 };
 
-// Event types that the account ignores, for example events that were appended by mistake.
-export const ignored: string[] = [];
+const events = {
+  // Version 1 is from before accounts had limits. New events get the highest version.
+  Opened: { 1: z.object({ owner: z.string() }), 2: z.object({ owner: z.string(), limit: z.int() }) },
+  Deposited: amount,
+  Withdrawn: amount,
+  Held: hold,
+  Captured: holdId,
+  Released: holdId,
+  Closed: nothing,
+};
 
-export function ignores(event: string, version: number): boolean {
-  return ignored.includes(event) && !events[event]?.includes(version);
-}
-
-export function available(a: Account): number {
-  return Object.values(a.holds).reduce((n, amount) => n - amount, a.balance + a.limit);
-}
-
-/** Returns the events and whether to delete the account, or throws Rejected. */
-export function decide(a: Account, command: string, data: any): { events: Event[]; ends?: boolean } {
-  if (command === "Open") {
-    const { owner, limit = 0 } = data;
-    if (a.owner) throw new Rejected("already_open", `account is already open for ${a.owner}`);
-    if (typeof owner !== "string" || !owner || !Number.isSafeInteger(limit) || limit < 0)
-      throw new Rejected("invalid_owner", "an owner and a non-negative limit are required");
-    return one("Opened", { owner, limit });
-  }
-  if (!a.owner) throw new Rejected("not_open", "account is not open");
-  switch (command) {
-    case "Deposit":
-      return one("Deposited", { amount: positive(data) });
-    case "Withdraw":
-      return one("Withdrawn", { amount: covered(a, data) });
-    case "Hold": {
-      const amount = covered(a, data);
-      if (!data.id || data.id in a.holds) throw new Rejected("hold_exists", `hold ID "${data.id ?? ""}" is empty or already in use`);
-      return one("Held", { id: data.id, amount });
+export const accounts = entity({
+  kind: "account",
+  state,
+  stateVersion: 1,
+  initial: () => ({ owner: "", limit: 0, balance: 0, holds: {} }),
+  commands,
+  events,
+  fold,
+  decide(account, { type, data }) {
+    if (type === "Open") {
+      if (account.owner) return reject("already_open", `account is already open for ${account.owner}`);
+      if (!data.owner || data.limit < 0) return reject("invalid_owner", "an owner and a non-negative limit are required");
+      return accept(account, { type: "Opened", version: 2, data });
     }
-    case "Capture":
-      return one("Captured", { id: held(a, data) });
-    case "Release":
-      return one("Released", { id: held(a, data) });
-    case "Close":
-      if (a.balance !== 0 || Object.keys(a.holds).length > 0) throw new Rejected("not_empty", `account still has a balance of ${a.balance} and ${Object.keys(a.holds).length} holds`);
-      return { ...one("Closed", {}), ends: true };
-  }
-  throw new Rejected("unknown_command", `unknown command ${command}`);
-}
+    if (!account.owner) return reject("not_open", "account is not open");
+    switch (type) {
+      case "Deposit":
+        return checkPositive(data.amount) ?? accept(account, { type: "Deposited", version: 0, data });
+      case "Withdraw":
+        return checkCovered(account, data.amount) ?? accept(account, { type: "Withdrawn", version: 0, data });
+      case "Hold":
+        return checkCovered(account, data.amount) ?? checkUnused(account, data.id) ?? accept(account, { type: "Held", version: 0, data });
+      case "Capture":
+        return checkHeld(account, data.id) ?? accept(account, { type: "Captured", version: 0, data });
+      case "Release":
+        return checkHeld(account, data.id) ?? accept(account, { type: "Released", version: 0, data });
+      case "Close":
+        return checkEmpty(account) ?? { events: [{ type: "Closed" }], delete: true };
+    }
+  },
+});
 
-function one(type: string, data: Event["data"]): { events: Event[] } {
-  return { events: [{ type, data }] };
-}
-
-function positive({ amount }: any): number {
-  if (!Number.isSafeInteger(amount) || amount <= 0)
-    throw new Rejected("invalid_amount", `amount must be positive, got ${JSON.stringify(amount)}`);
-  return amount;
-}
-
-function covered(a: Account, data: any): number {
-  const amount = positive(data);
-  const most = available(a);
-  if (amount > most)
-    throw new Rejected("insufficient_funds", `requested ${amount}, but only ${most} is available`, { available: String(most) });
-  return amount;
-}
-
-function held(a: Account, { id }: any): string {
-  if (!(id in a.holds)) throw new Rejected("unknown_hold", `hold "${id}" not found`);
-  return id;
-}
-
-/** Returns the state after an event. */
-export function fold(a: Account, type: string, version: number, data: any): Account {
-  if (!events[type]?.includes(version)) throw new Error(`unknown event ${type} version ${version}`);
-  switch (type) {
-    case "Opened": // version 1 had no limit
-      return { ...a, owner: data.owner, limit: data.limit ?? 0 };
+function fold(account: Account, event: EntityEvent<typeof events>): Account {
+  switch (event.type) {
+    case "Opened":
+      return { ...account, owner: event.data.owner, limit: event.version === 1 ? 0 : event.data.limit };
     case "Deposited":
-      return { ...a, balance: a.balance + data.amount };
+      return { ...account, balance: account.balance + event.data.amount };
     case "Withdrawn":
-      return { ...a, balance: a.balance - data.amount };
+      return { ...account, balance: account.balance - event.data.amount };
     case "Held":
-      return { ...a, holds: { ...a.holds, [data.id]: data.amount } };
+      return { ...account, holds: { ...account.holds, [event.data.id]: event.data.amount } };
     case "Captured":
-      return { ...without(a, data.id), balance: a.balance - a.holds[data.id] };
+      return { ...release(account, event.data.id), balance: account.balance - (account.holds[event.data.id] ?? 0) };
     case "Released":
-      return without(a, data.id);
+      return release(account, event.data.id);
+    case "Closed":
+      return account;
   }
-  return a;
 }
 
-function without(a: Account, id: string): Account {
-  const { [id]: _, ...holds } = a.holds;
-  return { ...a, holds };
+/** Emits an event and replies with the resulting balance. */
+function accept(account: Account, event: EntityEvent<typeof events> & EventInput<typeof events>) {
+  const after = fold(account, event);
+  return { events: [event], reply: { balance: after.balance, available: available(after) } };
 }
 
-export function reply(a: Account) {
-  return { balance: a.balance, available: available(a) };
+function release(account: Account, id: string): Account {
+  return { ...account, holds: Object.fromEntries(Object.entries(account.holds).filter(([held]) => held !== id)) };
+}
+
+function available({ balance, limit, holds }: Account): number {
+  return Object.values(holds).reduce((sum, held) => sum - held, balance + limit);
+}
+
+// Each check returns a rejection, or undefined if the rule is met.
+
+function checkPositive(amount: number) {
+  return amount > 0 ? undefined : reject("invalid_amount", `amount must be positive, got ${amount}`);
+}
+
+function checkCovered(account: Account, amount: number) {
+  const limit = available(account);
+  if (amount <= 0 || amount <= limit) return checkPositive(amount);
+  return reject("insufficient_funds", `requested ${amount}, but only ${limit} is available`, { available: limit });
+}
+
+function checkUnused({ holds }: Account, id: string) {
+  return id && !Object.hasOwn(holds, id) ? undefined : reject("hold_exists", `hold ID "${id}" is empty or already in use`);
+}
+
+function checkHeld({ holds }: Account, id: string) {
+  return Object.hasOwn(holds, id) ? undefined : reject("unknown_hold", `hold "${id}" not found`);
+}
+
+function checkEmpty({ balance, holds }: Account) {
+  const count = Object.keys(holds).length;
+  return balance === 0 && count === 0 ? undefined : reject("not_empty", `account still has a balance of ${balance} and ${count} holds`);
 }
