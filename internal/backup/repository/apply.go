@@ -257,7 +257,7 @@ func deleteFrom[T any](c *Catalog, list []T, remove func(T) bool) []T {
 	return kept
 }
 
-var pointName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9._-]{0,127}$`)
+var pointName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9._-]{0,63}$`)
 
 // monthlyPrefix starts the names of monthly points.
 const monthlyPrefix = "monthly-"
@@ -266,7 +266,7 @@ const monthlyPrefix = "monthly-"
 // time.
 func CheckPointName(name string) error {
 	if !pointName.MatchString(name) {
-		return errs.New(errs.Invalid, "invalid restore point name %q: start with a letter, and use at most 128 letters, digits, dots, dashes and underscores", name).With("field", "name")
+		return errs.New(errs.Invalid, "invalid restore point name %q: start with a letter, and use at most 64 letters, digits, dots, dashes and underscores", name).With("field", "name")
 	}
 	if name == "latest" || strings.HasPrefix(name, monthlyPrefix) {
 		return errs.New(errs.Invalid, "the restore point name %q is reserved", name).With("field", "name")
