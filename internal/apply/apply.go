@@ -146,6 +146,9 @@ func (s *Server) applyOnce(
 	if err := s.trials(ctx, all, effects, answer, opts.dry); err != nil {
 		return nil, 0, err
 	}
+	if err := s.prepareBackups(ctx, all, effects, answer, opts); err != nil {
+		return nil, 0, err
+	}
 	if opts.dry || !resource.Changes(effects) {
 		_, change, _ := s.store.Declared("")
 		return answer, change, nil

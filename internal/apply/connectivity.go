@@ -22,8 +22,8 @@ type attempt struct {
 	err         error
 }
 
-// selfContainedKinds lists the kinds that depend on no other system and need no check.
-var selfContainedKinds = []string{resource.KindAccess, resource.KindSchema}
+// untriedKinds lists the kinds that tryAll skips. They depend on no other system, except for backups; see prepareBackups.
+var untriedKinds = []string{resource.KindAccess, resource.KindSchema, resource.KindBackup}
 
 // tryAll checks that the caller may apply each changed resource, and that the systems it names are usable. A failed
 // check is an error, unless this is a dry run or forced, in which case it is a note.
@@ -33,7 +33,7 @@ func (s *Server) tryAll(
 ) error {
 	var attempts []*attempt
 	for i, d := range all {
-		if d.Kind == resource.KindTopic && !isExternal(d.Body) || slices.Contains(selfContainedKinds, d.Kind) || effects[i].Action == resource.Unchanged {
+		if d.Kind == resource.KindTopic && !isExternal(d.Body) || slices.Contains(untriedKinds, d.Kind) || effects[i].Action == resource.Unchanged {
 			continue
 		}
 		if isExternal(d.Body) {
@@ -81,8 +81,6 @@ func connectionField(body any) string {
 		return "to." + b.To.Kind()
 	case *resource.Issuer:
 		return "issuer"
-	case *resource.Backup:
-		return "to"
 	case *resource.Topic:
 		return "kafka"
 	}

@@ -54,6 +54,9 @@ type Options struct {
 	// warnings for the operator. An Invalid error means that the resource itself is wrong. by is the schema view to
 	// use, or nil for the current one.
 	Try func(ctx context.Context, r *resource.Resource, by event.Reading) (notes []string, err error)
+	// PrepareBackup checks the store of a backup on all nodes and, unless dryRun is set, creates its repository. The
+	// results are as for Try.
+	PrepareBackup func(ctx context.Context, r *resource.Resource, dryRun bool) (notes []string, err error)
 	// RemoveSource pauses a source and drops the objects that it created upstream.
 	RemoveSource func(ctx context.Context, name string) error
 	// Enter waits until a schema change has been written to the shards' logs. It returns the position from which the

@@ -212,3 +212,87 @@ func (c *backupDeleteCmd) Run(a *app) error {
 	}
 	return c.change(a, "deleted timeline "+c.Timeline, func(s *client.Client) error { return s.DeleteBackupTimeline(a.ctx, c.Backup, c.Timeline) })
 }
+
+// listOnline prints the timelines that a server reads from the backup's repository.
+func (t backupTarget) listOnline(a *app, o output) error {
+	return t.withClient(a, func(s *client.Client) error {
+		all, err := s.BackupTimelines(a.ctx, t.Backup)
+		if err != nil {
+			return err
+		}
+		return a.printTimelines(o, all)
+	})
+}
+
+// printTimelines prints the restorable periods, the gaps between them and the restore points of each timeline.
+func (a *app) printTimelines(o output, all []client.BackupTimeline) error {
+	if len(all) == 0 {
+		a.note("the repository has no backup yet")
+		return nil
+	}
+	if o.json() {
+		for _, t := range all {
+			if err := a.printJSON(t); err != nil {
+				return err
+			}
+		}
+		return nil
+	}
+	var rows [][]string
+	for _, t := range all {
+		id := t.ID
+		if t.Current {
+			id += " (current)"
+		}
+		if len(t.Ranges) == 0 {
+			rows = append(rows, []string{id, "not restorable", "", ""})
+		}
+		for i, r := range t.Ranges {
+			if i > 0 {
+				rows = append(rows, []string{id, "gap", restoreTime(t.Ranges[i-1].To), restoreTime(r.From)})
+			}
+			rows = append(rows, []string{id, "restorable", restoreTime(r.From), restoreTime(r.To)})
+		}
+		for _, p := range t.Points {
+			rows = append(rows, []string{id, "point " + p.Name, restoreTime(p.Time), ""})
+		}
+	}
+	// The width is unlimited, because a truncated time or ID cannot be passed to a restore.
+	table := newTable(a.Out, 0, column{title: "timeline"}, column{title: "kind"}, column{title: "from"}, column{title: "to"})
+	for _, row := range rows {
+		if err := table.row(row...); err != nil {
+			return err
+		}
+	}
+	return table.flush()
+}
+
+// verifyOnline makes the cluster verify the backup's current timeline and repair it.
+func (t backupTarget) verifyOnline(a *app, o output) error {
+	return t.withClient(a, func(s *client.Client) error {
+		line := startProgress(a.World, "verifying", "KiB")
+		v, err := s.VerifyBackup(a.ctx, t.Backup, func(v client.BackupVerification) {
+			line.set(int64(v.ReadBytes>>10), float64(v.ReadBytes)/float64(max(v.TotalBytes, 1)))
+		})
+		line.finish()
+		if err != nil {
+			return cmp.Or(a.ctx.Err(), err)
+		}
+		if o.json() {
+			if err := a.printJSON(v); err != nil {
+				return err
+			}
+		} else {
+			for _, d := range v.Damaged {
+				fmt.Fprintln(a.Out, visible(d.Key+": "+d.Problem))
+			}
+		}
+		if len(v.Damaged) == 0 {
+			a.note("verified %s; the backup is intact", bytesText(v.ReadBytes))
+			return nil
+		}
+		a.note("found %s; a running backup uploads them again if the cluster still has the data. Check with \"gesta backup list\"",
+			count(uint64(len(v.Damaged)), "missing or corrupt object"))
+		return reported{errs.Corrupt}
+	})
+}

@@ -2,6 +2,10 @@ package meta
 
 import (
 	"context"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"maps"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -41,4 +45,42 @@ func (s *state) checkBackups(a *resource.Application) error {
 // StartTimeline resumes a backup and sets its Resource.Timeline, so that it continues on a new timeline.
 func (m *Meta) StartTimeline(ctx context.Context, name, timeline string) error {
 	return m.propose(ctx, command{Pause: &pause{Of: []ref{{resource.KindBackup, name}}, Timeline: timeline}})
+}
+
+// Exported is a state of the meta group, encoded for a backup.
+type Exported struct {
+	Index  uint64
+	Shards []Shard
+	// State is encoded as by Lend, but has no cursors. Digest identifies it regardless of its index, which also advances
+	// when a cursor moves.
+	State  []byte
+	Digest [sha256.Size]byte
+	// Cursors is the JSON list of the named cursors.
+	Cursors []byte
+}
+
+// Export returns a state that includes every change committed before the call. If its index is known, only Index and
+// Shards are set.
+func (m *Meta) Export(ctx context.Context, known uint64) (Exported, error) {
+	if err := m.Refresh(ctx); err != nil {
+		return Exported{}, err
+	}
+	s := *m.state.Load()
+	e := Exported{Index: s.Index}
+	for _, number := range slices.Sorted(maps.Keys(s.Shards)) {
+		e.Shards = append(e.Shards, s.Shards[number])
+	}
+	if s.Index == known {
+		return e, nil
+	}
+	cursors, _ := page(s.Cursors, "", "", maxCursors)
+	var failures [3]error
+	e.Cursors, failures[0] = json.Marshal(cursors)
+	s.Cursors = nil
+	e.State, failures[1] = json.Marshal(&s)
+	s.Index = 0
+	var unindexed []byte
+	unindexed, failures[2] = json.Marshal(&s)
+	e.Digest = sha256.Sum256(unindexed)
+	return e, errors.Join(failures[:]...)
 }

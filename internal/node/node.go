@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/authn"
 	"github.com/gesta-db/gesta/internal/authn/oidc"
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/clusteradmin"
 	"github.com/gesta-db/gesta/internal/entity"
@@ -57,6 +58,7 @@ type Node struct {
 	retention     atomic.Pointer[retention.Server]
 	sourceServer  *source.Server // set before requests are served
 	verifier      *verify.Server // set before requests are served
+	backups       *backup.Server // set before requests are served
 	sinkResidue   SinkResidue
 	consumers     *subscription.Server // set before requests are served
 
@@ -154,6 +156,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 			return err
 		}
 	}
+	n.startBackups(o)
 	n.startSources(o)
 	n.startSubscriptions(o) // after sources, which subscriptions wait for
 	n.startRetention(o)
@@ -363,6 +366,7 @@ func (n *Node) close(ctx context.Context) error {
 	if err := n.push.Close(ctx); err != nil { // must precede closing the components that the metrics read
 		n.log.Warn("failed to export the final traces or metrics", "error", err)
 	}
+	n.backups.Close(ctx)
 	err := n.engine.close()
 	n.closeServers(ctx, stagePeers)
 	n.serving.Wait()
@@ -389,6 +393,7 @@ func (n *Node) abortStart() {
 	if n.gate != nil {
 		n.gate.CloseEntities()
 	}
+	n.backups.Close(canceled)
 	if n.engine != nil {
 		_ = n.engine.close()
 	}

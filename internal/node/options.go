@@ -12,6 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/objects"
+	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/server/rpc"
@@ -49,16 +51,19 @@ type options struct {
 	backedReader source.Factory
 	// secrets detects rotations of the secrets that the connectors read. It may be nil.
 	secrets *supervisor.Secrets
+	// readSecret returns the value of a secret, and openS3 the store of a backup. Both may be nil.
+	readSecret func(name string) (string, error)
+	openS3     func(*resource.BackupS3) (objects.Store, error)
 	// certificates is loaded from the settings. It is nil without TLS.
 	certificates *certificates
 	// onListen is called once the node's addresses are bound, before the node logs anything.
 	onListen func(*Node)
 }
 
-// WithSecrets makes the node restart a source or subscription when one of its secrets changes. read returns a secret's
-// current value.
+// WithSecrets makes the node restart a source, subscription or backup when one of its secrets changes. read returns a
+// secret's current value.
 func WithSecrets(read func(name string) (string, error)) Option {
-	return func(o *options) { o.secrets = supervisor.NewSecrets(read) }
+	return func(o *options) { o.secrets, o.readSecret = supervisor.NewSecrets(read), read }
 }
 
 func newOptions(with []Option) *options {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/apply"
 	"github.com/gesta-db/gesta/internal/authn"
+	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -41,6 +42,7 @@ type peers struct {
 	schemas       atomic.Pointer[registry.Server]
 	erasures      atomic.Pointer[retention.Erasures]
 	retention     atomic.Pointer[retention.Server]
+	backups       atomic.Pointer[backup.Server]
 }
 
 func newPeers(c *Config, f *dataDir, with *options, m *metrics, find func(context.Context) ([]string, error)) (*peers, error) {
@@ -159,6 +161,9 @@ func (p *peers) Call(ctx context.Context, _ transport.Peer, method string, body 
 		answer, handled, err = s.AnswerPeer(ctx, method, body)
 	}
 	if s := p.erasures.Load(); !handled && s != nil {
+		answer, handled, err = s.AnswerPeer(ctx, method, body)
+	}
+	if s := p.backups.Load(); !handled && s != nil {
 		answer, handled, err = s.AnswerPeer(ctx, method, body)
 	}
 	if !handled {

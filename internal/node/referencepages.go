@@ -94,6 +94,7 @@ func metricsPage() string {
 	m.subscriptionMetrics(nil)
 	m.sinkUsageMetrics(nil)
 	m.sourceMetrics(nil)
+	m.backupMetrics(nil, nil)
 	m.retentionMetrics(nil)
 	m.schemaMetrics(nil)
 	var b strings.Builder

@@ -51,6 +51,9 @@ func (n *Node) serveResources(sinks map[string]subscription.Factory, sources map
 			return n.engine.host.Meta().Require(ctx, meta.FeatureMirrors,
 				"a JSON Schema with ignored keywords or formats, ECMA-262 patterns, or references by $id")
 		},
+		PrepareBackup: func(ctx context.Context, r *resource.Resource, dryRun bool) ([]string, error) {
+			return n.backups.Prepare(ctx, r, dryRun)
+		},
 		Enter:        n.awaitSchemas,
 		Taken:        func(ctx context.Context) { n.consumers.Taken(ctx) },
 		Removes:      n.forecastRetention,

@@ -1,0 +1,324 @@
+package backup
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/backup/repository"
+	"github.com/gesta-db/gesta/internal/errs"
+)
+
+const (
+	// shipTimeout limits one request to a shipper, commitTimeout the writing of a checkpoint, and loadTimeout the reading
+	// of a catalog.
+	shipTimeout   = 2 * time.Minute
+	commitTimeout = 2 * time.Minute
+	loadTimeout   = 10 * time.Minute
+	// reportWait is how long a round waits for a slow shipper before it commits the reports of the others.
+	reportWait = maxShipTime + time.Second
+	// catchUpInterval is the interval between rounds while a shipper is behind or a caller waits for a restore point.
+	catchUpInterval = 250 * time.Millisecond
+	// retryInterval is the longest interval between rounds while the backup is not running.
+	retryInterval = time.Second
+)
+
+// runner drives a Coordinator for one term of the leader of shard 1.
+type runner struct {
+	session *session
+	status  atomic.Pointer[gestav1.BackupStatus]
+	wakeCh  chan struct{}
+	stopped <-chan struct{}
+
+	// Only the goroutine of run uses the fields in this group.
+	c           Coordinator
+	inFlight    map[uint32]bool // the shards whose reports are outstanding
+	reports     chan shipResult
+	maintenance maintenance
+
+	mu     sync.Mutex
+	points []*pointChange
+	manual *verification // the last verification that an operator requested
+}
+
+// shipResult is the outcome of one request to a shipper.
+type shipResult struct {
+	request Request
+	report  Report
+	err     error
+}
+
+// pointChange is a caller's request to create or delete a restore point.
+type pointChange struct {
+	name   string
+	create bool
+	// through is the time that the backup must cover for a new point. It is zero until the cursors have been uploaded.
+	through time.Time
+	// point is set before the result is sent to done.
+	point repository.Point
+	done  chan error
+}
+
+func newRunner(ctx context.Context, s *session) *runner {
+	r := &runner{
+		session: s, wakeCh: make(chan struct{}, 1), stopped: ctx.Done(), inFlight: map[uint32]bool{}, reports: make(chan shipResult),
+		c: Coordinator{Timeline: s.timeline, Cluster: s.cluster, Export: s.o.Meta.Export, Now: s.o.Clock.Now},
+	}
+	r.status.Store(s.initialStatus())
+	return r
+}
+
+// wake starts the next round now.
+func (r *runner) wake() {
+	select {
+	case r.wakeCh <- struct{}{}:
+	default:
+	}
+}
+
+// run performs rounds until ctx is done.
+func (r *runner) run(ctx context.Context) {
+	for {
+		began := time.Now()
+		r.collectMaintenance()
+		err := errs.Guard(func() error { return r.round(ctx) })
+		if ctx.Err() != nil {
+			return
+		}
+		if errs.AsPanic(err) != nil {
+			errs.LogPanic(r.session.log, err)
+			r.c.catalog = nil
+		}
+		r.publish(err)
+		r.scheduleMaintenance(ctx, err)
+		select {
+		case <-ctx.Done():
+			return
+		case <-r.wakeCh:
+		case <-time.After(r.interval() - time.Since(began)):
+		}
+	}
+}
+
+// interval returns the time from the start of the last round to the start of the next.
+func (r *runner) interval() time.Duration {
+	switch state := r.status.Load().GetState(); {
+	case state != Retrying && (len(r.pendingPoints()) > 0 || state == Uploading && r.c.behind()):
+		return catchUpInterval
+	case state == Starting, state == Uploading, state == Retrying:
+		return retryInterval
+	}
+	return time.Duration(r.session.spec.Every)
+}
+
+// round collects the shippers' reports, commits them, and changes the restore points that callers are waiting for. A
+// paused backup only loads its catalog.
+func (r *runner) round(ctx context.Context) error {
+	if err := r.load(ctx); err != nil || r.session.resource.Paused || r.c.diverged != "" {
+		return err
+	}
+	r.collectReports(ctx)
+	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
+	defer cancel()
+	points := r.pendingPoints()
+	force := slices.ContainsFunc(points, func(p *pointChange) bool {
+		return p.create && (p.through.IsZero() || r.c.Reported(p.through) && r.c.restorable())
+	})
+	if err := r.c.Commit(ctx, force); err != nil || !r.c.confirmed() {
+		return err
+	}
+	for _, p := range points {
+		if p.create && p.through.IsZero() {
+			// A point of several shards is cut by recorded time, and another leader's clock may be ahead.
+			if p.through = r.c.Now(); len(r.c.shards) > 1 {
+				p.through = p.through.Add(clockMargin)
+			}
+		}
+		if (!p.create || r.c.Covers(p.through)) && r.takePoint(p) {
+			err := r.changePoint(ctx, p)
+			if p.done <- err; !r.c.confirmed() {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// load opens the repository and loads the catalog, if necessary.
+func (r *runner) load(ctx context.Context) (err error) {
+	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
+	defer cancel()
+	if r.c.Repository, err = r.session.repository(ctx); err != nil {
+		return err
+	}
+	return r.c.Load(ctx, !r.session.resource.Paused)
+}
+
+// collectReports sends a request to each shipper that has none, and waits briefly for their reports. Those that arrive
+// later are accepted in the next round.
+func (r *runner) collectReports(ctx context.Context) {
+	accept := func(result shipResult) (shard uint32) {
+		shard = result.request.After.Chain.Shard
+		delete(r.inFlight, shard)
+		r.c.Accept(result.request, result.report, result.err)
+		return shard
+	}
+	for late := true; late; {
+		select {
+		case result := <-r.reports:
+			accept(result)
+		default:
+			late = false
+		}
+	}
+	awaited := map[uint32]bool{}
+	for _, chain := range r.c.Chains() {
+		if !r.inFlight[chain.Shard] {
+			r.inFlight[chain.Shard], awaited[chain.Shard] = true, true
+			request := r.c.Request(chain)
+			r.session.server.start(func() { r.ship(ctx, request) })
+		}
+	}
+	timeout := time.NewTimer(reportWait)
+	defer timeout.Stop()
+	for len(awaited) > 0 {
+		select {
+		case result := <-r.reports:
+			delete(awaited, accept(result))
+		case <-timeout.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// ship sends a request to the leader of its shard, and passes the result to run.
+func (r *runner) ship(ctx context.Context, q Request) {
+	s, result := r.session, shipResult{request: q}
+	call, cancel := context.WithTimeout(ctx, shipTimeout)
+	defer cancel()
+	body, err := json.Marshal(shipCall{Backup: s.resource.Name, Version: s.resource.Version().Change, Timeline: s.timeline, Request: q})
+	if err == nil {
+		body, err = s.server.callLeader(call, q.After.Chain.Shard, methodShip, body)
+	}
+	if result.err = err; err == nil {
+		result.err = json.Unmarshal(body, &result.report)
+	}
+	select {
+	case r.reports <- result:
+	case <-ctx.Done():
+	}
+}
+
+// publish updates the status after a round that ended with the error failure, and logs a change of the state.
+func (r *runner) publish(failure error) {
+	was := r.status.Load()
+	st := proto.CloneOf(was)
+	if r.c.catalog != nil {
+		r.c.describe(st)
+	}
+	st.FailedDeletions = r.maintenance.failedDeletions
+	if !r.session.resource.Paused {
+		st.State, st.Reason = r.c.condition(failure)
+		st.Reason = cmp.Or(st.Reason, r.maintenance.problem)
+	}
+	r.status.Store(st)
+	switch log := r.session.log; {
+	case st.State == was.State:
+	case st.State == Diverged:
+		log.Error("backup has diverged and is stopped", "reason", st.Reason)
+	case st.State == Retrying:
+		log.Warn("backup failed; retrying", "error", st.Reason)
+	case st.State == Running && was.State != Uploading || st.State == Running && was.RecoveryPoint == nil:
+		log.Info("backup is running", "timeline", st.Timeline)
+	}
+}
+
+// pendingPoints returns the changes of restore points that callers are waiting for.
+func (r *runner) pendingPoints() []*pointChange {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.points)
+}
+
+// takePoint removes a change from the pending ones, and reports whether it was still there.
+func (r *runner) takePoint(p *pointChange) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := len(r.points)
+	r.points = slices.DeleteFunc(r.points, func(other *pointChange) bool { return other == p })
+	return len(r.points) < n
+}
+
+// changePoint creates or deletes a restore point in a checkpoint of its own.
+func (r *runner) changePoint(ctx context.Context, p *pointChange) error {
+	_, exists := r.c.catalog.Point(p.name)
+	switch {
+	case p.create && exists:
+		return errs.New(errs.Exists, "restore point %s already exists; delete it, or choose another name", p.name).With("point", p.name)
+	case !p.create && !exists:
+		return errs.New(errs.NotFound, "restore point %.80s not found on the current timeline; the points of an old timeline are deleted with it", p.name).With("point", p.name)
+	}
+	change := r.c.DeletePoint
+	if p.create {
+		change = r.c.CreatePoint
+	}
+	if err := change(ctx, p.name); err != nil {
+		return errs.New(errs.UnknownOutcome, "restore point %s may or may not have been changed: %w; check with gesta backup list", p.name, err)
+	}
+	p.point, _ = r.c.catalog.Point(p.name)
+	return nil
+}
+
+// requestPoint creates or deletes a restore point, and waits for the result.
+func (r *runner) requestPoint(ctx context.Context, name string, create bool) (repository.Point, error) {
+	if st := r.status.Load(); st.GetState() == Paused || st.GetState() == Diverged {
+		return repository.Point{}, errs.New(errs.Conflict, "cannot change restore points: %s", describeState(st))
+	}
+	p := &pointChange{name: name, create: create, done: make(chan error, 1)}
+	r.mu.Lock()
+	r.points = append(r.points, p)
+	r.mu.Unlock()
+	r.wake()
+	// Give up before the caller does, so that it learns the reason.
+	wait := maxPointWait
+	if deadline, ok := ctx.Deadline(); ok {
+		wait = min(wait, time.Until(deadline)*9/10)
+	}
+	select {
+	case err := <-p.done:
+		return p.point, err
+	case <-time.After(wait):
+	case <-ctx.Done():
+	case <-r.stopped:
+	}
+	if r.takePoint(p) {
+		return repository.Point{}, errs.New(errs.Unavailable, "restore point %s was not changed in time: %s", name, describeState(r.status.Load()))
+	}
+	select {
+	case err := <-p.done:
+		return p.point, err
+	case <-ctx.Done():
+		return repository.Point{}, errs.New(errs.UnknownOutcome, "stopped waiting for restore point %s; check with gesta backup list", name)
+	}
+}
+
+// maxPointWait limits how long a call waits for the backup to reach a restore point.
+const maxPointWait = 5 * time.Minute
+
+// describeState returns a backup's state and its reason, for an error message.
+func describeState(st *gestav1.BackupStatus) string {
+	text := "the state of backup " + st.GetName() + " is " + st.GetState()
+	if st.GetReason() != "" {
+		text += " (" + st.GetReason() + ")"
+	}
+	return text
+}

@@ -1,0 +1,401 @@
+package backup
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"log/slog"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/backup/repository"
+	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/objects"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/suggest"
+	"github.com/gesta-db/gesta/internal/supervisor"
+)
+
+const (
+	// chunkSlots is the number of chunks that a node uploads at once.
+	chunkSlots = 2
+	// statusTimeout limits each of the calls that a status needs.
+	statusTimeout = 3 * time.Second
+)
+
+// The peer methods. The leader of a shard answers methodShip, any node methodProbe, and the coordinator the others.
+const (
+	methodShip        = "backup.ship"
+	methodProbe       = "backup.probe"
+	methodStatus      = "backup.status"
+	methodCreatePoint = "backup.create_point"
+	methodDeletePoint = "backup.delete_point"
+	methodVerify      = "backup.verify"
+)
+
+// Meta is the part of meta.Meta that backups use.
+type Meta interface {
+	Refresh(ctx context.Context) error
+	Declared(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
+	Members() []meta.Member
+	Export(ctx context.Context, known uint64) (meta.Exported, error)
+	Pause(ctx context.Context, kind, name string, on bool) error
+	StartTimeline(ctx context.Context, name, timeline string) error
+}
+
+// Nodes provides access to the cluster's nodes by their replica IDs.
+type Nodes interface {
+	Self() uint64
+	// Leader returns the leader of a shard, or 0 if none is known.
+	Leader(shard uint32) uint64
+	// Call calls AnswerPeer on another node.
+	Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error)
+}
+
+// Options holds the dependencies of a Server.
+type Options struct {
+	Meta  Meta
+	Nodes Nodes
+	// Cluster returns the cluster's ID.
+	Cluster func() string
+	// OpenStore returns the store at a location, without any I/O. If the store has a Close method, the server calls it.
+	OpenStore func(resource.BackupLocation) (objects.Store, error)
+	// Secret returns the value of a secret. Secrets detects rotations, and may be nil.
+	Secret  func(name string) (string, error)
+	Secrets *supervisor.Secrets
+	// Pace limits the rate of segment uploads and daily verifications. It may be nil.
+	Pace   repository.Pace
+	Clock  clock.Clock
+	Logger *slog.Logger
+}
+
+// Server runs a node's part of all backups, and implements the Backups service.
+type Server struct {
+	gestav1.UnimplementedBackupsServer
+	o                        Options
+	ctx                      context.Context
+	cancel                   context.CancelFunc
+	chunkSlots, segmentSlots Slots
+
+	mu       sync.Mutex
+	sessions map[string]*session // by the backup's name
+	leads    map[uint32]*leadership
+
+	startMu sync.Mutex // acquired after mu
+	closed  bool
+	workers sync.WaitGroup
+}
+
+// NewServer starts a Server. It writes to no repository on its own until Lead is called.
+func NewServer(o Options) *Server {
+	s := &Server{o: o, chunkSlots: make(Slots, chunkSlots), segmentSlots: make(Slots, 1), leads: map[uint32]*leadership{}}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.start(s.follow)
+	return s
+}
+
+// all returns the sessions of the current resources, ordered by name.
+func (s *Server) all() (all []*session) {
+	s.reconcile()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(s.sessions)) {
+		all = append(all, s.sessions[name])
+	}
+	return all
+}
+
+// lookup returns the session of a backup as this node knows it. The name may be empty if there is only one.
+func (s *Server) lookup(name string) (*session, error) {
+	all := s.all()
+	var names []string
+	for _, one := range all {
+		if one.resource.Name == name || name == "" && len(all) == 1 {
+			return one, nil
+		}
+		names = append(names, one.resource.Name)
+	}
+	switch {
+	case name != "":
+		return nil, errs.New(errs.NotFound, "backup %.128s not found%s", name, suggest.DidYouMean(name, names)).With("backup", name)
+	case len(all) == 0:
+		return nil, errs.New(errs.NotFound, "the cluster has no backup; apply a resource of kind backup")
+	}
+	return nil, errs.New(errs.Invalid, "the cluster has several backups; specify one of %s", strings.Join(names, ", ")).With("field", "name")
+}
+
+// find is like lookup, but includes all changes that were acknowledged before the call.
+func (s *Server) find(ctx context.Context, name string) (*session, error) {
+	if err := s.o.Meta.Refresh(ctx); err != nil {
+		return nil, err
+	}
+	return s.lookup(name)
+}
+
+// tryRefresh is like Meta.Refresh for a status, which must be available without a quorum.
+func (s *Server) tryRefresh(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, statusTimeout/2)
+	defer cancel()
+	_ = s.o.Meta.Refresh(ctx)
+}
+
+// Known is a backup's status as this node last learned it.
+type Known struct {
+	*gestav1.BackupStatus
+	// Created is the time of the resource's oldest retained version.
+	Created time.Time
+}
+
+// Known returns the last known status of each backup without calling another node, so it works without a coordinator.
+func (s *Server) Known() (all []Known) {
+	sessions := s.all()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, one := range sessions {
+		all = append(all, Known{BackupStatus: one.lastStatusLocked(), Created: one.resource.Versions[0].Time})
+	}
+	return all
+}
+
+// Covered returns the last offset of a chain that a restore of some backup to the latest time would include. It returns
+// 0 if that is unknown, for example because this node does not lead the shard.
+func (s *Server) Covered(chain repository.ChainID) (offset uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, one := range s.sessions {
+		if w := one.shippers[chain.Shard]; w != nil && w.Chain == chain {
+			offset = max(offset, w.covered.Load())
+		}
+	}
+	return offset
+}
+
+// ListBackups returns the status of one backup or of all.
+func (s *Server) ListBackups(ctx context.Context, q *gestav1.ListBackupsRequest) (*gestav1.ListBackupsResponse, error) {
+	s.tryRefresh(ctx)
+	all := s.all()
+	if q.GetName() != "" {
+		one, err := s.lookup(q.GetName())
+		if err != nil {
+			return nil, err
+		}
+		all = []*session{one}
+	}
+	response := &gestav1.ListBackupsResponse{Backups: make([]*gestav1.BackupStatus, len(all))}
+	var fetched sync.WaitGroup
+	for i, one := range all {
+		fetched.Go(func() { response.Backups[i] = proto.CloneOf(one.fetchStatus(ctx)) })
+	}
+	fetched.Wait()
+	return response, nil
+}
+
+// findRepository returns the session and the repository of a backup.
+func (s *Server) findRepository(ctx context.Context, name string) (*session, *repository.Repository, error) {
+	one, err := s.find(ctx, name)
+	if err != nil {
+		return nil, nil, err
+	}
+	repo, err := one.repository(ctx)
+	return one, repo, err
+}
+
+// ListTimelines reads the timelines from a backup's repository.
+func (s *Server) ListTimelines(ctx context.Context, q *gestav1.ListTimelinesRequest) (*gestav1.ListTimelinesResponse, error) {
+	one, repo, err := s.findRepository(ctx, q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	all, err := ListTimelines(ctx, repo, one.timeline)
+	return &gestav1.ListTimelinesResponse{Timelines: all}, err
+}
+
+// DeleteTimeline deletes a timeline other than the current one.
+func (s *Server) DeleteTimeline(ctx context.Context, q *gestav1.DeleteTimelineRequest) (*gestav1.DeleteTimelineResponse, error) {
+	one, repo, err := s.findRepository(ctx, q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	if q.GetTimeline() == one.timeline {
+		return nil, errs.New(errs.Invalid, "cannot delete timeline %s, because this cluster writes it; start another with gesta backup resume --new-timeline", one.timeline).
+			With("field", "timeline")
+	}
+	return &gestav1.DeleteTimelineResponse{}, repo.DeleteTimeline(ctx, q.GetTimeline())
+}
+
+// PauseBackup pauses a backup.
+func (s *Server) PauseBackup(ctx context.Context, q *gestav1.PauseBackupRequest) (*gestav1.PauseBackupResponse, error) {
+	one, err := s.find(ctx, q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	return &gestav1.PauseBackupResponse{}, s.o.Meta.Pause(ctx, resource.KindBackup, one.resource.Name, true)
+}
+
+// ResumeBackup resumes a backup, on a new timeline if requested.
+func (s *Server) ResumeBackup(ctx context.Context, q *gestav1.ResumeBackupRequest) (*gestav1.ResumeBackupResponse, error) {
+	one, err := s.find(ctx, q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	if q.GetNewTimeline() {
+		return &gestav1.ResumeBackupResponse{}, s.o.Meta.StartTimeline(ctx, one.resource.Name, rand.Text())
+	}
+	if st := one.fetchStatus(ctx); st.GetState() == Diverged {
+		return nil, errs.New(errs.Conflict, "cannot resume backup %s: %s", st.GetName(), st.GetReason())
+	}
+	return &gestav1.ResumeBackupResponse{}, s.o.Meta.Pause(ctx, resource.KindBackup, one.resource.Name, false)
+}
+
+// CreateRestorePoint creates a named restore point.
+func (s *Server) CreateRestorePoint(ctx context.Context, q *gestav1.CreateRestorePointRequest) (*gestav1.CreateRestorePointResponse, error) {
+	if err := repository.CheckPointName(q.GetPoint()); err != nil {
+		return nil, err
+	}
+	response := &gestav1.CreateRestorePointResponse{}
+	return response, s.callCoordinator(ctx, methodCreatePoint, q, response)
+}
+
+// DeleteRestorePoint deletes a named restore point.
+func (s *Server) DeleteRestorePoint(ctx context.Context, q *gestav1.DeleteRestorePointRequest) (*gestav1.DeleteRestorePointResponse, error) {
+	response := &gestav1.DeleteRestorePointResponse{}
+	return response, s.callCoordinator(ctx, methodDeletePoint, q, response)
+}
+
+// VerifyBackup starts a verification or reports its progress.
+func (s *Server) VerifyBackup(ctx context.Context, q *gestav1.VerifyBackupRequest) (*gestav1.VerifyBackupResponse, error) {
+	response := &gestav1.VerifyBackupResponse{}
+	return response, s.callCoordinator(ctx, methodVerify, q, response)
+}
+
+// callCoordinator calls a peer method on the node that runs the coordinators.
+func (s *Server) callCoordinator(ctx context.Context, method string, request, response proto.Message) error {
+	body, err := proto.Marshal(request)
+	if err == nil {
+		body, err = s.callLeader(ctx, coordinatorShard, method, body)
+	}
+	if err != nil {
+		return err
+	}
+	return proto.Unmarshal(body, response)
+}
+
+// callLeader calls a peer method on the leader of a shard.
+func (s *Server) callLeader(ctx context.Context, shard uint32, method string, body []byte) ([]byte, error) {
+	leader := s.o.Nodes.Leader(shard)
+	if leader == 0 {
+		return nil, errs.New(errs.NoLeader, "shard %d has no leader", shard)
+	}
+	return s.call(ctx, leader, method, body)
+}
+
+// call calls a peer method on any node, including this one.
+func (s *Server) call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error) {
+	if to != s.o.Nodes.Self() {
+		return s.o.Nodes.Call(ctx, to, method, body)
+	}
+	answer, _, err := s.AnswerPeer(ctx, method, body)
+	return answer, err
+}
+
+// AnswerPeer handles another node's request. handled is false if the method does not belong to this package.
+func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
+	defer func() { errs.LogPanic(s.o.Logger, err) }()
+	defer errs.Recover(&err)
+	handled = true
+	switch method {
+	case methodShip:
+		answer, err = s.answerShip(ctx, body)
+	case methodProbe:
+		answer, err = s.answerProbe(ctx, body)
+	case methodStatus:
+		answer, err = coordinate(ctx, s, body, &gestav1.ListBackupsRequest{}, func(r *runner, _ *gestav1.ListBackupsRequest) (proto.Message, error) {
+			return r.status.Load(), nil
+		})
+	case methodCreatePoint:
+		answer, err = coordinate(ctx, s, body, &gestav1.CreateRestorePointRequest{}, func(r *runner, q *gestav1.CreateRestorePointRequest) (proto.Message, error) {
+			p, err := r.requestPoint(ctx, q.GetPoint(), true)
+			return &gestav1.CreateRestorePointResponse{Point: &gestav1.RestorePoint{Name: p.Name, Time: timestamp(p.Time)}}, err
+		})
+	case methodDeletePoint:
+		answer, err = coordinate(ctx, s, body, &gestav1.DeleteRestorePointRequest{}, func(r *runner, q *gestav1.DeleteRestorePointRequest) (proto.Message, error) {
+			_, err := r.requestPoint(ctx, q.GetPoint(), false)
+			return &gestav1.DeleteRestorePointResponse{}, err
+		})
+	case methodVerify:
+		answer, err = coordinate(ctx, s, body, &gestav1.VerifyBackupRequest{}, func(r *runner, q *gestav1.VerifyBackupRequest) (proto.Message, error) {
+			return r.verify(ctx, q.GetRun())
+		})
+	default:
+		handled = false
+	}
+	return answer, handled, err
+}
+
+// namedRequest is a request that names a backup.
+type namedRequest interface {
+	proto.Message
+	GetName() string
+}
+
+// coordinate decodes body into q, and calls handle with the local coordinator of the backup that q names.
+func coordinate[Q namedRequest](ctx context.Context, s *Server, body []byte, q Q, handle func(*runner, Q) (proto.Message, error)) ([]byte, error) {
+	if err := proto.Unmarshal(body, q); err != nil {
+		return nil, errs.New(errs.Invalid, "cannot decode the request: %w", err)
+	}
+	s.tryRefresh(ctx)
+	one, err := s.lookup(q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	s.mu.Lock()
+	r := one.coordinatorLocked()
+	s.mu.Unlock()
+	if r == nil {
+		return nil, errs.New(errs.NoLeader, "the leader of shard %d is changing; retry", coordinatorShard)
+	}
+	response, err := handle(r, q)
+	if err != nil {
+		return nil, err
+	}
+	return proto.Marshal(response)
+}
+
+// shipCall is the body of methodShip. Version and Timeline ensure that both nodes use the same repository.
+type shipCall struct {
+	Backup   string  `json:"backup"`
+	Version  uint64  `json:"version"`
+	Timeline string  `json:"timeline"`
+	Request  Request `json:"request"`
+}
+
+func (s *Server) answerShip(ctx context.Context, body []byte) ([]byte, error) {
+	var call shipCall
+	if err := json.Unmarshal(body, &call); err != nil {
+		return nil, errs.New(errs.Invalid, "cannot decode the request: %w", err)
+	}
+	matches := func(one *session) bool {
+		return one != nil && one.definition.version == call.Version && one.timeline == call.Timeline && !one.resource.Paused
+	}
+	s.mu.Lock()
+	one := s.sessions[call.Backup]
+	s.mu.Unlock()
+	if !matches(one) {
+		if one, _ = s.find(ctx, call.Backup); !matches(one) {
+			return nil, errChanged(call.Backup)
+		}
+	}
+	report, err := one.ship(ctx, call.Request)
+	if err != nil {
+		return nil, err
+	}
+	return json.Marshal(report)
+}

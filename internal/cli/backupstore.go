@@ -1,0 +1,31 @@
+package cli
+
+import (
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/objects"
+	"github.com/gesta-db/gesta/internal/objects/s3"
+	"github.com/gesta-db/gesta/internal/redact"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// s3Option returns the option that enables backups to S3-compatible stores.
+func s3Option(secrets redact.Store) node.Option {
+	return node.WithS3(func(at *resource.BackupS3) (objects.Store, error) {
+		config := s3.Config{Endpoint: at.Endpoint, Region: at.Region, Bucket: at.Bucket, Prefix: strings.Trim(at.Prefix, "/")}
+		if name := at.Credentials.Secret; name != "" {
+			value, err := secrets.Get(name)
+			if err != nil {
+				return nil, errs.New(errs.Unavailable, "cannot read the credentials: %w", err)
+			}
+			id, rest, _ := strings.Cut(strings.TrimSpace(value), ":")
+			config.AccessKeyID = id
+			if config.SecretAccessKey, config.SessionToken, _ = strings.Cut(rest, ":"); id == "" || config.SecretAccessKey == "" {
+				return nil, errs.New(errs.Invalid, "secret %s must have the form ACCESS_KEY_ID:SECRET_ACCESS_KEY, optionally followed by :SESSION_TOKEN", name)
+			}
+		}
+		return s3.New(config)
+	})
+}

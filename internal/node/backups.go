@@ -1,0 +1,147 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/backup"
+	"github.com/gesta-db/gesta/internal/backup/repository"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/objects"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/shard"
+)
+
+// backupBytesPerSecond limits the rate at which a node reads sealed segments for backups.
+const backupBytesPerSecond = 64 << 20
+
+// WithS3 enables backups to S3-compatible stores. open returns the store at a location, and must not perform I/O.
+func WithS3(open func(*resource.BackupS3) (objects.Store, error)) Option {
+	return func(o *options) { o.openS3 = open }
+}
+
+// startBackups registers the backup API, and backs up the shards that this node leads.
+func (n *Node) startBackups(o *options) {
+	n.backups = backup.NewServer(backup.Options{
+		Meta: n.engine.host.Meta(), Nodes: backupNodes{otherNodes{n.engine}}, Cluster: func() string { return n.dataDir.currentIdentity().ClusterID },
+		OpenStore: func(at resource.BackupLocation) (objects.Store, error) { return n.openBackupStore(o, at) },
+		Secret: func(name string) (string, error) {
+			if o.readSecret == nil {
+				return "", errs.New(errs.Invalid, "this server has no secrets")
+			}
+			return o.readSecret(name)
+		},
+		Secrets: o.secrets, Pace: shard.Budget(backupBytesPerSecond), Clock: o.clock, Logger: n.log.With("part", "backup"),
+	})
+	n.metrics.backupMetrics(n.backups.Known, o.clock.Now)
+	gestav1.RegisterBackupsServer(n.gate.Admin(), n.backups)
+	if n.engine.peers != nil {
+		n.engine.peers.backups.Store(n.backups)
+	}
+	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) {
+		if replica := n.engine.host.Local(lead.Shard); replica != nil {
+			n.backups.Lead(ctx, lead.Shard, leaderLog{replica.BackupLog(), replica, lead.Term})
+		}
+	})
+}
+
+// openBackupStore returns the store at a location.
+func (n *Node) openBackupStore(o *options, at resource.BackupLocation) (objects.Store, error) {
+	switch {
+	case at.S3 == nil:
+		dir := objects.NewDirectory(o.fs, at.Directory)
+		dir.Reserve = 2 * uint64(n.config.MinFreeDisk) // on the data volume, the backup must stop before appends do
+		return dir, nil
+	case o.openS3 == nil:
+		return nil, errs.New(errs.Invalid, "this binary was built without S3 support; back up to a directory")
+	}
+	return o.openS3(at.S3)
+}
+
+// backedUp returns the last offset of a shard that this node leads which a restore to the latest time would include, or
+// 0 if that is unknown.
+func (n *Node) backedUp(number uint32) uint64 {
+	s, _ := n.engine.host.Meta().Shard(number)
+	return n.backups.Covered(repository.ChainID{Shard: number, History: s.History})
+}
+
+// leaderLog is the log of a shard's leader in one term.
+type leaderLog struct {
+	shard.BackupLog
+	replica *shard.Shard
+	term    uint64
+}
+
+// Settle waits until everything that the leader has proposed is applied, and returns the applied index.
+func (l leaderLog) Settle(ctx context.Context) (uint64, error) { return l.replica.Settle(ctx, l.term) }
+
+// backupNodes provides backups with access to the other nodes.
+type backupNodes struct{ otherNodes }
+
+// Leader returns the replica ID of a shard's leader, or 0 if none is known.
+func (b backupNodes) Leader(number uint32) uint64 { return b.host.Leader(number) }
+
+// Call calls a peer method on another node.
+func (b backupNodes) Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error) {
+	if b.peers == nil {
+		return nil, errs.New(errs.Unavailable, "cannot reach other nodes: this node has no peer listener")
+	}
+	return b.otherNodes.Call(ctx, to, method, body)
+}
+
+var byBackup = []string{"backup"}
+
+// backupDocs lists the backup metrics in the order in which backupMetrics emits them.
+var backupDocs = []metricDoc{
+	{Name: "gesta_backup_recovery_point_age_seconds", Labels: byBackup,
+		Help: "Age of the newest restorable time or, if there is none, of the backup. Every node reports it from the last status that it received, so it keeps rising while no backup runs. It reaches 5 minutes in an idle cluster."},
+	{Name: "gesta_backup_verification_age_seconds", Labels: byBackup,
+		Help: "Time since the backup was last verified or, if it never was, created. Verification runs daily."},
+	{Name: "gesta_backup_gaps", Labels: byBackup,
+		Help: "Periods between the oldest and the newest restorable time that cannot be restored."},
+	{Name: "gesta_backup_failed_deletions", Labels: byBackup,
+		Help: "Expired objects that the last expiry could not delete. It is at least 1 if the expiry itself failed."},
+	{Name: "gesta_backup_damaged_objects", Labels: byBackup,
+		Help: "Objects that a verification found missing or corrupt, and that have not been uploaded again."},
+	{Name: "gesta_backup_stored_bytes", Labels: byBackup,
+		Help: "Size of the current timeline in the store."},
+	{Name: "gesta_backup_pending_bytes", Labels: byBackup,
+		Help: "Size of the sealed segments that are not in the backup yet."},
+	{Name: "gesta_backup_oldest_restorable_timestamp_seconds", Labels: byBackup,
+		Help: "Oldest restorable time of the current timeline, in Unix time. It is absent if nothing is restorable."},
+	{Name: "gesta_backup_state", Labels: []string{"backup", "state"},
+		Help: "1 for the backup's current state and 0 for the others: starting, uploading, running, retrying, paused or diverged."},
+}
+
+func (m *metrics) backupMetrics(known func() []backup.Known, now func() time.Time) {
+	m.group(backupDocs, func(emit func(int, float64, ...string)) {
+		for _, b := range known() {
+			recovered, verified := b.Created, b.Created
+			if t := b.GetRecoveryPoint(); t != nil {
+				recovered = t.AsTime()
+			}
+			if t := b.GetVerified(); t != nil {
+				verified = t.AsTime()
+			}
+			values := []float64{
+				max(0, now().Sub(recovered).Seconds()), max(0, now().Sub(verified).Seconds()), float64(b.GetGaps()),
+				float64(b.GetFailedDeletions()), float64(b.GetDamagedObjects()), float64(b.GetStoredBytes()), float64(b.GetPendingBytes()),
+			}
+			if t := b.GetOldest(); t != nil {
+				values = append(values, float64(t.GetSeconds()))
+			}
+			for i, v := range values {
+				emit(i, v, b.GetName())
+			}
+			for _, state := range backup.States {
+				value := 0.0
+				if state == b.GetState() {
+					value = 1
+				}
+				emit(len(backupDocs)-1, value, b.GetName(), state)
+			}
+		}
+	})
+}
