@@ -326,3 +326,51 @@ groups:
           summary: "Retention hold is more than half used"
           description: "A lagging reader on {{ $labels.instance }} has used {{ $value | humanizePercentage }} of its retention hold."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestaeventswait
+      - alert: GestaBackupBehind
+        expr: 'min by (backup) (gesta_backup_recovery_point_age_seconds) > 900'
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Backup is not advancing"
+          description: "The newest restorable time of backup {{ $labels.backup }} is {{ $value | humanizeDuration }} old."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupbehind
+      - alert: GestaBackupUnverified
+        expr: 'min by (backup) (gesta_backup_verification_age_seconds) > 2 * 86400'
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Backup has not been verified for two days"
+          description: "Backup {{ $labels.backup }} was last verified {{ $value | humanizeDuration }} ago."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupunverified
+      - alert: GestaBackupDamaged
+        expr: 'max by (backup) (gesta_backup_damaged_objects) > 0'
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Backup has missing or corrupt objects"
+          description: "{{ $value }} objects of backup {{ $labels.backup }} are missing or corrupt."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupdamaged
+      - alert: GestaBackupGap
+        expr: 'max by (backup) (gesta_backup_gaps) > 0'
+        for: 1h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Some times cannot be restored"
+          description: "Backup {{ $labels.backup }} has {{ $value }} gaps in its restorable times."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupgap
+      - alert: GestaBackupWindowShrank
+        expr: 'min by (backup) (delta(gesta_backup_oldest_restorable_timestamp_seconds[1h])) > 86400'
+        for: 5m
+        labels: {severity: ticket}
+        annotations:
+          summary: "Oldest restorable time jumped forward"
+          description: "The oldest restorable time of backup {{ $labels.backup }} advanced by {{ $value | humanizeDuration }} within an hour."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupwindowshrank
+      - alert: GestaBackupExpiryFailing
+        expr: 'max by (backup) (gesta_backup_failed_deletions) > 0'
+        for: 3h
+        labels: {severity: ticket}
+        annotations:
+          summary: "Expired backup objects cannot be deleted"
+          description: "Backup {{ $labels.backup }} failed to delete {{ $value }} expired objects."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestabackupexpiryfailing

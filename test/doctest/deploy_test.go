@@ -131,6 +131,16 @@ func exportedMetrics(t *testing.T) map[string]bool {
 			t.Fatal(err)
 		}
 	}
+	declaration := filepath.Join(t.TempDir(), "backup.yaml")
+	if err := os.WriteFile(declaration, []byte("{kind: backup, name: local, to: {directory: "+strconv.Quote(t.TempDir())+"}}"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	// The restore point makes a time restorable.
+	for _, command := range []string{"gesta apply " + declaration, "gesta backup create first"} {
+		if err := s.run(step{command: command + " --timeout 2m --addr 127.0.0.1:7070"}); err != nil {
+			t.Fatal(err)
+		}
+	}
 	for i := range 3 {
 		for _, m := range regexp.MustCompile(`(?m)^(\w+)`).FindAllString(metricsOf(t, portAt(s.http, i)), -1) {
 			names[m] = true
