@@ -17,4 +17,6 @@ type Stats struct {
 	Ordered, Compacted int
 	// Schema changes recorded in the log, and appends rejected by a schema.
 	SchemaChanges, Violations int
+	// Backup holds the counts of a run with Config.Backup.
+	Backup BackupStats
 }

@@ -28,6 +28,8 @@ type Config struct {
 	Removals bool
 	// Schemas enables schema changes.
 	Schemas bool
+	// Backup enables a continuous backup to a faulty store.
+	Backup bool
 	// Trace, if not nil, receives a log of every action.
 	Trace io.Writer
 }
@@ -55,6 +57,7 @@ type world struct {
 	step          int
 	failed        error  // a client received a response that must never occur
 	schemaVersion uint64 // the current schema version
+	backup        *backupWorld
 	stats         Stats
 }
 
@@ -107,6 +110,11 @@ func (w *world) run() error {
 	for i := range 4 {
 		w.clients = append(w.clients, newClient(w, i))
 	}
+	if w.cfg.Backup {
+		if err := w.startBackup(); err != nil {
+			return err
+		}
+	}
 	for w.step = range w.cfg.Steps {
 		if err := errors.Join(w.act(), w.failed); err != nil {
 			return err
@@ -114,6 +122,11 @@ func (w *world) run() error {
 	}
 	if err := w.settle(); err != nil {
 		return err
+	}
+	if w.backup != nil {
+		if err := w.backup.finish(); err != nil {
+			return err
+		}
 	}
 	return w.check()
 }
@@ -135,6 +148,9 @@ func (w *world) act() error {
 	}
 	if w.cfg.Schemas && w.rng.IntN(40) == 0 {
 		return w.changeSchemas(n)
+	}
+	if w.backup != nil && !w.backup.busy && w.rng.IntN(12) == 0 {
+		return w.backup.act(n)
 	}
 	switch x := w.rng.IntN(1000); {
 	case x < 450:
