@@ -148,9 +148,7 @@ func (c *Catalog) addSegment(s Segment) error {
 		return err
 	}
 	chain := c.ensureChain(s.Chain)
-	i, found := slices.BinarySearchFunc(chain.Segments, s, func(a, b Segment) int {
-		return cmp.Or(cmp.Compare(a.First, b.First), cmp.Compare(a.Generation, b.Generation))
-	})
+	i, found := chain.findSegment(s.First, s.Generation)
 	for _, other := range chain.Segments[max(i-1, 0):min(i+1, len(chain.Segments))] {
 		overlaps := other.First <= s.Last && s.First <= other.Last
 		same := other.First == s.First && other.Last == s.Last && other.Term == s.Term && (other.Generation != s.Generation || other.Digest == s.Digest)
@@ -166,6 +164,7 @@ func (c *Catalog) addSegment(s Segment) error {
 	default:
 		return nil
 	}
+	chain.begin = max(chain.begin, s.Begin)
 	c.added(&s.Object)
 	return nil
 }

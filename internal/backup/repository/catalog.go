@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"iter"
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/seglog"
@@ -43,7 +44,7 @@ type savedCatalog struct {
 	time     time.Time
 	// inventory holds the copies of the stored inventory. It is nil if the next catalog must write a new one.
 	inventory []Object
-	// skipped lists the damaged catalogs and inventories that Load passed over.
+	// skipped lists the damaged catalogs and inventories that Load could not use.
 	skipped []error
 }
 
@@ -55,10 +56,12 @@ type Chain struct {
 	Chunks   []Chunk   `json:"chunks,omitempty"`
 	Segments []Segment `json:"segments,omitempty"`
 	// Breaks lists the ends after which entries were skipped. They show up to which time the entries before a gap are
-	// complete.
+	// complete. They do not expire, because a point may depend on one.
 	Breaks []End `json:"breaks,omitempty"`
 	// Marks lists the ends whose recorded time was ahead of the checkpoint's time, in order.
 	Marks []Mark `json:"marks,omitempty"`
+
+	begin uint64 // the highest Segment.Begin
 }
 
 // Mark is a chain's end at the time of a checkpoint.
@@ -99,10 +102,10 @@ func (c *Catalog) Point(name string) (Point, bool) {
 	return Point{}, false
 }
 
-// NeedsMeta reports whether the meta state must be uploaded even if it has not changed: there is none yet, or the
-// newest one is damaged or was read while the clock was far ahead.
+// NeedsMeta reports whether the meta state must be uploaded even if it has not changed: there is none yet, a
+// checkpoint is lost, or the newest state is damaged or was read while the clock was far ahead.
 func (c *Catalog) NeedsMeta() bool {
-	if len(c.Metas) == 0 {
+	if len(c.Metas) == 0 || c.Broken != nil {
 		return true
 	}
 	newest := c.Metas[len(c.Metas)-1]
@@ -162,7 +165,7 @@ func (c *Catalog) clone() *Catalog {
 	for i, chain := range c.Chains {
 		d.Chains[i] = &Chain{
 			ID: chain.ID, End: chain.End, Chunks: slices.Clone(chain.Chunks), Segments: slices.Clone(chain.Segments),
-			Breaks: slices.Clone(chain.Breaks), Marks: slices.Clone(chain.Marks),
+			Breaks: slices.Clone(chain.Breaks), Marks: slices.Clone(chain.Marks), begin: chain.begin,
 		}
 	}
 	d.Metas, d.Cursors, d.Points = slices.Clone(c.Metas), slices.Clone(c.Cursors), slices.Clone(c.Points)
@@ -197,8 +200,18 @@ func (c *Chain) Wants(s seglog.Segment) bool {
 	if c == nil {
 		return s.Sealed && s.Generation == 0
 	}
-	return s.Sealed && s.Generation <= c.End.Index && !slices.ContainsFunc(c.Segments, func(stored Segment) bool {
-		return stored.Begin > s.Last || stored.First == s.First && stored.Generation >= s.Generation && !stored.Damaged
+	for i, _ := c.findSegment(s.First, s.Generation); i < len(c.Segments) && c.Segments[i].First == s.First; i++ {
+		if !c.Segments[i].Damaged {
+			return false
+		}
+	}
+	return s.Sealed && s.Generation <= c.End.Index && s.Last >= c.begin
+}
+
+// findSegment returns the position at which a segment is or would be.
+func (c *Chain) findSegment(first, generation uint64) (int, bool) {
+	return sort.Find(len(c.Segments), func(i int) int {
+		return cmp.Or(cmp.Compare(first, c.Segments[i].First), cmp.Compare(generation, c.Segments[i].Generation))
 	})
 }
 

@@ -50,6 +50,11 @@ func (r *Repository) Commit(ctx context.Context, c *Catalog, cp Checkpoint) (*Ca
 	if err != nil {
 		return nil, err
 	}
+	if cp.Verification.found(timelinePrefix + d.Timeline) {
+		if err := r.putTimeline(ctx, c.Timeline, r.store.Put); err != nil {
+			return nil, err
+		}
+	}
 	intact, err := r.checkNewest(ctx, c)
 	if err != nil {
 		return nil, err

@@ -189,7 +189,7 @@ func (r *Repository) ReadChunk(ctx context.Context, c Chunk) ([]seglog.Entry, er
 }
 
 // PutSegment verifies and uploads the sealed segment that starts at entry first. log needs FS, Dir and Shard. pace is
-// called for both passes over the file. It returns errs.Corrupt for a corrupt file, and errs.Unavailable if the file
+// called for both reads of the file. It returns errs.Corrupt for a corrupt file, and errs.Unavailable if the file
 // was deleted or replaced before the upload began.
 func (r *Repository) PutSegment(ctx context.Context, timeline string, chain ChainID, log seglog.Options, first uint64, pace Pace) (Segment, error) {
 	name := seglog.Name(first)

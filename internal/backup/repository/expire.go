@@ -29,8 +29,8 @@ type Policy struct {
 // Lifetime returns how long a running backup can hold data after the log's files have been rewritten without it and
 // uploaded. Restore points and other timelines hold it for as long as they exist.
 func (p Policy) Lifetime() time.Duration {
-	// Dropping and deleting each wait for an hourly expiry. An unnamed upload waits for the next daily verification,
-	// which takes no longer than deleteDelay.
+	// Dropping and deleting each wait for an hourly expiry. An abandoned upload waits for the daily verification, but
+	// its delay counts from the upload.
 	return max(p.Window, unnamedAge) + deleteDelay + 3*time.Hour
 }
 
@@ -58,7 +58,7 @@ type Expiry struct {
 }
 
 // Expire selects the objects that the policy no longer needs, merges small chunks, and deletes what was dropped more
-// than a day ago. It may run beside Commit on any recent catalog, but not beside another Expire or Verify.
+// than a day ago. It may use any recent catalog and overlap Commit, but not another Expire or Verify.
 //
 // The window is counted back from the newest restorable time, the newest checkpoint's time, or the store's timestamp of
 // that checkpoint, whichever is earliest. Neither a stalled backup nor one wrong clock therefore expires anything.
@@ -217,7 +217,6 @@ func (c *Catalog) applyExpiry(e *Expiry) error {
 	for _, chain := range c.Chains {
 		chain.Chunks = deleteFrom(c, chain.Chunks, func(k Chunk) bool { return dropped[k.Key] })
 		chain.Segments = deleteFrom(c, chain.Segments, func(s Segment) bool { return dropped[s.Key] })
-		chain.Breaks = deleteFrom(c, chain.Breaks, func(b End) bool { return b.Through.Before(c.Since) })
 		// The last mark before the window still applies at its start.
 		for len(chain.Marks) > 1 && !chain.Marks[1].Time.After(c.Since) {
 			chain.Marks = chain.Marks[1:]

@@ -57,6 +57,9 @@ func (n *needs) addPlan(p *Plan) {
 			n.add(source.Key, next)
 			next = source.Last + 1
 		}
+		if shard.witness != "" {
+			n.add(shard.witness, next)
+		}
 	}
 }
 

@@ -46,6 +46,10 @@ type ShardPlan struct {
 	Files []Segment
 	// Tail holds the original entries from the end of Files to the cut; see Repository.ReadTail.
 	Tail []Source
+
+	// witness is the key of the object after Tail, if only its description shows that the cut has been reached. A
+	// restore does not read it, but it must stay in the catalog.
+	witness string
 }
 
 // Source is a chunk or a segment of generation 0.
@@ -310,7 +314,10 @@ func (c *Chain) selectObjects(p *ShardPlan) error {
 	for next := p.tailStart(); next <= p.MaxIndex; {
 		source, found := sources.at(next)
 		switch {
-		case !found && c.startsAfter(next, p.MaxTime), found && source.FirstTime > p.MaxTime:
+		case found && source.FirstTime > p.MaxTime:
+			p.witness = source.Key
+			return nil
+		case !found && c.startsAfter(next, p.MaxTime):
 			return nil
 		case !found:
 			return errs.New(errs.Corrupt, "the backup lacks entry %d of shard %d: it was rewritten or deleted before it was uploaded, or its upload has not finished", max(next, hole), c.ID.Shard)

@@ -30,7 +30,7 @@ func checkTimelineID(id string) error {
 func (r *Repository) CreateTimeline(ctx context.Context, id, cluster string) error {
 	existing, err := r.timeline(ctx, id)
 	if errs.CodeOf(err) == errs.NotFound {
-		if err = r.putTimeline(ctx, Timeline{ID: id, Cluster: cluster, Created: r.now()}); errs.CodeOf(err) != errs.Conflict {
+		if err = r.putTimeline(ctx, Timeline{ID: id, Cluster: cluster, Created: r.now()}, r.create); errs.CodeOf(err) != errs.Conflict {
 			return err
 		}
 		existing, err = r.timeline(ctx, id)
@@ -41,7 +41,8 @@ func (r *Repository) CreateTimeline(ctx context.Context, id, cluster string) err
 	return err
 }
 
-func (r *Repository) putTimeline(ctx context.Context, t Timeline) error {
+// putTimeline stores a timeline's object with the given function, unless the timeline was deleted.
+func (r *Repository) putTimeline(ctx context.Context, t Timeline, put func(context.Context, string, []byte) error) error {
 	if err := r.checkPresent(ctx); err != nil {
 		return err
 	}
@@ -54,10 +55,10 @@ func (r *Repository) putTimeline(ctx context.Context, t Timeline) error {
 	if err != nil {
 		return err
 	}
-	return r.create(ctx, timelinePrefix+t.ID, stored)
+	return put(ctx, timelinePrefix+t.ID, stored)
 }
 
-// timeline returns a timeline. If its object is corrupt, only the ID is set, which is all that a restore needs.
+// timeline returns a timeline. If its object is corrupt, only the ID is set.
 func (r *Repository) timeline(ctx context.Context, id string) (t Timeline, err error) {
 	if err := checkTimelineID(id); err != nil {
 		return t, err

@@ -45,13 +45,18 @@ type Problem struct {
 	Reason string `json:"reason"`
 }
 
+// found reports whether there is a problem with an object. v may be nil.
+func (v *Verification) found(key string) bool {
+	return v != nil && slices.ContainsFunc(v.Problems, func(p Problem) bool { return p.Key == key })
+}
+
 // report records err as a problem if it reports a damaged object, and otherwise returns it.
 func (v *Verification) report(err error) error {
 	key := DamagedKey(err)
 	if key == "" {
 		return err
 	}
-	if !slices.ContainsFunc(v.Problems, func(p Problem) bool { return p.Key == key }) {
+	if !v.found(key) {
 		v.Problems = append(v.Problems, Problem{Key: key, Reason: err.Error()})
 	}
 	return nil
@@ -93,6 +98,9 @@ func (r *Repository) verifyStructure(ctx context.Context, c *Catalog, v *Verific
 		if err := v.report(err); err != nil {
 			return err
 		}
+	}
+	if _, err := r.readDocument(ctx, timelinePrefix+c.Timeline.ID, &Timeline{}); err != nil {
+		return v.report(err)
 	}
 	loaded, err := r.Load(ctx, c.Timeline.ID)
 	if err != nil {

@@ -173,7 +173,7 @@ func (s *Store) Get(ctx context.Context, key string) ([]byte, error) {
 	return data.Bytes(), nil
 }
 
-// List implements objects.Store. It ignores names that are not valid keys, such as the folders of a web console.
+// List implements objects.Store. It ignores names that are not valid keys, such as directory markers.
 func (s *Store) List(ctx context.Context, prefix, after string) (found []objects.Info, err error) {
 	if err := objects.CheckPrefix(prefix); err != nil {
 		return nil, err
