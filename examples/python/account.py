@@ -1,99 +1,205 @@
-"""The bank account entity: two pure functions with no dependency on the server."""
+"""The bank account entity: its types, and two pure functions with no dependency on the server."""
+
+from dataclasses import dataclass, field, replace
+
+from gestadb import Context, Decision, Entity, Rejected
 
 
-class Rejected(Exception):
-    """A command rejected by a business rule."""
+@dataclass(frozen=True)
+class Account:
+    owner: str = ""
+    limit: int = 0  # the overdraft limit
+    balance: int = 0
+    holds: dict[str, int] = field(default_factory=dict)
 
-    def __init__(self, code, message, **details):
-        super().__init__(message)
-        self.code, self.message, self.details = code, message, details
-
-
-EMPTY = {"owner": "", "limit": 0, "balance": 0, "holds": {}}
-
-# The commands, and the events with their readable versions. The newest version is emitted.
-COMMANDS = ["Open", "Deposit", "Withdraw", "Hold", "Capture", "Release", "Close"]
-EVENTS = {
-    "Opened": [1, 2], "Deposited": [0], "Withdrawn": [0],
-    "Held": [0], "Captured": [0], "Released": [0], "Closed": [0],
-}  # fmt: skip
-# Event types that the account ignores, for example events that were appended by mistake.
-IGNORED = []
+    @property
+    def available(self) -> int:
+        return self.balance + self.limit - sum(self.holds.values())
 
 
-def ignores(event, version):
-    return event in IGNORED and version not in EVENTS.get(event, [])
+@dataclass(frozen=True)
+class Summary:
+    """The reply to every command except Close."""
+
+    balance: int
+    available: int
 
 
-def available(state):
-    return state["balance"] + state["limit"] - sum(state["holds"].values())
+@dataclass(frozen=True)
+class Open:
+    owner: str
+    limit: int = 0
 
 
-def decide(state, command, data):
-    """Return the events as (type, data) pairs and whether to delete the account, or raise Rejected."""
-    if command == "Open":
-        if state["owner"]:
-            raise Rejected("already_open", f"account is already open for {state['owner']}")
-        owner, limit = data.get("owner"), data.get("limit", 0)
-        if not isinstance(owner, str) or not owner or not is_amount(limit) or limit < 0:
-            raise Rejected("invalid_owner", "an owner and a non-negative limit are required")
-        return [("Opened", {"owner": owner, "limit": limit})], False
-    if not state["owner"]:
+@dataclass(frozen=True)
+class Deposit:
+    amount: int
+
+
+@dataclass(frozen=True)
+class Withdraw:
+    amount: int
+
+
+@dataclass(frozen=True)
+class Hold:
+    id: str
+    amount: int
+
+
+@dataclass(frozen=True)
+class Capture:
+    id: str
+
+
+@dataclass(frozen=True)
+class Release:
+    id: str
+
+
+@dataclass(frozen=True)
+class Close:
+    pass
+
+
+@dataclass(frozen=True)
+class OpenedV1:
+    """The first version of Opened, which had no limit. It is read but no longer emitted."""
+
+    owner: str
+
+
+@dataclass(frozen=True)
+class Opened:
+    owner: str
+    limit: int
+
+
+@dataclass(frozen=True)
+class Deposited:
+    amount: int
+
+
+@dataclass(frozen=True)
+class Withdrawn:
+    amount: int
+
+
+@dataclass(frozen=True)
+class Held:
+    id: str
+    amount: int
+
+
+@dataclass(frozen=True)
+class Captured:
+    id: str
+
+
+@dataclass(frozen=True)
+class Released:
+    id: str
+
+
+@dataclass(frozen=True)
+class Closed:
+    pass
+
+
+Command = Open | Deposit | Withdraw | Hold | Capture | Release | Close
+Event = OpenedV1 | Opened | Deposited | Withdrawn | Held | Captured | Released | Closed
+
+
+def decide(account: Account, command: Command, ctx: Context) -> Decision[Event]:
+    if not account.owner and not isinstance(command, Open):
         raise Rejected("not_open", "account is not open")
-    if command == "Close":
-        if state["balance"] or state["holds"]:
-            raise Rejected("not_empty", f"account still has a balance of {state['balance']} and {len(state['holds'])} holds")
-        return [("Closed", {})], True
-    if command in ("Capture", "Release"):
-        if data.get("id") not in state["holds"]:
-            raise Rejected("unknown_hold", f"hold {data.get('id')!r} not found")
-        return [(command + "d", {"id": data["id"]})], False
-
-    amount = data.get("amount")
-    if not is_amount(amount) or amount <= 0:
-        raise Rejected("invalid_amount", f"amount must be positive, got {amount!r}")
-    if command == "Deposit":
-        return [("Deposited", {"amount": amount})], False
-    if amount > available(state):
-        raise Rejected(
-            "insufficient_funds",
-            f"requested {amount}, but only {available(state)} is available",
-            available=str(available(state)),
-        )
-    if command == "Withdraw":
-        return [("Withdrawn", {"amount": amount})], False
-    if command == "Hold":
-        if not data.get("id") or data["id"] in state["holds"]:
-            raise Rejected("hold_exists", f"hold ID {data.get('id')!r} is empty or already in use")
-        return [("Held", {"id": data["id"], "amount": amount})], False
-    raise Rejected("unknown_command", f"unknown command {command!r}")
-
-
-def is_amount(n):
-    return isinstance(n, int) and not isinstance(n, bool)
+    match command:
+        case Open(owner, limit):
+            if account.owner:
+                raise Rejected("already_open", f"account is already open for {account.owner}")
+            if not owner or limit < 0:
+                raise Rejected("invalid_owner", "an owner and a non-negative limit are required")
+            return accept(account, Opened(owner, limit))
+        case Deposit(amount):
+            check_amount(amount)
+            return accept(account, Deposited(amount))
+        case Withdraw(amount):
+            check_funds(account, amount)
+            return accept(account, Withdrawn(amount))
+        case Hold(id, amount):
+            check_funds(account, amount)
+            if not id or id in account.holds:
+                raise Rejected("hold_exists", f"hold ID {id!r} is empty or already in use")
+            return accept(account, Held(id, amount))
+        case Capture(id) | Release(id):
+            if id not in account.holds:
+                raise Rejected("unknown_hold", f"hold {id!r} not found")
+            return accept(account, Captured(id) if isinstance(command, Capture) else Released(id))
+        case Close():
+            if account.balance or account.holds:
+                raise Rejected(
+                    "not_empty", f"account has a balance of {account.balance} and {len(account.holds)} holds"
+                )
+            return Decision([Closed()], delete=True)
 
 
-def fold(state, event, version, data):
-    """Return the state after an event, without modifying the previous state."""
-    if version not in EVENTS.get(event, []):
-        raise ValueError(f"unknown event {event} version {version}")
-    holds = state["holds"]
+def check_amount(amount: int) -> None:
+    if amount <= 0:
+        raise Rejected("invalid_amount", f"amount must be positive, got {amount}")
+
+
+def check_funds(account: Account, amount: int) -> None:
+    check_amount(amount)
+    if amount > account.available:
+        message = f"requested {amount}, but only {account.available} is available"
+        raise Rejected("insufficient_funds", message, available=account.available)
+
+
+def accept(account: Account, event: Event) -> Decision[Event]:
+    after = fold(account, event)
+    return Decision([event], reply=Summary(after.balance, after.available))
+
+
+def fold(account: Account, event: Event) -> Account:
     match event:
-        case "Opened":  # version 1 had no limit
-            return state | {"owner": data["owner"], "limit": data.get("limit", 0)}
-        case "Deposited":
-            return state | {"balance": state["balance"] + data["amount"]}
-        case "Withdrawn":
-            return state | {"balance": state["balance"] - data["amount"]}
-        case "Held":
-            return state | {"holds": holds | {data["id"]: data["amount"]}}
-        case "Captured":
-            state = state | {"balance": state["balance"] - holds[data["id"]]}
-            return state | {"holds": {k: v for k, v in holds.items() if k != data["id"]}}
-        case "Released":
-            return state | {"holds": {k: v for k, v in holds.items() if k != data["id"]}}
-    return state
+        case OpenedV1(owner):
+            return replace(account, owner=owner)
+        case Opened(owner, limit):
+            return replace(account, owner=owner, limit=limit)
+        case Deposited(amount):
+            return replace(account, balance=account.balance + amount)
+        case Withdrawn(amount):
+            return replace(account, balance=account.balance - amount)
+        case Held(id, amount):
+            return replace(account, holds=account.holds | {id: amount})
+        case Captured(id) | Released(id):
+            holds = dict(account.holds)
+            amount = holds.pop(id)
+            return replace(
+                account, holds=holds, balance=account.balance - (amount if isinstance(event, Captured) else 0)
+            )
+        case Closed():
+            return account
 
 
-def reply(state):
-    return {"balance": state["balance"], "available": available(state)}
+# The names are stored, so the classes can be renamed or moved.
+COMMANDS: dict[str, type] = {
+    "Open": Open,
+    "Deposit": Deposit,
+    "Withdraw": Withdraw,
+    "Hold": Hold,
+    "Capture": Capture,
+    "Release": Release,
+    "Close": Close,
+}
+EVENTS: dict[str, type | dict[int, type]] = {
+    "Opened": {1: OpenedV1, 2: Opened},
+    "Deposited": Deposited,
+    "Withdrawn": Withdrawn,
+    "Held": Held,
+    "Captured": Captured,
+    "Released": Released,
+    "Closed": Closed,
+}
+
+accounts = Entity("account", state=Account, state_version=1, commands=COMMANDS, events=EVENTS, decide=decide, fold=fold)

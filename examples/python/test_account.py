@@ -1,39 +1,46 @@
-"""Unit tests for the account. They need no server: python3 -m unittest"""
+"""Unit tests for the account. They need no server: python -m unittest"""
 
 import unittest
 
-from account import EMPTY, EVENTS, Rejected, decide, fold
+from gestadb.testing import given
 
-
-def given(*events):
-    state = EMPTY
-    for kind, data in events:
-        state = fold(state, kind, EVENTS[kind][-1], data)
-    return state
+from account import (
+    Account,
+    Capture,
+    Captured,
+    Close,
+    Closed,
+    Deposit,
+    Deposited,
+    Held,
+    Opened,
+    OpenedV1,
+    Summary,
+    Withdraw,
+    Withdrawn,
+    accounts,
+)
 
 
 class AccountTest(unittest.TestCase):
-    opened = ("Opened", {"owner": "Ann", "limit": 100})
+    opened = given(accounts, Opened("Ann", 100))
+    held = given(accounts, Opened("Ann", 100), Held("hotel", 60))
 
-    def test_withdraw(self):
-        events, ends = decide(given(self.opened), "Withdraw", {"amount": 100})
-        self.assertEqual((events, ends), ([("Withdrawn", {"amount": 100})], False))
+    def test_withdraw_up_to_the_limit(self):
+        self.opened.when(Withdraw(100)).emits(Withdrawn(100)).replies(Summary(balance=-100, available=0))
 
-    def test_insufficient_funds(self):
-        state = given(self.opened, ("Held", {"id": "h", "amount": 60}))
-        with self.assertRaises(Rejected) as no:
-            decide(state, "Withdraw", {"amount": 41})
-        self.assertEqual((no.exception.code, no.exception.details), ("insufficient_funds", {"available": "40"}))
+    def test_hold_reduces_available_funds(self):
+        self.held.when(Withdraw(41)).rejects("insufficient_funds", available=40)
 
-    def test_accounts_of_before_limits(self):
-        self.assertEqual(fold(EMPTY, "Opened", 1, {"owner": "Ann"})["limit"], 0)
+    def test_capture(self):
+        self.held.when(Capture("hotel")).emits(Captured("hotel")).state(Account("Ann", limit=100, balance=-60))
 
-    def test_decide_changes_nothing(self):
-        state = given(self.opened, ("Held", {"id": "h", "amount": 60}))
-        before = repr(state)
-        fold(state, "Captured", 0, {"id": "h"})
-        decide(state, "Release", {"id": "h"})
-        self.assertEqual(repr(state), before)
+    def test_first_version_of_opened_has_no_limit(self):
+        given(accounts, OpenedV1("Ann")).when(Withdraw(1)).rejects("insufficient_funds", available=0)
+
+    def test_only_an_empty_account_closes(self):
+        self.opened.when(Deposit(5)).emits(Deposited(5)).when(Close()).rejects("not_empty")
+        self.opened.when(Close()).emits(Closed()).deletes()
 
 
 if __name__ == "__main__":
