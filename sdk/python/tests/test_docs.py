@@ -1,0 +1,103 @@
+"""Runs the code in the documentation and the examples as separate programs."""
+
+import inspect
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import gestadb
+import gestadb.testing
+import pytest
+
+from shared import ROOT, TIMEOUT, apply, background, python, run
+
+OVERVIEW = Path(__file__).with_name("overview.py")
+EXAMPLES = ROOT / "examples"
+REFERENCE = ROOT / "docs/reference/python.md"
+QUICKSTART = ROOT / "docs/getting-started/python.md"
+
+
+def blocks(page, language):
+    """Return the file name and the text of each of a page's code blocks in a language."""
+    return re.findall(rf"^(?:<!-- file: (\S+) -->\n)?```{language}\n(.*?)^```$", page.read_text(), re.M | re.S)
+
+
+def joined(page, language):
+    return "".join(text for _, text in blocks(page, language))
+
+
+def await_handler(node, kind):
+    """Wait until a handler is attached, so that its startup does not count against a program's default timeout."""
+    with node.client(TIMEOUT) as db, pytest.raises(gestadb.GestaError, match="invalid"):
+        db.execute(kind, "probe", name="NoSuchCommand")
+
+
+def test_quickstart(node, tmp_path):
+    for file, text in blocks(QUICKSTART, "python"):
+        (tmp_path / file).write_text(text)
+    python(node, "-c", "import test_tickets as t; t.test_reserve(); t.test_sold_out()", cwd=tmp_path)
+    with background(node, "serve.py", cwd=tmp_path):
+        await_handler(node, "show")
+        output = "".join(python(node, file, cwd=tmp_path) for file in ("visits.py", "book.py", "watch.py"))
+    assert output == joined(QUICKSTART, "text")
+
+
+def test_overview():
+    definition, _ = OVERVIEW.read_text().split("with Client()")
+    with (
+        gestadb.testing.server() as node,
+        background(node, "-c", definition + "Client().serve(shows, service='tickets')"),
+    ):
+        await_handler(node, "show")
+        python(node, OVERVIEW)
+        with node.client(TIMEOUT) as db:
+            assert db.state("show", "friday").state == {"free": 98}
+
+
+def test_reference(node, tmp_path):
+    apply(node, tmp_path, "kind: topic\nname: orders\n---\n" + joined(REFERENCE, "yaml"))
+    assert python(node, "-c", joined(REFERENCE, "python")) == joined(REFERENCE, "text")
+
+
+def test_reference_names_every_export_and_argument():
+    names = set(gestadb.__all__)
+    for cls in (gestadb.Client, gestadb.Entity, gestadb.testing.When):
+        for name, method in inspect.getmembers(cls, inspect.isfunction):
+            if not name.startswith("_") or (name == "__init__" and cls is not gestadb.testing.When):
+                names |= {name, *inspect.signature(method).parameters}
+    assert names - set(re.findall(r"\w+", REFERENCE.read_text())) == {"self", "__init__"}
+
+
+def test_overview_and_examples_type_check(tmp_path):
+    pytest.importorskip("mypy")
+    (tmp_path / "reference.py").write_text(joined(REFERENCE, "python"))
+    (tmp_path / "mistakes.py").write_text(  # an ignore comment fails if it is unused
+        "from gestadb import Client\n"
+        "from gestadb.testing import given\n"
+        "from overview import Reserve, Reserved, shows\n"
+        "Client().execute(shows, 'k', Reserved(1))  # type: ignore\n"
+        "Client().state(shows, 'k').state.taken  # type: ignore\n"
+        "given(shows).when(Reserve(1)).emits(Reserve(1))  # type: ignore\n"
+    )
+    files = [OVERVIEW, *tmp_path.glob("*.py"), *(EXAMPLES / "python" / name for name in ("account.py", "search.py"))]
+    command = [sys.executable, "-m", "mypy", "--strict", "--config-file=", *files]
+    done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, timeout=5 * TIMEOUT)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+def test_bank_example(node, tmp_path):
+    search = EXAMPLES / "python/search.py"
+    with node.client(TIMEOUT) as db, background(node, EXAMPLES / "python/handler.py"):
+        for key, name, data in [
+            ("ann", "Open", {"owner": "Ann"}),
+            ("ann", "Close", None),
+            ("bob", "Open", {"owner": "Bob Hannigan", "limit": 10}),
+            ("bob", "Deposit", {"amount": 7}),
+        ]:
+            outcome = db.execute("account", key, data, name=name)
+        assert outcome.reply == {"balance": 7, "available": 17}
+        apply(node, tmp_path, joined(EXAMPLES / "search/README.md", "yaml"))
+        with background(node, search, "serve", cwd=tmp_path):
+            run(node, "gesta", "subscriptions", "wait", "account-search", f"--timeout={TIMEOUT}s")
+        assert python(node, search, "find", "ANN", cwd=tmp_path) == "bob Bob Hannigan 7\n"

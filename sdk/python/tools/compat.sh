@@ -1,0 +1,21 @@
+#!/bin/sh
+# Checks the generated modules, and runs the client tests with the oldest and the newest supported dependencies.
+# It keeps its virtual environments in the directory $1. It needs `gesta` on PATH, and Python 3.11 or 3.12.
+set -eu
+mkdir -p "${1:?usage: compat.sh DIRECTORY}"
+into=$(cd "$1" && pwd)
+cd "$(dirname "$0")/.."
+
+check() {
+	venv=$into/$1
+	shift
+	[ -x "$venv/bin/pip" ] || "${PYTHON:-python3}" -m venv "$venv"
+	"$venv/bin/pip" install --quiet --disable-pip-version-check --no-compile "$(grep '^pytest==' requirements-dev.txt)" "$@"
+	"$venv/bin/pip" freeze --disable-pip-version-check | grep -E '^(grpcio|protobuf|pydantic)=='
+	PYTHONPATH=$PWD/src "$venv/bin/python" -m pytest -q -p no:cacheprovider tests/test_client.py tests/test_entity.py tests/test_pitfalls.py
+}
+
+check oldest -r requirements-oldest.txt
+"$into/oldest/bin/python" tools/generate.py --check
+# Only Protobuf is unpinned, so that a release of another package cannot change the result.
+check newest --upgrade protobuf $(grep -E '^(googleapis-common-protos|grpcio|pydantic)==' requirements-dev.txt)
