@@ -83,8 +83,8 @@ def async_workloads(db, stub):
 
 
 async def rate(call, keys, seconds):
-    """Run one caller for each key, and return the events per second."""
-    start = time.perf_counter()
+    """Run one caller for each key, and return the events per second of elapsed time and of this process's CPU time."""
+    start, cpu = time.perf_counter(), time.process_time()
 
     def in_thread(key):
         events = 0
@@ -103,7 +103,16 @@ async def rate(call, keys, seconds):
     else:
         with ThreadPoolExecutor(len(keys)) as pool:
             events = sum(pool.map(in_thread, keys))
-    return events / (time.perf_counter() - start)
+    return events / (time.perf_counter() - start), events / (time.process_time() - cpu)
+
+
+def report(name, bare, sdk):
+    """Print the medians of a workload's rounds, and return the ratio."""
+    ratios, cpu_ratios = ([s[i] / b[i] for b, s in zip(bare, sdk, strict=True)] for i in (0, 1))
+    rates = "".join(f"{statistics.median(rate for rate, _ in side):>10.0f}" for side in (bare, sdk))
+    ratio, each = statistics.median(ratios), " ".join(f"{r:.2f}" for r in ratios)
+    print(f"{name:<14}{rates}{ratio:>7.2f}{statistics.median(cpu_ratios):>9.2f}  {each}")
+    return ratio
 
 
 async def main(node, args):
@@ -113,7 +122,7 @@ async def main(node, args):
             for key in keys:
                 db.append("reads", key, [Event("Placed", DATA)] * STREAM_EVENTS)
             workloads = sync_workloads(db, LogStub(channel)) | async_workloads(async_db, LogStub(async_channel))
-            print(f"{'workload':<14}{'stubs/s':>10}{'SDK/s':>10}{'ratio':>7}  rounds")
+            print(f"{'workload':<14}{'stubs/s':>10}{'SDK/s':>10}{'ratio':>7}{'per CPU':>9}  rounds")
             for name, calls in workloads.items():
                 if args.only not in name:
                     continue
@@ -123,11 +132,7 @@ async def main(node, args):
                 for n in range(args.rounds):
                     for call in calls[:: -1 if n % 2 else 1]:
                         rates[call].append(await rate(call, keys, args.seconds))
-                bare, sdk = rates.values()
-                ratios = [s / b for b, s in zip(bare, sdk, strict=True)]
-                ratio, each = statistics.median(ratios), " ".join(f"{r:.2f}" for r in ratios)
-                print(f"{name:<14}{statistics.median(bare):>10.0f}{statistics.median(sdk):>10.0f}{ratio:>7.2f}  {each}")
-                passed = passed and ratio >= TARGET
+                passed = report(name, *rates.values()) >= TARGET and passed
     return passed
 
 

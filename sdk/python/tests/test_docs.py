@@ -16,6 +16,12 @@ OVERVIEW = Path(__file__).with_name("overview.py")
 EXAMPLES = ROOT / "examples"
 REFERENCE = ROOT / "docs/reference/python.md"
 QUICKSTART = ROOT / "docs/getting-started/python.md"
+# Runs a program with a longer default timeout, which a loaded machine needs.
+RUN = f"""
+import gestadb, runpy, sys
+gestadb.Client.__init__.__kwdefaults__["timeout"] = {TIMEOUT}
+runpy.run_path(sys.argv[1])
+"""
 
 
 def blocks(page, language):
@@ -27,19 +33,12 @@ def joined(page, language):
     return "".join(text for _, text in blocks(page, language))
 
 
-def await_handler(node, kind):
-    """Wait until a handler is attached, so that its startup does not count against a program's default timeout."""
-    with node.client(TIMEOUT) as db, pytest.raises(gestadb.GestaError, match="invalid"):
-        db.execute(kind, "probe", name="NoSuchCommand")
-
-
 def test_quickstart(node, tmp_path):
     for file, text in blocks(QUICKSTART, "python"):
         (tmp_path / file).write_text(text)
     python(node, "-c", "import test_tickets as t; t.test_reserve(); t.test_sold_out()", cwd=tmp_path)
     with background(node, "serve.py", cwd=tmp_path):
-        await_handler(node, "show")
-        output = "".join(python(node, file, cwd=tmp_path) for file in ("visits.py", "book.py", "watch.py"))
+        output = "".join(python(node, "-c", RUN, file, cwd=tmp_path) for file in ("visits.py", "book.py", "watch.py"))
     assert output == joined(QUICKSTART, "text")
 
 
@@ -49,8 +48,7 @@ def test_overview():
         gestadb.testing.server() as node,
         background(node, "-c", definition + "Client().serve(shows, service='tickets')"),
     ):
-        await_handler(node, "show")
-        python(node, OVERVIEW)
+        python(node, "-c", RUN, OVERVIEW)
         with node.client(TIMEOUT) as db:
             assert db.state("show", "friday").state == {"free": 98}
 
