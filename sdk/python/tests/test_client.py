@@ -8,7 +8,7 @@ import threading
 from datetime import UTC, datetime
 
 import pytest
-from gestadb import Append, AsyncClient, Client, Envelope, Event, GestaError, Rejected, RetryAfter
+from gestadb import Append, AsyncClient, Client, Envelope, Event, GestaError, RecordedEvent, Rejected, RetryAfter
 
 from shared import TIMEOUT, Add, Added, Counter, apply, counter
 
@@ -93,6 +93,8 @@ async def test_event_attributes_are_stored(db, name):
     assert (a.id, a.schema_version, a.time, a.source, a.metadata, a.tags) == ("e", 2, time, "urn:x", {"a": "b"}, ("t",))
     assert (a.topic, a.key, a.revision, a.data, a.data_as(Added)) == (name, "k", 1, {"amount": 1}, Added(1))
     assert (b.data, b.content_type, c.data) == (b"\xff\x00", "application/octet-stream", None)
+    assert isinstance(a, RecordedEvent)
+    assert str(a) == repr(a) == f"<RecordedEvent {name}/k revision=1 type='A'>"
     head = await db.head(name, "k")
     assert (head.revision, head.offset, head.recorded) == (3, c.offset, c.recorded)
 
@@ -237,7 +239,9 @@ def test_async_calls_can_be_canceled(node, name, tmp_path):
 
             tasks = [asyncio.create_task(db.serve(entity, service=name))]
             await db.execute(entity, "k", Add(1))
-            await asyncio.to_thread(apply, node, tmp_path, f"kind: subscription\nname: {name}\ntopic: {name}\nfrom: start\n")
+            await asyncio.to_thread(
+                apply, node, tmp_path, f"kind: subscription\nname: {name}\ntopic: {name}\nfrom: start\n"
+            )
             tasks += [
                 asyncio.create_task(db.subscribe(name, hang)),
                 asyncio.create_task(take(db.read(name, follow=True))),

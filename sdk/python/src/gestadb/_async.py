@@ -222,9 +222,7 @@ async def _frames(tasks: _Tasks, read: _read.Read) -> AsyncIterator[None]:
 async def _events(tasks: _Tasks, read: _read.Read) -> AsyncIterator[RecordedEvent]:
     frames = _frames(tasks, read)
     while True:
-        for message in read.pending:
-            event = RecordedEvent()
-            event._pb = message
+        for event in read.pending:
             yield event
         if await anext(frames, True):
             return

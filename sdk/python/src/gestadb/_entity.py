@@ -140,7 +140,7 @@ class Entity(Generic[S, C, E]):
 
     def decode_event(self, event: RecordedEvent) -> E:
         """Return a stored event as its registered class. It fails for a tombstone and for ignored events."""
-        return self._read_event(event._pb.event)
+        return self._read_event(event.event)
 
     def decode_state(self, snapshot: Snapshot) -> S:
         """Return an encoded state, of the current version or one in `old_states`, as the state class."""

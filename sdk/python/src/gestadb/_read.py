@@ -2,10 +2,11 @@
 
 import time
 from collections.abc import Iterator
+from typing import cast
 
 from gestadb._cluster import Cluster, closed_error
 from gestadb._errors import AttemptFailed, GestaError
-from gestadb._pb import event_pb2, log_pb2
+from gestadb._pb import log_pb2
 from gestadb._results import Batch, RecordedEvent
 from gestadb._retry import MAX_BACKOFF, MAX_OUTAGE_BACKOFF, RETRYABLE, Reconnect, backoff
 
@@ -17,7 +18,7 @@ class Read:
 
     def __init__(self, cluster: Cluster, request: log_pb2.ReadRequest, limit: int | None, timeout: float) -> None:
         self.policy = Reconnect(cluster, "reader")
-        self.pending: Iterator[event_pb2.RecordedEvent] = iter(())
+        self.pending: Iterator[RecordedEvent] = iter(())
         self.closed = False
         self._request = request
         self._remaining = limit
@@ -54,7 +55,7 @@ class Read:
         self._deadline = self._last = None
         self._position = frame.position or self._position
         self._live = self._live or frame.live
-        self.pending = iter(frame.events)
+        self.pending = cast("Iterator[RecordedEvent]", iter(frame.events))
         if self._remaining is not None:
             self._remaining = max(self._remaining - len(frame.events), 0)
 
@@ -70,12 +71,7 @@ class Read:
 
     def batch(self) -> Batch:
         """Hand out the pending events."""
-        events = []
-        for message in self.pending:
-            event = RecordedEvent()
-            event._pb = message
-            events.append(event)
-        return Batch(events, self._position, self._live)
+        return Batch(list(self.pending), self._position, self._live)
 
     def failed(self, failure: AttemptFailed) -> float:
         """Return the time to wait before reconnecting, or raise the error that ends the read."""

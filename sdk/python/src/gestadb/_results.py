@@ -1,9 +1,12 @@
 """The values that calls return. Those with application data wrap a Protobuf message and decode it on demand."""
 
 import builtins
+from abc import ABC
 from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime, timedelta
+from operator import attrgetter
+from types import FunctionType
 from typing import Any, Generic, TypeVar
 
 from gestadb import _codec
@@ -19,93 +22,72 @@ def time_of(unix_nanos: int) -> datetime:
     return _EPOCH + timedelta(microseconds=unix_nanos // 1000)
 
 
-class RecordedEvent:
+def _event_field(name: str) -> Any:
+    return property(attrgetter("event." + name))
+
+
+class RecordedEvent(ABC):
     """A stored event. It keeps its whole batch in memory, so copy the fields of events that you retain."""
 
-    __slots__ = ("_pb",)
-    _pb: event_pb2.RecordedEvent
-
-    @property
-    def topic(self) -> str:
-        return self._pb.topic
-
-    @property
-    def key(self) -> str:
-        return self._pb.key
-
-    @property
-    def revision(self) -> int:
-        """The event's number in its stream, from 1."""
-        return self._pb.revision
-
-    @property
-    def offset(self) -> int:
-        """The event's number in its shard, from 1."""
-        return self._pb.offset
-
-    @property
-    def id(self) -> str:
-        return self._pb.event.id
-
-    @property
-    def type(self) -> str:
-        return self._pb.event.type
-
-    @property
-    def schema_version(self) -> int:
-        return self._pb.event.schema_version
-
-    @property
-    def content_type(self) -> str:
-        return self._pb.event.content_type
-
-    @property
-    def raw(self) -> bytes:
-        """The data as it is stored."""
-        return self._pb.event.data
+    topic: str
+    key: str
+    revision: int
+    """The event's number in its stream, from 1."""
+    offset: int
+    """The event's number in its shard, from 1."""
+    id: str = _event_field("id")
+    type: str = _event_field("type")
+    schema_version: int = _event_field("schema_version")
+    content_type: str = _event_field("content_type")
+    source: str = _event_field("source")
+    raw: bytes = _event_field("data")
+    """The data as it is stored."""
+    event: event_pb2.Event
+    """Internal; use the properties instead."""
+    recorded_unix_nanos: int
 
     @property
     def data(self) -> Any:
         """The data as parsed JSON, as bytes if it has another content type, or None if there is none."""
-        event = self._pb.event
+        event = self.event
         return _codec.decode(event.content_type, event.data, None)
 
     def data_as(self, cls: builtins.type[T]) -> T:
         """Return the data as a validated dataclass or pydantic model."""
-        event = self._pb.event
+        event = self.event
         return _codec.decode(event.content_type, event.data, cls)
 
     @property
     def time(self) -> datetime | None:
         """The time at which the event occurred, according to its producer."""
-        event = self._pb.event
+        event = self.event
         return event.time.ToDatetime(UTC) if event.HasField("time") else None
 
     @property
     def recorded(self) -> datetime:
         """The time at which the server stored the event."""
-        return time_of(self._pb.recorded_unix_nanos)
-
-    @property
-    def source(self) -> str:
-        return self._pb.event.source
+        return time_of(self.recorded_unix_nanos)
 
     @property
     def metadata(self) -> dict[str, str]:
-        return dict(self._pb.event.metadata)
+        return dict(self.event.metadata)
 
     @property
     def tags(self) -> tuple[str, ...]:
-        return tuple(self._pb.event.tags)
-
-    def __eq__(self, other: object) -> bool:
-        return self._pb == other._pb if isinstance(other, RecordedEvent) else NotImplemented
-
-    def __hash__(self) -> int:
-        return hash((self.topic, self.key, self.revision))
+        return tuple(self.event.tags)
 
     def __repr__(self) -> str:
         return f"<{type(self).__name__} {self.topic}/{self.key} revision={self.revision} type={self.type!r}>"
+
+    __str__ = __repr__
+
+
+# A read yields the Protobuf messages themselves, because a wrapper for each event would cost a quarter of the
+# throughput. The message class is private to this package, so it can be given the methods of RecordedEvent.
+for _name, _member in vars(RecordedEvent).items():
+    if isinstance(_member, property | FunctionType):
+        setattr(event_pb2.RecordedEvent, _name, _member)
+RecordedEvent.register(event_pb2.RecordedEvent)
 
 
 @dataclass(frozen=True, slots=True)
@@ -131,10 +113,15 @@ def snapshot_of(state: entities_pb2.EntityState) -> Snapshot:
 class Delivery(RecordedEvent):
     """An event that a subscription has delivered."""
 
-    __slots__ = ("_delivery",)
-
     def __init__(self, delivery: consumers_pb2.Delivery) -> None:
-        self._pb, self._delivery = delivery.event, delivery
+        self._delivery, recorded = delivery, delivery.event
+        self.topic, self.key, self.revision, self.offset = (
+            recorded.topic,
+            recorded.key,
+            recorded.revision,
+            recorded.offset,
+        )
+        self.event, self.recorded_unix_nanos = recorded.event, recorded.recorded_unix_nanos
 
     @property
     def state(self) -> Snapshot | None:

@@ -215,10 +215,7 @@ def _events(threads: _Threads, read: _read.Read) -> Iterator[RecordedEvent]:
     frames = _frames(threads, read)
     try:
         while True:
-            for message in read.pending:
-                event = RecordedEvent()
-                event._pb = message
-                yield event
+            yield from read.pending
             if next(frames, True):
                 return
     finally:
