@@ -75,7 +75,7 @@ async function throughput(operation, duration) {
 }
 
 async function compare(name, operations) {
-  for (const operation of Object.values(operations)) await throughput(operation, seconds / 3); // warm up
+  for (const operation of Object.values(operations)) await throughput(operation, seconds); // warms up the JIT compiler
   const ratios = [];
   for (let round = 1; round <= rounds; round++) {
     const rates = {};
