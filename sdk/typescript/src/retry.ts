@@ -10,6 +10,8 @@ import { CLUSTER_HEADER, Failure } from "./status.js";
 import { backoff, sleep, within } from "./time.js";
 
 const MAX_RETRY_DELAY_MS = 500;
+/** The time that a server needs to end a waiting command with its cause rather than with an unknown outcome. */
+const MIN_SLOW_ATTEMPT_MS = 1000;
 const MAX_RECONNECT_DELAY_MS = 2000;
 /** How long a stream must go without a failure before the next one counts as a new outage. */
 const OUTAGE_RESET_MS = 10_000;
@@ -104,6 +106,7 @@ export async function unary(cluster: Cluster, method: DescMethod, request: Uint8
     const stopped = interruption(cluster, signal);
     if (stopped) throw attempts.error(stopped);
     const node = cluster.current;
+    const began = performance.now();
     let token: string | undefined;
     let failure: Failure;
     try {
@@ -130,6 +133,8 @@ export async function unary(cluster: Cluster, method: DescMethod, request: Uint8
     if (switchesCluster(cluster, failure) || !(failure.retryable || tryOthers)) throw attempts.error();
     cluster.failed(node);
     if (attempts.outcomeUnknown && write?.ids.length === 0) throw attempts.error();
+    // A server that waited, for example for a handler, answers shortly before the deadline and would wait again.
+    if (failure.origin === "server" && remaining() < Math.min(performance.now() - began, MIN_SLOW_ATTEMPT_MS)) throw attempts.error();
     if (attempts.count % nodes === 0) {
       if (!cluster.everConnected && failure.error.cause) throw attempts.error(); // the addresses are probably wrong
       await sleep(Math.min(backoff(attempts.count / nodes, MAX_RETRY_DELAY_MS), remaining() - margin), signal, cluster.closed);

@@ -7,12 +7,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { test } from "node:test";
 
-import { Client } from "gestadb";
+import { Client, GestaError } from "gestadb";
 
 import { Cluster } from "../dist/gen/gesta/v1/cluster_pb.js";
+import { Entities } from "../dist/gen/gesta/v1/entities_pb.js";
 import { Log } from "../dist/gen/gesta/v1/log_pb.js";
 import { Node } from "../dist/gen/gesta/v1/node_pb.js";
-import { connect, eventually, fakeServer, memoryLogger } from "./support.js";
+import { connect, eventually, fakeServer, memoryLogger, timeoutMs } from "./support.js";
 
 const never = new Promise(() => undefined);
 const events = [{ type: "T" }];
@@ -126,6 +127,18 @@ test("a write that is canceled or closed after it was sent has an unknown outcom
   await db.close();
   await closed;
   await assert.rejects(db.head("t", "k"), { code: "unavailable", message: "the client is closed" });
+});
+
+test("a command that waited for a handler until just before its deadline is not retried", async (t) => {
+  let now = 0;
+  t.mock.method(performance, "now", () => now);
+  const execute = () => {
+    const first = now === 0;
+    now = first ? timeoutMs - 450 : timeoutMs;
+    return first ? new GestaError("unavailable", "no handler is attached") : new GestaError("unknown_outcome", "the attempt was too short");
+  };
+  const { address } = await fakeServer(t, [Entities.method.execute, execute]);
+  await assert.rejects(connect(t, { address }).execute("kind", "k", { type: "Do" }), { code: "unavailable", message: "no handler is attached" });
 });
 
 test("a read without follow times out if no frame arrives", async (t) => {

@@ -5,8 +5,9 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import { BinaryWriter } from "@bufbuild/protobuf/wire";
 import * as grpc from "@grpc/grpc-js";
-import { Client } from "gestadb";
+import { Client, GestaError } from "gestadb";
 
 /** Long enough for a loaded machine. No test waits for it to expire. */
 export const timeoutMs = 60_000;
@@ -35,7 +36,7 @@ export async function eventually(check) {
 
 /**
  * Starts a gRPC server until the test ends. Each route is a method and a function of the request and the call. For a
- * unary method, it returns the response; for a streaming one, it writes to the call.
+ * unary method, it returns the response or a GestaError. For a streaming one, it writes to the call.
  */
 export async function fakeServer(t, ...routes) {
   const server = new grpc.Server();
@@ -45,7 +46,8 @@ export async function fakeServer(t, ...routes) {
       `/${method.parent.typeName}/${method.name}`,
       async (call, respond) => {
         const response = await handle(call.request, call);
-        if (unary) respond(null, response);
+        if (response instanceof GestaError) respond(statusOf(response));
+        else if (unary) respond(null, response);
       },
       (message) => Buffer.from(toBinary(method.output, create(method.output, message))),
       (data) => fromBinary(method.input, data),
@@ -55,6 +57,15 @@ export async function fakeServer(t, ...routes) {
   const port = await promisify(server.bindAsync.bind(server))("127.0.0.1:0", grpc.ServerCredentials.createInsecure());
   t.after(() => server.forceShutdown());
   return { port, address: `127.0.0.1:${port}` };
+}
+
+/** Encodes an error as the server does: a google.rpc.Status with an ErrorInfo. */
+function statusOf({ code, message }) {
+  const info = new BinaryWriter().tag(1, 2).string(code).tag(2, 2).string("gesta").finish();
+  const any = new BinaryWriter().tag(1, 2).string("type.googleapis.com/google.rpc.ErrorInfo").tag(2, 2).bytes(info).finish();
+  const metadata = new grpc.Metadata();
+  metadata.set("grpc-status-details-bin", Buffer.from(new BinaryWriter().tag(3, 2).bytes(any).finish()));
+  return { code: grpc.status.UNAVAILABLE, details: message, metadata };
 }
 
 /** Runs a program to its end, and returns its output. */
