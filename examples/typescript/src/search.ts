@@ -10,6 +10,8 @@ import { Client, type Delivery } from "gestadb";
 import { state } from "./account.js";
 
 const file = "accounts.jsonl"; // one line per event; the newest line for a key wins
+// Only the fields that the model needs. The handler may be the Go one, which writes an empty `holds` as null.
+const searched = state.pick({ owner: true, balance: true }).optional();
 
 interface Row {
   key: string;
@@ -21,7 +23,7 @@ interface Row {
 
 async function project(delivery: Delivery) {
   const { key, restart, revision } = delivery;
-  const account = state.optional().parse(delivery.state);
+  const account = searched.parse(delivery.state);
   const row: Row = { key, restart, revision, owner: account?.owner, balance: account?.balance };
   // Sync before returning, which acknowledges the event. Each row starts a new line, in case a crash truncated the last.
   await appendFile(file, "\n" + JSON.stringify(row), { flush: true });
