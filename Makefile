@@ -46,7 +46,7 @@ TOOLS := bin/tools/buf
 BUF   := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-all test-race test-integration test-chaos format-check lint unit deploy vulnerabilities soak generate
+.PHONY: help build demo test test-all test-race test-sdk test-integration test-chaos format-check lint unit deploy vulnerabilities soak generate
 .PHONY: baseline release release-test bench bench-compare mutate fuzz soak-hostile clean
 .NOTPARALLEL:
 
@@ -65,10 +65,13 @@ test: format-check ## run the quick tests: a few minutes, no root, no external s
 	go vet -trimpath ./...
 	$(TEST) -short -p 4 $$(go list ./... | grep -vE '$(CHAOS)')
 
-test-all: test lint test-integration test-chaos deploy release-test ## run every test; needs root and tools/servers
+test-all: test lint test-sdk test-integration test-chaos deploy release-test ## run every test; needs root and tools/servers
 
 test-race: ## run the quick tests of the concurrent packages under the race detector
 	$(RACE_TEST) -short $(RACE_PACKAGES)
+
+test-sdk: build ## run the Python and TypeScript SDKs' own tests; needs Python and Node
+	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
 
 test-integration: ## test clusters, real databases, Kafka, docs, examples, upgrades and all simulator seeds
 	@failed=0; \
@@ -83,10 +86,10 @@ test-chaos: ## kill, freeze and partition real nodes, and fill their disks; need
 unit: test-integration test-chaos
 
 format-check:
-	@unformatted=$$(gofmt -l *.go $$(ls -d */ | grep -v '^bin/')); \
+	@unformatted=$$(gofmt -l *.go $$(ls -d */ | grep -vE '^(bin|sdk)/')); \
 	  if [ -n "$$unformatted" ]; then echo "run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 
-lint: format-check $(TOOLS) ## check formatting, vet, staticcheck, go.mod, generated code and protocol compatibility
+lint: format-check $(TOOLS) ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility and the SDKs
 	go mod tidy -diff
 	go vet -trimpath ./...
 	GOOS=darwin go vet ./internal/vfs
@@ -98,6 +101,7 @@ lint: format-check $(TOOLS) ## check formatting, vet, staticcheck, go.mod, gener
 	@for f in $$(cd bin/generated && find . -name '*.go') $$(git ls-files "*.pb.go"); do \
 	  cmp -s "bin/generated/$$f" "$$f" || { echo "$$f is out of date; run make generate"; exit 1; }; done
 	@rm -rf bin/generated # it would be a package of the module
+	tools/sdk lint
 
 # These tests are separate modules with large dependencies. If those cannot be downloaded, the tests are skipped with a note.
 deploy: ## validate the Helm chart, the image, the Compose file and openapi.yaml
@@ -118,8 +122,9 @@ soak: ## run the simulators, then the CDC test, with new seeds for SOAK (1h) eac
 mutate: ## run mutation tests: check that the simulator detects injected bugs (ONLY=regexp)
 	go test ./internal/sim/mutations -run '^TestMutations$$' -mutate -only '$(ONLY)' -timeout 0 -v
 
-generate: $(TOOLS) ## generate Go code from the .proto files
+generate: $(TOOLS) ## generate the Go code and the SDKs' stubs from the .proto files
 	$(BUF) generate
+	PATH="$(CURDIR)/bin/tools:$$PATH" tools/sdk generate
 
 baseline: $(TOOLS) ## record a release for the compatibility tests (RELEASE=TAG)
 	$(BUF) build api --exclude-source-info -o api/baseline.binpb
@@ -128,7 +133,7 @@ baseline: $(TOOLS) ## record a release for the compatibility tests (RELEASE=TAG)
 soak-hostile: ## run chaos tests for DURATION (10m) from SEED; needs root
 	go test -count=1 -v -timeout 0 -run TestSoak ./test/chaos -soak $(DURATION) -seed $(SEED)
 
-release: ## build archives, packages, images, checksums and the SBOM in dist/ (PUSH=registry/name pushes the image)
+release: ## build archives, packages, images, SDKs, checksums and the SBOM in dist/ (PUSH=registry/name pushes the image)
 	rm -rf dist
 	go run -C deploy/release . -to '$(CURDIR)/dist' -version '$(VERSION)' -ldflags '$(LDFLAGS)' $(if $(PUSH),-push '$(PUSH)') $(PLATFORMS)
 

@@ -1,6 +1,6 @@
 // Command release builds the release artifacts. Each platform gets a binary and an archive with man pages and shell
-// completions, and Linux also gets packages and container images. The release includes checksums, third-party licenses
-// and a software bill of materials.
+// completions, and Linux also gets packages and container images. The release includes the SDKs, checksums,
+// third-party licenses and a software bill of materials.
 //
 //	go run . -to DIR -version VERSION PLATFORM...
 //
@@ -75,6 +75,9 @@ func (r *release) make(names []string, repository string) (err error) {
 		if err := r.buildInstallers(p); err != nil {
 			return fmt.Errorf("%s/%s: %w", p.os, p.arch, err)
 		}
+	}
+	if err := r.buildSDKs(); err != nil {
+		return err
 	}
 	if repository != "" {
 		if err := r.push(repository, all); err != nil {

@@ -147,6 +147,19 @@ func TestChecksums(t *testing.T) {
 	}
 }
 
+// TestSDKs checks that the release has the wheel and the npm tarball. test/sdk installs and tests them.
+func TestSDKs(t *testing.T) {
+	r, err := buildRelease()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, pattern := range []string{"gestadb-*-py3-none-any.whl", "gestadb-*.tgz"} {
+		if found, _ := filepath.Glob(filepath.Join(r.to, pattern)); len(found) != 1 {
+			t.Errorf("%s matches %v", pattern, found)
+		}
+	}
+}
+
 // TestUnknownLicense checks that a module with a missing or unknown license fails the release.
 func TestUnknownLicense(t *testing.T) {
 	p := dependency{Path: "example.com/x", Dir: t.TempDir()}
