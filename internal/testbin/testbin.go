@@ -42,14 +42,22 @@ var builds sync.Map
 // startDir is the package directory in which the test binary started; a test may change the working directory later.
 var startDir, _ = os.Getwd()
 
-func build(pkg string) (string, error) {
+// moduleRoot returns the root of the repository.
+func moduleRoot() (string, error) {
 	list := exec.Command("go", "list", "-m", "-f", "{{.Dir}}")
 	list.Dir = startDir
 	out, err := list.Output()
 	if err != nil {
 		return "", fmt.Errorf("cannot find the module's root: %w", err)
 	}
-	root := strings.TrimSpace(string(out))
+	return strings.TrimSpace(string(out)), nil
+}
+
+func build(pkg string) (string, error) {
+	root, err := moduleRoot()
+	if err != nil {
+		return "", err
+	}
 	program := filepath.Join(root, "bin", "test", path.Base(pkg))
 	if runtime.GOOS == "windows" {
 		program += ".exe"

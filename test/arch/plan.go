@@ -254,7 +254,7 @@ var plan = map[string]rule{
 	// The binary with disk and clock fault injection.
 	"test/chaos/faulty": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "internal/vfs/faultfs"}},
 	// Tests of the examples in other languages.
-	"test/sdk": {layer: layerTop, imports: []string{"client", "client/conformance"}},
+	"test/sdk": {layer: layerTop, imports: []string{"client", "client/conformance", "internal/cli/localcluster"}},
 
 	"test/projection": {layer: layerTop},
 

@@ -66,7 +66,7 @@ func pages(t *testing.T, names ...string) []page {
 	var found []page
 	for _, name := range names {
 		err := filepath.WalkDir(filepath.Join(root, name), func(path string, d fs.DirEntry, err error) error {
-			if err != nil || d.IsDir() && strings.HasPrefix(d.Name(), ".") && len(d.Name()) > 2 {
+			if err != nil || d.IsDir() && strings.HasPrefix(d.Name(), ".") && len(d.Name()) > 2 || d.Name() == "node_modules" {
 				return orSkip(err)
 			}
 			if !d.IsDir() && filepath.Ext(path) == ".md" {

@@ -1,10 +1,9 @@
-// Package sdk tests the example handlers that are not written in Go, and the example read sides in all languages. It
-// contains only tests.
+// Package sdk tests the client libraries and the examples that are not written in Go. It contains only tests.
 //
-// Each handler runs the protocol conformance suite (client/conformance) and then serves entities for a real server.
-// Each read side indexes accounts and is killed and restarted along the way. Dependencies are installed once from the
-// language's package registry into the directory named by EXAMPLES_CACHE, which defaults to gesta/examples in the
-// user's cache directory. A test is skipped if the language is not installed or its registry is unreachable.
+// The Python and TypeScript packages are built and installed into empty projects outside the checkout (see tools/sdk).
+// From there, they run the handler and client scripts of client/conformance, and a short example that must also pass
+// the type checker. Then they and the Go client write to and follow a cluster of three nodes whose leader is killed.
+// The Java example runs the handler scripts. Each example read side is killed and restarted while it indexes accounts.
 //
-// Once the dependencies are installed, the tests take about 20 seconds plus the time to build the binaries.
+// The tests need the languages' package registries. Outside CI, a language that is not installed is skipped.
 package sdk

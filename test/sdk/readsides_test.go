@@ -17,16 +17,8 @@ with_state: true
 to: {consumers: {ack_timeout: 1s}}
 `
 
-func TestReadSides(t *testing.T) {
-	t.Run("go", func(t *testing.T) {
-		testSearch(t, func() *exec.Cmd { return exec.Command(build(t) + "/search") })
-	})
-	for _, l := range languages() {
-		t.Run(l.name, func(t *testing.T) {
-			dir := l.install(t)
-			testSearch(t, func() *exec.Cmd { return l.search(dir) })
-		})
-	}
+func TestGoReadSide(t *testing.T) {
+	testSearch(t, func() *exec.Cmd { return exec.Command(build(t) + "/search") })
 }
 
 // testSearch checks that a read side finds the right accounts after it is killed and restarted.

@@ -1,0 +1,246 @@
+//go:build unix
+
+package sdk
+
+import (
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"sync"
+	"syscall"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/client/conformance"
+	"github.com/gesta-db/gesta/internal/testbin"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// root is the repository root.
+var root, _ = filepath.Abs("../..") // fails only if the working directory was removed
+
+// sdk is a client library, installed in a project.
+type sdk struct {
+	name            string
+	dir             string // the project
+	driver, handler []string
+	search          []string // the example read side, if there is one
+}
+
+// TestSDKs installs each package into an empty project outside the checkout, and tests it there.
+func TestSDKs(t *testing.T) {
+	testkit.Slow(t, "builds and installs the SDKs")
+	python, typescript := t.TempDir(), t.TempDir()
+	var sdks []sdk
+	var mu sync.Mutex
+	installers := map[string]func(*testing.T) []sdk{
+		"python":     func(t *testing.T) []sdk { return installPython(t, python) },
+		"typescript": func(t *testing.T) []sdk { return installTypeScript(t, typescript) },
+	}
+	var installing sync.WaitGroup
+	for language, install := range installers {
+		installing.Go(func() {
+			t.Run("install "+language, func(t *testing.T) {
+				installed := install(t)
+				mu.Lock()
+				defer mu.Unlock()
+				sdks = append(sdks, installed...)
+			})
+		})
+	}
+	installing.Wait()
+
+	// The Go client runs the same scripts in virtual time, in test/apps/driver.
+	t.Run("handler scripts", func(t *testing.T) {
+		forEach(t, sdks, func(t *testing.T, s sdk) { playHandlerScripts(t, s.command(s.handler...)) })
+	})
+	t.Run("client scripts", func(t *testing.T) { forEach(t, sdks, playClientScripts) })
+	t.Run("read sides", func(t *testing.T) {
+		forEach(t, sdks, func(t *testing.T, s sdk) {
+			if s.search != nil {
+				testSearch(t, func() *exec.Cmd { return s.command(s.search...) })
+			}
+		})
+	})
+
+	c := startCluster(t)
+	t.Run("shows", func(t *testing.T) {
+		for _, s := range sdks {
+			if test := showsExamples[s.name]; test != nil {
+				t.Run(s.name, func(t *testing.T) { test(t, s, c) })
+			}
+		}
+	})
+	t.Run("killed leader", func(t *testing.T) {
+		testKilledLeader(t, c, append(sdks, sdk{name: "go", driver: []string{testbin.Build(t, "test/apps/driver")}}))
+	})
+}
+
+// forEach runs a subtest for each SDK. They mostly wait, so all run at once regardless of -parallel.
+func forEach(t *testing.T, sdks []sdk, test func(*testing.T, sdk)) {
+	var running sync.WaitGroup
+	for _, s := range sdks {
+		running.Go(func() { t.Run(s.name, func(t *testing.T) { test(t, s) }) })
+	}
+	running.Wait()
+}
+
+func installPython(t *testing.T, dir string) []sdk {
+	testbin.InstallSDK(t, "python", dir)
+	copyFiles(t, dir, "sdk/python/conformance/*.py", "test/sdk/testdata/shows.py.txt")
+	python := filepath.Join(dir, ".venv/bin/python")
+	blocking := sdk{name: "python", dir: dir, driver: []string{python, "driver.py"}, handler: []string{python, "handler.py"}}
+	blocking.search = []string{python, "-B", root + "/examples/python/search.py"}
+	run(t, blocking.command(root+"/bin/.sdk/venv/bin/mypy", "--strict", "--python-executable", python, "shows.py"))
+	return []sdk{blocking, {name: "python-async", dir: dir, driver: []string{python, "driver.py", "--async"}, handler: []string{python, "handler.py", "--async"}}}
+}
+
+func installTypeScript(t *testing.T, dir string) []sdk {
+	testbin.InstallSDK(t, "typescript", dir)
+	sources := copyFiles(t, dir, "sdk/typescript/conformance/*.ts", "test/sdk/testdata/shows.ts.txt")
+	s := sdk{name: "typescript", dir: dir, driver: []string{"node", "driver.js"}, handler: []string{"node", "handler.js"}}
+	for _, name := range copyFiles(t, dir+"/example", "examples/typescript/src/account.ts", "examples/typescript/src/search.ts") {
+		sources = append(sources, "example/"+name)
+	}
+	s.search = []string{"node", dir + "/example/search.js"}
+	run(t, s.command(append([]string{dir + "/node_modules/.bin/tsc", "--strict", "--module", "nodenext", "--skipLibCheck"}, sources...)...))
+	return []sdk{s}
+}
+
+// copyFiles copies the repository's files that match the patterns to dir, without a suffix .txt. It returns their names.
+func copyFiles(t *testing.T, dir string, patterns ...string) (names []string) {
+	t.Helper()
+	if err := os.MkdirAll(dir, 0o755); err != nil {
+		t.Fatal(err)
+	}
+	for _, pattern := range patterns {
+		files, err := filepath.Glob(filepath.Join(root, pattern))
+		if err != nil || len(files) == 0 {
+			t.Fatalf("no file matches %s: %v", pattern, err)
+		}
+		for _, file := range files {
+			name := strings.TrimSuffix(filepath.Base(file), ".txt")
+			text, err := os.ReadFile(file)
+			if err == nil {
+				err = os.WriteFile(filepath.Join(dir, name), text, 0o644)
+			}
+			if err != nil {
+				t.Fatal(err)
+			}
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// command returns a command that runs in the project.
+func (s sdk) command(args ...string) *exec.Cmd {
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir = s.dir
+	return cmd
+}
+
+func withEnv(c *exec.Cmd, env ...string) *exec.Cmd {
+	c.Env = append(c.Environ(), env...)
+	return c
+}
+
+// run runs a command that must succeed.
+func run(t *testing.T, cmd *exec.Cmd) {
+	t.Helper()
+	if out, err := cmd.CombinedOutput(); err != nil {
+		t.Fatalf("%v: %v\n%s", cmd.Args, err, out)
+	}
+}
+
+// background starts a command. When the test ends, it calls stop and waits for the process to exit. If mustSucceed is
+// true, its exit status must be 0.
+func background(t *testing.T, cmd *exec.Cmd, mustSucceed bool, stop func()) {
+	t.Helper()
+	var log strings.Builder
+	cmd.Stderr = &log
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() {
+		stop()
+		defer time.AfterFunc(testkit.Timeout, func() { _ = cmd.Process.Kill() }).Stop()
+		if err := cmd.Wait(); err != nil && mustSucceed {
+			t.Errorf("%v: %v", cmd.Args, err)
+		}
+		if text := log.String(); t.Failed() {
+			t.Logf("the end of the log of %v:\n%s", cmd.Args, text[max(0, len(text)-8000):])
+		}
+	})
+}
+
+// terminate returns a function that sends SIGTERM to a started command.
+func terminate(cmd *exec.Cmd) func() { return func() { _ = cmd.Process.Signal(syscall.SIGTERM) } }
+
+// startDriver runs the SDK's driver until the test ends.
+func (s sdk) startDriver(t *testing.T) *conformance.Driver {
+	t.Helper()
+	cmd := s.command(s.driver...)
+	in, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	background(t, cmd, true, func() { in.Close() })
+	d := conformance.NewDriver(in, out)
+	d.Timeout = testkit.Timeout
+	return d
+}
+
+// playHandlerScripts runs all handler scripts, including the optional ones.
+func playHandlerScripts(t *testing.T, handler *exec.Cmd) {
+	scripts, err := conformance.Scripts()
+	if err != nil {
+		t.Fatal(err)
+	}
+	server, err := conformance.New()
+	if err != nil {
+		t.Fatal(err)
+	}
+	server.Timeout = testkit.Timeout // the first step includes the startup of the interpreter
+	server.OnSkip = func(s conformance.Script, command string) { t.Errorf("%s: the handler lacks %s", s.Name, command) }
+	// The JVM exits with 143 after SIGTERM, even if its shutdown hooks have finished.
+	background(t, withEnv(handler, "GESTA_ADDR="+server.Addr()), handler.Args[0] != "java", func() {
+		server.Close()
+		terminate(handler)()
+	})
+	for _, s := range scripts {
+		if err := server.Play(t.Context(), s); err != nil {
+			t.Fatal(err) // later scripts would run against a different connection
+		}
+	}
+}
+
+func playClientScripts(t *testing.T, s sdk) {
+	scripts, err := conformance.ClientScripts()
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := s.startDriver(t)
+	var playing sync.WaitGroup
+	for _, script := range scripts {
+		playing.Go(func() {
+			if err := d.Play(t.Context(), script); err != nil {
+				t.Error(err)
+			}
+		})
+	}
+	playing.Wait()
+}
+
+func TestJavaExample(t *testing.T) {
+	testkit.Slow(t, "builds the example with Maven")
+	testbin.Need(t, "mvn", "javac")
+	out := t.TempDir()
+	run(t, withEnv(exec.Command("mvn", "-q", "-B", "-f", root+"/examples/java/pom.xml", "-Doutput="+out, "package"), "MAVEN_OPTS=-XX:TieredStopAtLevel=1"))
+	playHandlerScripts(t, exec.Command("java", "-XX:TieredStopAtLevel=1", "-jar", out+"/bank.jar"))
+}
