@@ -161,7 +161,7 @@ func (vars variables) matchObject(where string, want map[string]any, got any) er
 	return nil
 }
 
-// bind gives a variable its first value, or compares got with that value.
+// bind assigns got to a variable that has no value, and otherwise compares the two.
 func (vars variables) bind(where, name string, got any) error {
 	value, bound := vars.lookup(name)
 	switch {
