@@ -1,10 +1,11 @@
 // Unit tests for the account. They need no server.
 
+import assert from "node:assert/strict";
 import { test } from "node:test";
 
 import { given } from "gestadb/testing";
 
-import { accounts } from "./account.js";
+import { accounts, state } from "./account.js";
 
 const opened = { type: "Opened", data: { owner: "Ann", limit: 100 } } as const;
 
@@ -25,6 +26,10 @@ test("a hold reduces the available amount until it is released", () => {
 
 test("accounts that were opened before limits existed have none", () => {
   given(accounts, { type: "Opened", version: 1, data: { owner: "Ann" } }).state({ owner: "Ann", limit: 0, balance: 0, holds: {} });
+});
+
+test("a snapshot from the Go example can be loaded", () => {
+  assert.deepEqual(state.parse({ owner: "Ann", limit: 0, balance: 0, holds: null }).holds, {});
 });
 
 test("closing an empty account deletes it", () => {

@@ -7,7 +7,8 @@ export const state = z.object({
   owner: z.string(),
   limit: z.int(), // overdraft limit
   balance: z.int(),
-  holds: z.record(z.string(), z.int()), // reserved amounts, by hold ID
+  // Reserved amounts, by hold ID. Snapshots from the Go example have null if there are none.
+  holds: z.preprocess((holds) => holds ?? {}, z.record(z.string(), z.int())),
 });
 type Account = z.infer<typeof state>;
 
