@@ -6,12 +6,16 @@ mkdir -p "${1:?usage: compat.sh DIRECTORY}"
 into=$(cd "$1" && pwd)
 cd "$(dirname "$0")/.."
 
+export PIP_DISABLE_PIP_VERSION_CHECK=1
+pip=$into/oldest/bin/pip # also installs into the other environment
+[ -x "$pip" ] || "${PYTHON:-python3}" -m venv "$into/oldest"
+"${PYTHON:-python3}" -m venv --without-pip "$into/newest"
+
 check() {
 	venv=$into/$1
 	shift
-	[ -x "$venv/bin/pip" ] || "${PYTHON:-python3}" -m venv "$venv"
-	"$venv/bin/pip" install --quiet --disable-pip-version-check --no-compile "$(grep '^pytest==' requirements-dev.txt)" "$@"
-	"$venv/bin/pip" freeze --disable-pip-version-check | grep -E '^(grpcio|protobuf|pydantic)=='
+	"$pip" --python "$venv/bin/python" install --quiet --no-compile "$(grep '^pytest==' requirements-dev.txt)" "$@"
+	"$venv/bin/python" -c 'import google.protobuf as p; print("protobuf", p.__version__)'
 	PYTHONPATH=$PWD/src "$venv/bin/python" -m pytest -q -p no:cacheprovider tests/test_client.py tests/test_entity.py tests/test_pitfalls.py
 }
 
