@@ -1,13 +1,14 @@
 """Tests the options, discovery and reconnection with a driver that performs no I/O."""
 
 import logging
+from types import SimpleNamespace
 
 import pytest
-from gestadb import Client, GestaError, _cluster, _credentials
+from gestadb import Client, GestaError, _cluster, _credentials, _retry
 from gestadb._cluster import Cluster
 from gestadb._errors import AttemptFailed
 from gestadb._pb import cluster_pb2, node_pb2
-from gestadb._retry import Reconnect
+from gestadb._retry import Call, Reconnect
 
 
 class Driver:
@@ -98,6 +99,25 @@ def test_stream_reconnects_without_limit_and_warns_once_per_outage(caplog):
         policy.responded()
     warnings = [record.getMessage() for record in caplog.records if record.levelno == logging.WARNING]
     assert warnings == ["reader lost its connection; reconnecting: unavailable: connection reset"] * 2
+
+
+def test_unknown_outcome_mentions_why_other_attempts_failed():
+    call = Call(new_cluster()[0], 3600, "idempotent", "method", b"", bytes, ["id"])
+    with pytest.raises(GestaError, match=r"unknown_outcome: .*no handler is attached") as caught:
+        for code, message in [("unavailable", "no handler is attached"), ("unknown_outcome", ""), ("forbidden", "")]:
+            call.begin()
+            call.failed(AttemptFailed(GestaError(code, message), answered=True))
+    assert caught.value.ids == ("id",)
+
+
+def test_call_is_not_retried_if_the_server_would_wait_past_the_deadline(monkeypatch):
+    clock = SimpleNamespace(monotonic=lambda: 0)
+    monkeypatch.setattr(_retry, "time", clock)
+    call = Call(new_cluster()[0], 10, "idempotent", "method", b"", bytes)
+    call.begin()
+    clock.monotonic = lambda: 9.5
+    with pytest.raises(GestaError, match="unavailable: no handler"):
+        call.failed(AttemptFailed(GestaError("unavailable", "no handler is attached"), answered=True))
 
 
 def discover(cluster, driver, answer):

@@ -38,8 +38,9 @@ def _definitive(error: GestaError) -> bool:
 class Policy:
     """What all calls have in common: the choice of a node, token renewal, and the cluster header."""
 
-    __slots__ = ("cluster", "failures", "node", "rejections", "token")
+    __slots__ = ("began", "cluster", "failures", "node", "rejections", "token")
 
+    began: float
     node: Node
     token: object
 
@@ -49,7 +50,7 @@ class Policy:
         self.rejections = 0  # consecutive unauthenticated errors
 
     def begin(self) -> Attempt:
-        self.node, self.token = self.cluster.choose(), None
+        self.began, self.node, self.token = time.monotonic(), self.cluster.choose(), None
         attempt = self.cluster.connect(self.node)
         self.token = attempt.metadata[-1:]
         return attempt
@@ -105,7 +106,7 @@ class Call(Policy, Generic[T]):
         self.method, self.request, self._kind, self._parse, self._ids = method, request, kind, parse, ids
         self._timeout = min(timeout, MAX_TIMEOUT)
         self._deadline = time.monotonic() + self._timeout
-        self._last: GestaError | None = None  # the last error from a server
+        self._last: GestaError | None = None  # the last attempt that is known to have failed
         self._unknown: GestaError | None = None  # an attempt that may have been stored
 
     def remaining(self) -> float:
@@ -130,16 +131,20 @@ class Call(Policy, Generic[T]):
         if error.code not in RETRYABLE or self.switched_cluster(error) or (self._unknown and self._kind == "write"):
             raise self._final(error)
         delay = self.next_node(MAX_BACKOFF)
-        if failure.answered or self.remaining() or not self._last:  # a timeout says less than the error before it
+        timed_out = not failure.answered and not self.remaining()  # says less than the error before it
+        if error is not self._unknown and not timed_out:
             self._last = error
         # An attempt just before the deadline could only time out, which would make a known outcome unknown.
-        if self.remaining() - delay <= min(self._timeout / 8, 0.25):
-            raise self._final(self._last)
+        waited = min(time.monotonic() - self.began, 1) if failure.answered else 0  # the server may wait as long again
+        if self.remaining() - delay <= max(min(self._timeout / 8, 0.25), waited):
+            raise self._final(self._last or error)
         return delay
 
     def _final(self, error: GestaError) -> GestaError:
         if self._unknown and not _definitive(error):
             error = self._unknown
+            if self._last:
+                error.message += f"; another attempt failed with {self._last}"
         if self.failures > 1 and error.code in RETRYABLE:
             error.message += f" (gave up after {self.failures} attempts)"
         error.ids = tuple(self._ids)
@@ -149,19 +154,14 @@ class Call(Policy, Generic[T]):
 class Reconnect(Policy):
     """A streaming call that reconnects without limit. It logs the first failure of each outage as a warning."""
 
-    __slots__ = ("_accepted", "_any_cluster", "_began", "_logged", "_name")
+    __slots__ = ("_accepted", "_any_cluster", "_logged", "_name")
 
     def __init__(self, cluster: Cluster, name: str, any_cluster: bool = False) -> None:
         super().__init__(cluster)
         self._any_cluster = any_cluster  # the call has no position, so it may move to another cluster
         self._name = name
         self._accepted = False
-        self._began = 0.0
         self._logged = False
-
-    def begin(self) -> Attempt:
-        self._began = time.monotonic()
-        return super().begin()
 
     def responded(self) -> None:
         self.cluster.succeeded()
@@ -170,7 +170,7 @@ class Reconnect(Policy):
 
     def failed(self, failure: AttemptFailed) -> float:
         error = failure.error
-        if failure.sent and time.monotonic() - self._began > OUTAGE_RESET_INTERVAL:
+        if failure.sent and time.monotonic() - self.began > OUTAGE_RESET_INTERVAL:
             self.responded()
         if self.renew_token(failure):
             return 0
