@@ -78,6 +78,9 @@ func checkDataDir(fsys vfs.FS, dir string) error {
 	if err != nil {
 		return invalidSetting("data", "cannot be read: %w", err)
 	}
+	if slices.Contains(names, restoringName) {
+		return errRestoreUnfinished(dir)
+	}
 	if slices.Contains(names, identityName) {
 		return nil
 	}
@@ -150,6 +153,9 @@ func (d *dataDir) loadOrCreateIdentity(nodeID string) error {
 	case err == nil && (nodeID == "" || nodeID == i.NodeID):
 		d.identity = i
 		return nil
+	case err == nil && d.awaitsFirstStart():
+		d.identity = i
+		return d.nameRestoredNode(nodeID)
 	case err == nil && !i.unused():
 		return invalidSetting("node_id", "is %s, but data directory %s belongs to node %s; a node ID cannot change after the node has joined a cluster", nodeID, d.dir, i.NodeID)
 	case err != nil && !isNotExist(err):
@@ -194,6 +200,25 @@ func (d *dataDir) updateIdentity(change func(*Identity)) error {
 
 func (d *dataDir) path(parts ...string) string {
 	return filepath.Join(append([]string{d.dir}, parts...)...)
+}
+
+// readFile returns the contents of a file in the directory.
+func (d *dataDir) readFile(name string) ([]byte, error) {
+	file, err := d.fs.Open(d.path(name))
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	size, err := file.Size()
+	if err != nil {
+		return nil, err
+	}
+	return io.ReadAll(io.NewSectionReader(file, 0, size))
+}
+
+// remove durably removes a file from the directory.
+func (d *dataDir) remove(name string) error {
+	return errors.Join(d.fs.Remove(d.path(name)), d.fs.SyncDir(d.dir))
 }
 
 func (d *dataDir) close() error { return d.lock.Close() }

@@ -51,7 +51,7 @@ func openEngine(f *dataDir, c *Config, l listeners, m *metrics, with *options, r
 			return nil, err
 		}
 	}
-	recovering, err := f.resumeRecovery(with.network.Dial)
+	recovering, err := f.resumeRecovery(exceptOwnAddress(with.network.Dial, self.Peer))
 	if err != nil {
 		return nil, fmt.Errorf("forced recovery: %w", err)
 	}

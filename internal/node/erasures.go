@@ -35,6 +35,7 @@ func (n *Node) serveErasures(work *retention.Retention) {
 			return answers
 		},
 	})
+	n.erasures = server
 	gestav1.RegisterErasuresServer(n.gate.Admin(), server)
 	if n.engine.peers != nil {
 		n.engine.peers.erasures.Store(server)

@@ -56,9 +56,10 @@ type Node struct {
 	subscriptions *subscription.Subscriptions
 	sources       *source.Sources
 	retention     atomic.Pointer[retention.Server]
-	sourceServer  *source.Server // set before requests are served
-	verifier      *verify.Server // set before requests are served
-	backups       *backup.Server // set before requests are served
+	sourceServer  *source.Server      // set before requests are served
+	verifier      *verify.Server      // set before requests are served
+	backups       *backup.Server      // set before requests are served
+	erasures      *retention.Erasures // set before requests are served
 	sinkResidue   SinkResidue
 	consumers     *subscription.Server // set before requests are served
 
@@ -161,6 +162,9 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.startSubscriptions(o) // after sources, which subscriptions wait for
 	n.startRetention(o)
 	n.startSchemas()
+	if err := n.repeatErasures(ctx); err != nil {
+		return err
+	}
 	n.awaitAccess(ctx)
 	n.warnIfPermissive()
 	n.listeners.open(n.gate)

@@ -6,7 +6,6 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
-	"io"
 	"maps"
 	"net"
 	"path/filepath"
@@ -100,29 +99,34 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 func (d *dataDir) checkPeersUnreachable(dial dialer) error {
 	members, _ := meta.In(d.fs, d.path("meta"))
 	members = slices.DeleteFunc(members, func(m meta.Member) bool { return m.Replica == d.identity.Incarnation })
-	refusals := make(chan error, len(members))
-	for _, m := range members {
-		go func() { refusals <- probe(dial, &m) }()
+	if m := reachableMember(dial, members); m != nil {
+		return errs.New(errs.Conflict, "node %s of this cluster is reachable at %s. If a majority of the nodes can still run, start them instead to avoid data loss; otherwise stop that node first. If the address belongs to another process, or you want two separate clusters, run gesta recover with --allow-reachable-nodes", m.Node, m.Peer).
+			With("node", m.Node)
 	}
-	var err error
-	for range members {
-		err = cmp.Or(err, <-refusals)
-	}
-	return err
+	return nil
 }
 
-// probe returns an error if a member's peer address accepts a connection. It does not identify the listening process,
-// because that may require the cluster's certificates.
-func probe(dial dialer, m *meta.Member) error {
+// reachableMember returns a member whose peer address accepts a connection, or nil. It does not identify the listening
+// process, because that may require the cluster's certificates.
+func reachableMember(dial dialer, members []meta.Member) (found *meta.Member) {
 	ctx, cancel := context.WithTimeout(context.Background(), probeTimeout)
 	defer cancel()
-	conn, err := dial(ctx, m.Peer)
-	if err != nil {
-		return nil
+	reachable := make(chan *meta.Member, len(members))
+	for _, m := range members {
+		go func() {
+			conn, err := dial(ctx, m.Peer)
+			if err != nil {
+				reachable <- nil
+				return
+			}
+			_ = conn.Close() // nothing was sent
+			reachable <- &m
+		}()
 	}
-	_ = conn.Close() // nothing was sent
-	return errs.New(errs.Conflict, "node %s of this cluster is reachable at %s. If a majority of the nodes can still run, start them instead to avoid data loss; otherwise stop that node first. If the address belongs to another process, or you want two separate clusters, run gesta recover with --allow-reachable-nodes", m.Node, m.Peer).
-		With("node", m.Node)
+	for range members {
+		found = cmp.Or(found, <-reachable)
+	}
+	return found
 }
 
 // checkAllShardsPresent returns an error if the directory lacks any shard of the cluster. That shard's events would be
@@ -187,10 +191,11 @@ func (d *dataDir) writeRecoveryMarker(how *Recovery) error {
 // a new cluster ID that no other node has. Each attempt may choose a different ID, because no node can join before the
 // recovery completes.
 func (d *dataDir) resumeRecovery(dial dialer) (bool, error) {
-	note, err := d.readRecoveryMarker()
+	text, err := d.readFile(recoverName)
 	if isNotExist(err) {
 		return false, nil
 	}
+	note := string(text)
 	d.dropTokens = strings.Contains(note, markerDropTokens)
 	if err == nil && !strings.HasPrefix(note, markerAllowReachable) {
 		err = d.checkPeersUnreachable(dial)
@@ -206,23 +211,7 @@ func (d *dataDir) resumeRecovery(dial dialer) (bool, error) {
 	return true, d.setCluster(event.RecoveredCluster(d.identity.ClusterID, hex.EncodeToString(suffix[:])), d.identity.Founders, d.identity.Closed)
 }
 
-func (d *dataDir) readRecoveryMarker() (note string, err error) {
-	file, err := d.fs.Open(d.path(recoverName))
-	if err != nil {
-		return "", err
-	}
-	defer file.Close()
-	text := make([]byte, 256) // larger than any marker file
-	n, err := file.ReadAt(text, 0)
-	if err == io.EOF {
-		err = nil // ReadAt returns io.EOF for a short read
-	}
-	return string(text[:n]), err
-}
-
-func (d *dataDir) finishRecovery() error {
-	return errors.Join(d.fs.Remove(d.path(recoverName)), d.fs.SyncDir(d.dir))
-}
+func (d *dataDir) finishRecovery() error { return d.remove(recoverName) }
 
 // recoverGroups makes each local replica the only member of its Raft group, and returns the recovered shards.
 func (d *dataDir) recoverGroups() (shards []uint32, err error) {
