@@ -1,0 +1,255 @@
+package restore
+
+import (
+	"cmp"
+	"context"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/backup/repository"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/index"
+	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/internal/shard"
+)
+
+// maxCommitDelay bounds the time between an erasure's request and its entry in the log. An erasure that was requested
+// this shortly before the cut may lie after it.
+const maxCommitDelay = time.Minute
+
+// never is a recorded time that no entry reaches.
+const never = math.MaxInt64
+
+// Erasure is an erasure that the restored logs lack.
+type Erasure struct {
+	retention.Repeat
+	Requested time.Time `json:"requested"`
+	// Blocked is the reason why an event cannot be erased by itself at the restored time.
+	Blocked string `json:"blocked,omitempty"`
+	// Source names a source that may ingest the erased events again when it is resumed.
+	Source string `json:"source,omitempty"`
+}
+
+// selectErasures collects the erasures that the restored logs may lack.
+func (p *Plan) selectErasures(ctx context.Context) error {
+	all, err := p.repo.Erasures(ctx)
+	if err != nil {
+		return err
+	}
+	all = slices.DeleteFunc(all, func(e repository.Erasure) bool { return !e.Requested.After(p.Time) })
+	for _, e := range p.catalog.Erasures {
+		if !e.Requested.After(p.Time) && e.Requested.After(p.Time.Add(-maxCommitDelay)) {
+			all = append(all, e)
+		}
+	}
+	p.candidates = all
+	return nil
+}
+
+// resolveErasures sets p.Erasures from a scan of the restored logs.
+func (p *Plan) resolveErasures(scan *erasureScan) {
+	p.Erasures, p.SkippedErasures = []Erasure{}, 0
+	listed := map[retention.Repeat]bool{}
+	for _, c := range p.candidates {
+		e := Erasure{Repeat: retention.Repeat{Topic: c.Topic, Key: c.Key, Event: c.Event}, Requested: c.Requested.UTC()}
+		switch skipAfter := p.request.SkipErasuresAfter; {
+		case listed[e.Repeat] || !scan.recorded[c.Name()].Before(c.Requested):
+		case !skipAfter.IsZero() && c.Requested.After(skipAfter):
+			p.SkippedErasures++
+		default:
+			listed[e.Repeat] = true
+			e.Source = p.importerOf(e.Topic)
+			p.Erasures = append(p.Erasures, e)
+		}
+	}
+	p.Erasures = slices.DeleteFunc(p.Erasures, func(e Erasure) bool { // the erasure of a stream includes its events
+		return e.Event != "" && listed[retention.Repeat{Topic: e.Topic, Key: e.Key}]
+	})
+	for i := range p.Erasures {
+		p.Erasures[i].Blocked = scan.blocked(p.Erasures[i].Repeat)
+	}
+	slices.SortFunc(p.Erasures, func(a, b Erasure) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Event, b.Event), cmp.Compare(a.Key, b.Key))
+	})
+}
+
+// ErasesStream reports whether the restore erases the whole stream of a blocked erasure. Events without a key do not
+// form a stream that can be erased.
+func (p *Plan) ErasesStream(e Erasure) bool {
+	return e.Blocked != "" && p.request.EraseBlockedStreams && e.Key != ""
+}
+
+// checkErasures returns an error if the request makes no choice for a blocked erasure.
+func (p *Plan) checkErasures() error {
+	for _, e := range p.Erasures {
+		if e.Blocked == "" || p.ErasesStream(e) || p.request.KeepBlockedEvents {
+			continue
+		}
+		return errs.New(errs.Conflict, "event %s of %s/%s was erased later, but cannot be erased at the restored time because %s; restore to another time, pass --erase-blocked-streams to erase the whole stream, or pass --keep-blocked-events to keep the event",
+			e.Event, e.Topic, e.Key, e.Blocked).With("field", "keep-blocked-events")
+	}
+	return nil
+}
+
+// repeats returns the erasures for the node's first start.
+func (p *Plan) repeats() (all []retention.Repeat) {
+	streams := map[retention.Repeat]bool{}
+	for _, e := range p.Erasures {
+		if whole := (retention.Repeat{Topic: e.Topic, Key: e.Key}); p.ErasesStream(e) && !streams[whole] {
+			streams[whole], all = true, append(all, whole)
+		}
+	}
+	for _, e := range p.Erasures {
+		if e.Blocked == "" && !streams[retention.Repeat{Topic: e.Topic, Key: e.Key}] {
+			all = append(all, e.Repeat)
+		}
+	}
+	return all
+}
+
+// erasureScan finds out which erasures the restored logs already contain, and which events they do not allow to be
+// erased. It accepts entries concurrently and in any order.
+type erasureScan struct {
+	candidates []repository.Erasure
+	// streams holds the streams from which individual events are erased, by topic and key. The maps are constant.
+	streams map[string]map[string]*streamState
+
+	mu sync.Mutex // guards recorded and the values of streams
+	// recorded holds the newest request time of each candidate's name in the logs.
+	recorded map[string]time.Time
+}
+
+// streamState describes a stream at the cut.
+type streamState struct {
+	revisions map[uint64]uint64 // the newest revision of each event to erase, by index.IDHash
+	newest    uint64
+	snapshot  uint64 // revision of the newest snapshot or tombstone
+	entity    bool
+}
+
+func newErasureScan(candidates []repository.Erasure) *erasureScan {
+	s := &erasureScan{candidates: candidates, streams: map[string]map[string]*streamState{}, recorded: map[string]time.Time{}}
+	for _, e := range candidates {
+		if s.recorded[e.Name()] = (time.Time{}); e.Event == "" {
+			continue
+		}
+		if s.streams[e.Topic] == nil {
+			s.streams[e.Topic] = map[string]*streamState{}
+		}
+		if s.streams[e.Topic][e.Key] == nil {
+			s.streams[e.Topic][e.Key] = &streamState{revisions: map[uint64]uint64{}}
+		}
+		s.streams[e.Topic][e.Key].revisions[eventHash(e.Topic, e.Key, e.Event)] = 0
+	}
+	return s
+}
+
+func eventHash(topic, key, id string) uint64 {
+	return index.IDHash([]byte(topic), []byte(key), []byte(id))
+}
+
+// since returns the earliest recorded time from which a shard's entries concern the erasures.
+func (s *erasureScan) since(sp *repository.ShardPlan) int64 {
+	since := int64(never)
+	for _, e := range s.candidates {
+		from := e.Requested.Add(-maxCommitDelay)
+		if e.Event != "" && !e.Since.IsZero() {
+			from = e.Since
+		}
+		if e.Shard == sp.Chain.Shard && from.UnixNano() <= sp.MaxTime {
+			since = min(since, from.UnixNano())
+		}
+	}
+	return since
+}
+
+// add examines an entry that f has just decoded.
+func (s *erasureScan) add(entry seglog.Entry, f *shard.Fold) error {
+	if len(s.candidates) == 0 {
+		return nil
+	}
+	for i := range f.Events {
+		e := &f.Events[i]
+		if string(e.Topic) == event.Erasures && len(e.Key) > 0 {
+			if err := s.addErasure(payloadAt(entry, e.Loc)); err != nil {
+				return err
+			}
+		} else if stream := s.streams[string(e.Topic)][string(e.Key)]; stream != nil {
+			s.addEvent(stream, e, slices.ContainsFunc(f.Commands, func(c shard.Command) bool { return c.Offset == e.Offset }))
+		}
+	}
+	for _, state := range f.States {
+		stream := s.streams[string(state.Topic)][string(state.Key)]
+		if stream == nil {
+			continue
+		}
+		snapshot, err := event.DecodeCarried(payloadAt(entry, state.Loc))
+		if err != nil {
+			return err
+		}
+		s.mu.Lock()
+		stream.snapshot, stream.entity = max(stream.snapshot, state.Revision), stream.entity || snapshot.Type != event.Tombstone
+		s.mu.Unlock()
+	}
+	return nil
+}
+
+// payloadAt returns the payload of a record of an entry.
+func payloadAt(e seglog.Entry, at index.Loc) []byte {
+	return e.Data[at.Off+seglog.RecordHeader:][:at.Size]
+}
+
+// addEvent records an event of a stream. commanded is set if a command produced it.
+func (s *erasureScan) addEvent(stream *streamState, e *index.Event, commanded bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	stream.newest, stream.entity = max(stream.newest, e.Revision), stream.entity || commanded
+	if revision, erased := stream.revisions[e.ID]; erased {
+		stream.revisions[e.ID] = max(revision, e.Revision)
+	}
+}
+
+// addErasure records an event of the system topic for erasures.
+func (s *erasureScan) addErasure(recorded []byte) error {
+	var r eventwire.Recorded
+	if err := eventwire.DecodeRecorded(recorded, &r); err != nil {
+		return err
+	}
+	e, err := event.ParseErasure(r.Key, r.Data)
+	if err != nil {
+		return err
+	}
+	if e.Requested.IsZero() { // it was committed with its tombstone, and gets a deadline later
+		e.Requested = r.RecordedTime
+	} else if e.Due.IsZero() { // a deletion
+		return nil
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if newest, wanted := s.recorded[r.Key]; wanted && e.Requested.After(newest) {
+		s.recorded[r.Key] = e.Requested
+	}
+	return nil
+}
+
+// blocked returns the reason why package retention would refuse an erasure, or "". The scan must be complete.
+func (s *erasureScan) blocked(e retention.Repeat) string {
+	if e.Event == "" {
+		return ""
+	}
+	stream := s.streams[e.Topic][e.Key]
+	switch revision := stream.revisions[eventHash(e.Topic, e.Key, e.Event)]; {
+	case revision == 0: // the log does not have the event
+		return ""
+	case revision >= stream.newest:
+		return "it is the last event of its stream"
+	case stream.entity && e.Key != "" && revision >= stream.snapshot:
+		return "its entity has no later snapshot"
+	}
+	return ""
+}
