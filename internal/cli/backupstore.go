@@ -20,12 +20,18 @@ func s3Option(secrets redact.Store) node.Option {
 			if err != nil {
 				return nil, errs.New(errs.Unavailable, "cannot read the credentials: %w", err)
 			}
-			id, rest, _ := strings.Cut(strings.TrimSpace(value), ":")
-			config.AccessKeyID = id
-			if config.SecretAccessKey, config.SessionToken, _ = strings.Cut(rest, ":"); id == "" || config.SecretAccessKey == "" {
+			if !setS3Credentials(&config, value) {
 				return nil, errs.New(errs.Invalid, "secret %s must have the form ACCESS_KEY_ID:SECRET_ACCESS_KEY, optionally followed by :SESSION_TOKEN", name)
 			}
 		}
 		return s3.New(config)
 	})
+}
+
+// setS3Credentials parses ACCESS_KEY_ID:SECRET_ACCESS_KEY[:SESSION_TOKEN] into c, and reports whether it is valid.
+func setS3Credentials(c *s3.Config, text string) bool {
+	var rest string
+	c.AccessKeyID, rest, _ = strings.Cut(strings.TrimSpace(text), ":")
+	c.SecretAccessKey, c.SessionToken, _ = strings.Cut(rest, ":")
+	return c.AccessKeyID != "" && c.SecretAccessKey != ""
 }
