@@ -49,7 +49,7 @@ func TestExamples(t *testing.T) {
 func build(t *testing.T) string {
 	t.Helper()
 	if !testing.Short() {
-		for _, pkg := range []string{"test/apps/cosbank", "test/apps/goethecall",
+		for _, pkg := range []string{"test/apps/cosbank", "test/apps/goethecall", "test/apps/shop",
 			"examples/bank", "examples/embedded", "examples/orders", "examples/search"} {
 			testbin.Build(t, pkg)
 		}

@@ -115,7 +115,7 @@ var (
 	goRun          = regexp.MustCompile(`\bgo run \./examples/(\w+)`)
 	startsDev      = regexp.MustCompile(`^(bin/)?gesta dev\b`)
 	startsNode     = regexp.MustCompile(`^(bin/)?gesta serve\b|^(env .*)?\bgesta as\b`)
-	startsHandler  = regexp.MustCompile(`^go run \./examples/\w+ serve\b|^cosbank (write|read)side\b`)
+	startsHandler  = regexp.MustCompile(`^go run \./examples/\w+ serve\b|^cosbank (write|read)side\b|^shop serve\b`)
 	showsCluster   = regexp.MustCompile(`^gesta cluster status\b`)
 )
 
