@@ -21,6 +21,6 @@
 //     restorable times then have a gap.
 //   - A checkpoint is a conditional write, so a deposed coordinator cannot overwrite its successor's.
 //   - A cluster whose log does not continue the timeline, such as a clone or an old copy, stops as diverged.
-//   - A node's memory for uploads is bounded regardless of the number of shards and backups: it uploads at most
+//   - A backup's memory for uploads is bounded regardless of the number of shards: each node uploads at most
 //     chunkSlots chunks and one segment at a time.
 package backup

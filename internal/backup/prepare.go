@@ -121,7 +121,7 @@ func (s *Server) Prepare(ctx context.Context, r *resource.Resource, dryRun bool)
 	return notes, permanent(err)
 }
 
-// permanent gives the code errs.Invalid to the failures that waiting cannot resolve: the repository belongs to another
+// permanent sets the code errs.Invalid on the failures that waiting cannot resolve: the repository belongs to another
 // cluster, or the store or the format is not supported.
 func permanent(err error) error {
 	if code := errs.CodeOf(err); code == errs.Conflict || code == errs.Unsupported {

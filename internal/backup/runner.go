@@ -26,8 +26,11 @@ const (
 	reportWait = maxShipTime + time.Second
 	// catchUpInterval is the interval between rounds while a shipper is behind or a caller waits for a restore point.
 	catchUpInterval = 250 * time.Millisecond
-	// retryInterval is the longest interval between rounds while the backup is not running.
-	retryInterval = time.Second
+	// retryInterval is the interval between rounds while the backup is not running. After quickRetries rounds in a row
+	// have failed, which outlasts an election, it becomes slowRetryInterval.
+	retryInterval     = time.Second
+	slowRetryInterval = 5 * time.Second
+	quickRetries      = 10
 )
 
 // runner drives a Coordinator for one term of the leader of shard 1.
@@ -42,6 +45,7 @@ type runner struct {
 	inFlight    map[uint32]bool // the shards whose reports are outstanding
 	reports     chan shipResult
 	maintenance maintenance
+	failures    int // consecutive rounds that ended in the state Retrying
 
 	mu     sync.Mutex
 	points []*pointChange
@@ -112,6 +116,8 @@ func (r *runner) interval() time.Duration {
 	switch state := r.status.Load().GetState(); {
 	case state != Retrying && (len(r.pendingPoints()) > 0 || state == Uploading && r.c.behind()):
 		return catchUpInterval
+	case r.failures > quickRetries:
+		return slowRetryInterval
 	case state == Starting, state == Uploading, state == Retrying:
 		return retryInterval
 	}
@@ -230,6 +236,9 @@ func (r *runner) publish(failure error) {
 		st.State, st.Reason = r.c.condition(failure)
 		st.Reason = cmp.Or(st.Reason, r.maintenance.problem)
 	}
+	if r.failures++; st.State != Retrying {
+		r.failures = 0
+	}
 	r.status.Store(st)
 	switch log := r.session.log; {
 	case st.State == was.State:
@@ -237,7 +246,7 @@ func (r *runner) publish(failure error) {
 		log.Error("backup has diverged and is stopped", "reason", st.Reason)
 	case st.State == Retrying:
 		log.Warn("backup failed; retrying", "error", st.Reason)
-	case st.State == Running && was.State != Uploading || st.State == Running && was.RecoveryPoint == nil:
+	case st.State == Running && (was.State != Uploading || was.RecoveryPoint == nil):
 		log.Info("backup is running", "timeline", st.Timeline)
 	}
 }

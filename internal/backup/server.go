@@ -25,7 +25,7 @@ import (
 )
 
 const (
-	// chunkSlots is the number of chunks that a node uploads at once.
+	// chunkSlots is the number of chunks of one backup that a node uploads at once.
 	chunkSlots = 2
 	// statusTimeout limits each of the calls that a status needs.
 	statusTimeout = 3 * time.Second
@@ -80,10 +80,9 @@ type Options struct {
 // Server runs a node's part of all backups, and implements the Backups service.
 type Server struct {
 	gestav1.UnimplementedBackupsServer
-	o                        Options
-	ctx                      context.Context
-	cancel                   context.CancelFunc
-	chunkSlots, segmentSlots Slots
+	o      Options
+	ctx    context.Context
+	cancel context.CancelFunc
 
 	mu       sync.Mutex
 	sessions map[string]*session // by the backup's name
@@ -96,7 +95,7 @@ type Server struct {
 
 // NewServer starts a Server. It writes to no repository on its own until Lead is called.
 func NewServer(o Options) *Server {
-	s := &Server{o: o, chunkSlots: make(Slots, chunkSlots), segmentSlots: make(Slots, 1), leads: map[uint32]*leadership{}}
+	s := &Server{o: o, leads: map[uint32]*leadership{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.start(s.follow)
 	return s

@@ -46,6 +46,9 @@ type session struct {
 	// known is the last status that the coordinator reported.
 	known atomic.Pointer[gestav1.BackupStatus]
 
+	// The slots are not shared with other backups, which a store that hangs would otherwise stall.
+	chunkSlots, segmentSlots Slots
+
 	// opening is held to use store and repo, which are nil until the repository is open.
 	opening Slots
 	store   objects.Store
@@ -178,7 +181,7 @@ func (s *Server) reconcile() <-chan struct{} {
 func (s *Server) newSession(r *resource.Resource, spec *resource.Backup, d definition, cluster string, previous *session) *session {
 	n := &session{
 		server: s, o: &s.o, log: s.o.Logger.With("backup", r.Name), definition: d, resource: *r, spec: spec, cluster: cluster, timeline: d.timeline,
-		opening: make(Slots, 1), shippers: map[uint32]*shipperWorker{},
+		chunkSlots: make(Slots, chunkSlots), segmentSlots: make(Slots, 1), opening: make(Slots, 1), shippers: map[uint32]*shipperWorker{},
 	}
 	n.ctx, n.cancel = context.WithCancel(s.ctx)
 	if previous != nil && previous.timeline == n.timeline && previous.spec.To.String() == spec.To.String() {
@@ -330,7 +333,7 @@ func (s *session) shipper(repo *repository.Repository, chain repository.ChainID)
 	}
 	w = &shipperWorker{term: term, wakeCh: make(chan struct{}, 1), Shipper: Shipper{
 		Repository: repo, Timeline: s.timeline, Chain: chain, Log: term.log, Now: s.o.Clock.Now, ChunkBytes: repository.ChunkBytes,
-		ChunkSlots: server.chunkSlots, SegmentSlots: server.segmentSlots, Pace: s.o.Pace,
+		ChunkSlots: s.chunkSlots, SegmentSlots: s.segmentSlots, Pace: s.o.Pace,
 	}}
 	w.ctx, w.cancel = s.during(term)
 	s.shippers[chain.Shard] = w

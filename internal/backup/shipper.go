@@ -127,7 +127,7 @@ type Shipper struct {
 	Now        func() time.Time
 	// ChunkBytes is the size at which a chunk ends.
 	ChunkBytes uint64
-	// ChunkSlots, SegmentSlots and Pace are shared by a node's shippers. They may be nil.
+	// ChunkSlots, SegmentSlots and Pace are shared with the node's other shippers. They may be nil.
 	ChunkSlots, SegmentSlots Slots
 	Pace                     repository.Pace
 
@@ -259,7 +259,8 @@ func (s *Shipper) shipEntries(ctx context.Context, end repository.End, applied u
 	if r.Behind = end.Index < applied; r.Behind && end.Recorded <= through.UnixNano() {
 		through = time.Unix(0, end.Recorded-1).UTC()
 	}
-	if through.After(end.Through) {
+	// A watermark goes back only if it came from a clock that has since been corrected.
+	if through.After(end.Through) || end.Through.After(began) {
 		end.Through = through
 	}
 	if end.Index > 0 {

@@ -53,7 +53,7 @@ func (c *Coordinator) describe(st *gestav1.BackupStatus) {
 	}
 }
 
-// countDamaged returns the number of objects that a verification has marked as damaged.
+// countDamaged returns the number of objects that a verification has marked as damaged, and that no other replaces.
 func countDamaged(c *repository.Catalog) (n uint32) {
 	count := func(o *repository.Object) {
 		if o.Damaged {
@@ -61,9 +61,7 @@ func countDamaged(c *repository.Catalog) (n uint32) {
 		}
 	}
 	for _, chain := range c.Chains {
-		for i := range chain.Chunks {
-			count(&chain.Chunks[i].Object)
-		}
+		n += uint32(len(chain.DamagedChunks()))
 		for i := range chain.Segments {
 			count(&chain.Segments[i].Object)
 		}
