@@ -10,7 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 
-// BackupLog gives a backup read access to a replica's log. It pins nothing: segments can be compacted or deleted
+// BackupLog is a backup's read-only view of a replica's log. It pins nothing: segments can be compacted or deleted
 // between any two calls.
 type BackupLog struct {
 	log   *seglog.Log

@@ -25,6 +25,9 @@ import (
 //   - The original cluster never diverges. A clone does, and writes no checkpoint.
 //   - Once the faults have ended, the whole log becomes restorable.
 
+// scratchDir receives downloaded segments.
+const scratchDir = "scratch"
+
 // restoredCut is the last entry that a restore to a time yielded.
 type restoredCut struct {
 	time time.Time
@@ -109,6 +112,9 @@ func (b *backupWorld) checkMeta(plan *repository.Plan, t time.Time) error {
 // checkLog reads a shard's plan and compares it with the committed entries.
 func (b *backupWorld) checkLog(p repository.ShardPlan, t time.Time) error {
 	disk, first, last := crashfs.New(0), uint64(1), uint64(0)
+	if err := disk.MkdirAll(scratchDir); err != nil {
+		return err
+	}
 	if len(p.Files) > 0 {
 		first, last = p.Files[0].First, p.Files[0].First-1
 	}
@@ -141,7 +147,7 @@ func (b *backupWorld) checkLog(p repository.ShardPlan, t time.Time) error {
 		}
 		last = file.Last
 	}
-	if err := b.repo.ReadTail(b.ctx, p, disk, "scratch", original); err != nil {
+	if err := b.repo.ReadTail(b.ctx, p, disk, scratchDir, original); err != nil {
 		return err
 	}
 	model, err := b.w.upTo(last)
@@ -168,16 +174,12 @@ func (b *backupWorld) checkLog(p repository.ShardPlan, t time.Time) error {
 
 // visitFile downloads a segment and visits its entries.
 func (b *backupWorld) visitFile(disk vfs.FS, file repository.Segment, visit func(seglog.Entry) error) error {
-	const dir = "scratch"
 	data, err := b.repo.ReadAll(b.ctx, file.Object)
 	if err == nil {
-		err = disk.MkdirAll(dir)
+		err = vfs.Replace(disk, filepath.Join(scratchDir, "file"), data)
 	}
 	if err == nil {
-		err = vfs.Replace(disk, filepath.Join(dir, "file"), data)
-	}
-	if err == nil {
-		_, err = seglog.VisitSealed(seglog.Options{FS: disk, Dir: dir, Shard: 1}, file.First, "file", visit)
+		_, err = seglog.VisitSealed(seglog.Options{FS: disk, Dir: scratchDir, Shard: 1}, file.First, "file", visit)
 	}
 	return err
 }

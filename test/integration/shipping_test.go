@@ -272,6 +272,8 @@ var (
 func TestShippingAcrossFailover(t *testing.T) {
 	testShipping(t, threeShippingNodes, func(t *testing.T, s *shipping) {
 		s.addShards("n1", 2, 3)
+		s.pinLeader(1)
+		s.pinLeader(2)
 		_, err := s.client.CreateTopic(testContext(t), "second", client.OnShards(2))
 		s.must(err)
 		s.fill("first", "a")
@@ -296,12 +298,13 @@ func TestShippingAcrossFailover(t *testing.T) {
 
 		s.requests()
 		s.drop(s.leader(1))
+		coordinator := s.pinLeader(1)
+		s.pinLeader(2)
 		s.awaitCurrent()
 		if puts, _ := s.requests(); len(containing(puts, "/segments/")) > 0 {
 			t.Errorf("the new leaders uploaded segments again: %v", puts)
 		}
-		coordinator := s.leader(1)
-		other := s.all()[slices.IndexFunc(s.all(), func(n *node.Node) bool { return n.ID() != coordinator })].ID()
+		other := slices.DeleteFunc(s.all(), func(n *node.Node) bool { return n.ID() == coordinator })[0].ID()
 		for _, call := range [][4]string{
 			{"GET", "/v1/backups", "", `200 .*"state": ?"running"`},
 			{"GET", "/v1/backups/offsite/timelines", "", `200 .*"name": ?"before"`},
@@ -350,9 +353,9 @@ func TestShippingAfterShardLoss(t *testing.T) {
 		s.drop(lost)
 		appendTo(t, s.client, "ticks", "tick", 1)
 		stalled := s.await("shard 1 has advanced alone", func(b client.BackupStatus) bool {
-			return b.State == "retrying" && len(b.Shards) == 2 && b.Shards[0].Offset > before.Shards[0].Offset
+			return strings.HasPrefix(b.Reason, "shard 2") && len(b.Shards) == 2 && b.Shards[0].Offset > before.Shards[0].Offset
 		})
-		if stalled.RecoveryPoint.After(stalled.Shards[1].Watermark) || !strings.Contains(stalled.Reason, "shard 2") {
+		if stalled.RecoveryPoint.After(stalled.Shards[1].Watermark) || stalled.State != "retrying" {
 			t.Errorf("status with a lost shard: %+v", stalled)
 		}
 		s.until("the lost node is removed", func() bool { return s.host(s.leader(1)).Remove(testContext(t), lost, true) == nil })
@@ -439,9 +442,19 @@ func TestShippingHoldsNothingBack(t *testing.T) {
 		<-time.After(10 * time.Second)
 		_, err := s.client.Append(testContext(t), client.Append{Topic: "customers", Key: "c-1", Events: []client.Event{{Type: "Named", Data: fmt.Appendf(nil, "%q", annabel)}}})
 		s.must(err)
+		keys := []string{"c-1"}
+		for range 10 { // more erasures than fit in one report
+			var request gestav1.AppendRequest
+			for range 60 {
+				keys = append(keys, fmt.Sprint("c-", len(keys)+1))
+				request.Streams = append(request.Streams, &gestav1.StreamAppend{Topic: "customers", Key: keys[len(keys)-1], Events: []*gestav1.Event{{Type: "Named"}}})
+			}
+			_, err := dial(t, s.nodes["n1"]).Append(testContext(t), &request)
+			s.must(err)
+		}
 		s.fill("orders", "a")
 		<-time.After(time.Second)
-		_, err = s.client.Erase(testContext(t), "customers", []string{"c-1"}, client.EraseOptions{Now: true})
+		_, err = s.client.Erase(testContext(t), "customers", keys, client.EraseOptions{Now: true})
 		s.must(err)
 		testkit.Eventually(t, "the erasure is in the files", func() bool {
 			<-time.After(time.Second)
@@ -454,8 +467,8 @@ func TestShippingHoldsNothingBack(t *testing.T) {
 		if b := s.awaitCurrent(); b.Gaps != 1 || !b.Oldest.Equal(before.Oldest) || s.metric("n1", "gaps") != 1 {
 			t.Errorf("status after the outage: %+v", b)
 		}
-		if erasures := s.catalog(before.Timeline, "").Erasures; len(erasures) != 1 || erasures[0].Key != "c-1" {
-			t.Errorf("the backup lists the erasures %+v", erasures)
+		if erasures := s.catalog(before.Timeline, "").Erasures; len(erasures) != len(keys) {
+			t.Errorf("the backup lists %d erasures, want %d", len(erasures), len(keys))
 		}
 	})
 }
@@ -475,6 +488,37 @@ func TestShippingIdle(t *testing.T) {
 		}
 		if b := s.awaitState("running"); b.RecoveryPoint.Before(began) {
 			t.Errorf("the recovery point is %v after ten idle minutes from %v", b.RecoveryPoint, began)
+		}
+	})
+}
+
+// After the clock has jumped forward and back, the watermark returns to the present. If an event was recorded during the
+// jump, recorded time stays in the future, which must neither stop the backup nor cause a checkpoint in every round.
+func TestShippingAfterClockJump(t *testing.T) {
+	testShipping(t, oneShippingNode, func(t *testing.T, s *shipping) {
+		timeline := s.backUp().Timeline
+		for _, write := range []bool{false, true} {
+			s.ahead.Add(int64(48 * time.Hour))
+			if write {
+				appendTo(t, s.client, "orders", "future", 0)
+			}
+			<-time.After(15 * time.Second)
+			s.ahead.Add(int64(-48 * time.Hour))
+			appendTo(t, s.client, "orders", "present", 0)
+			name := fmt.Sprint("after-", write)
+			point, err := s.client.CreateRestorePoint(testContext(t), "", name)
+			s.must(err)
+			plan, err := s.catalog(timeline, "").Plan(repository.Target{Point: name})
+			s.must(err)
+			if point.Time.After(s.Now()) || plan.Shards[0].MaxIndex != s.host("n1").Local(1).Status().Applied {
+				t.Errorf("the point at %v has the cut %+v", point.Time, plan.Shards[0].Cut)
+			}
+			<-time.After(15 * time.Second)
+			s.requests()
+			<-time.After(time.Minute)
+			if puts, _ := s.requests(); len(puts) > 0 {
+				t.Errorf("an idle minute caused the uploads %v", puts)
+			}
 		}
 	})
 }
