@@ -9,6 +9,7 @@ import (
 	"crypto/x509"
 	"errors"
 	"io"
+	"iter"
 	"net/http"
 	"net/url"
 	"strings"
@@ -50,10 +51,19 @@ type Config struct {
 
 // Store is an objects.Store in a bucket.
 type Store struct {
-	client    *minio.Client
+	client    client
 	transport *http.Transport
 	bucket    string
 	prefix    string // empty, or ends with a slash
+}
+
+// client holds the methods of a minio.Client that the store calls. If a Store referred to that type, reflection could
+// reach it, and the linker would keep all its methods, which add more than 1 MiB to the binary.
+type client struct {
+	put    func(ctx context.Context, bucket, key string, data io.Reader, size int64, o minio.PutObjectOptions) (minio.UploadInfo, error)
+	get    func(ctx context.Context, bucket, key string, o minio.GetObjectOptions) (io.ReadCloser, minio.ObjectInfo, http.Header, error)
+	list   func(ctx context.Context, bucket string, o minio.ListObjectsOptions) iter.Seq[minio.ObjectInfo]
+	remove func(ctx context.Context, bucket, key string, o minio.RemoveObjectOptions) error
 }
 
 // New returns the store for a bucket, or errs.Invalid. It sends no request.
@@ -83,12 +93,13 @@ func New(c Config) (*Store, error) {
 	if s.transport, err = newTransport(endpoint.Scheme == "https", c.CA); err != nil {
 		return nil, err
 	}
-	s.client, err = minio.New(endpoint.Host, &minio.Options{
+	m, err := minio.New(endpoint.Host, &minio.Options{
 		Creds: c.credentials(), Secure: endpoint.Scheme == "https", Region: c.Region, Transport: s.transport, MaxRetries: maxAttempts,
 	})
 	if err != nil {
 		return nil, errInvalid("endpoint", "invalid S3 endpoint: %w", err)
 	}
+	s.client = client{put: m.PutObject, get: minio.Core{Client: m}.GetObject, list: m.ListObjectsIter, remove: m.RemoveObject}
 	return s, nil
 }
 
@@ -147,7 +158,7 @@ func (s *Store) put(ctx context.Context, key string, data []byte, ifAbsent bool)
 	if ifAbsent {
 		options.SetMatchETagExcept("*")
 	}
-	_, err := s.client.PutObject(ctx, s.bucket, s.prefix+key, bytes.NewReader(data), int64(len(data)), options)
+	_, err := s.client.put(ctx, s.bucket, s.prefix+key, bytes.NewReader(data), int64(len(data)), options)
 	return s.wrap("write", key, err)
 }
 
@@ -158,7 +169,7 @@ func (s *Store) Get(ctx context.Context, key string) ([]byte, error) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	body, info, _, err := minio.Core{Client: s.client}.GetObject(ctx, s.bucket, s.prefix+key, minio.GetObjectOptions{})
+	body, info, _, err := s.client.get(ctx, s.bucket, s.prefix+key, minio.GetObjectOptions{})
 	if err != nil {
 		return nil, s.wrap("read", key, err)
 	}
@@ -184,7 +195,7 @@ func (s *Store) List(ctx context.Context, prefix, after string) (found []objects
 	if after != "" {
 		options.StartAfter = s.prefix + after
 	}
-	for o := range s.client.ListObjectsIter(ctx, s.bucket, options) {
+	for o := range s.client.list(ctx, s.bucket, options) {
 		if o.Err != nil {
 			return nil, s.wrap("list", prefix, o.Err)
 		}
@@ -206,7 +217,7 @@ func (s *Store) Delete(ctx context.Context, key string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	err := s.wrap("delete", key, s.client.RemoveObject(ctx, s.bucket, s.prefix+key, minio.RemoveObjectOptions{}))
+	err := s.wrap("delete", key, s.client.remove(ctx, s.bucket, s.prefix+key, minio.RemoveObjectOptions{}))
 	if errs.CodeOf(err) == errs.NotFound {
 		return nil
 	}
