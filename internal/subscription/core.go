@@ -72,6 +72,7 @@ type Core struct {
 	known      Row    // with Exact, the row as of the last transaction
 	inDoubt    *inDoubt
 	ahead      *aheadOfLog // nil unless the lane is in the state Ahead
+	unreadable bool        // the log could not be read from this epoch's checkpoint
 	epoch      uint64      // incremented to invalidate earlier reads and deliveries
 	load       ioState     // progress of loading the checkpoint
 	loads      int         // number of times that the checkpoint was replaced by the stored one
@@ -132,7 +133,7 @@ func (c *Core) reset(at Cursor) {
 	if at.Holds == nil {
 		at.Holds = map[HoldKey]Hold{}
 	}
-	c.cursor = at
+	c.cursor, c.unreadable = at, false
 	c.epoch++
 	c.window, c.retries = newWindow(&at), retries{holds: at.Holds, messages: map[HoldKey]string{}}
 	c.deliveries, c.health.suspect = deliveries{inFlight: map[uint64]*Delivery{}}, nil

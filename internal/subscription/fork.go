@@ -163,7 +163,13 @@ func (c *Core) ResumeFromFork() error {
 
 // awaitsRebuild reports whether the lane has stopped at a checkpoint that a rebuild may replace.
 func (c *Core) awaitsRebuild() bool {
-	return c.ahead != nil || c.set.Units && strings.Contains(c.health.stopped, trimmedPrefix)
+	return c.ahead != nil || c.set.Units && c.unreadable && c.health.stopped != ""
+}
+
+// stopUnreadable stops a lane because the log cannot be read from its checkpoint.
+func (c *Core) stopUnreadable(f *Failure) {
+	c.Stop(f)
+	c.unreadable = true
 }
 
 // storedCursor returns the checkpoint that a TxSink has stored. If that is ahead of the log, it returns the checkpoint

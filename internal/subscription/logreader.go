@@ -57,7 +57,7 @@ func (f *logReader) run(ctx context.Context) {
 			if code == errs.Trimmed {
 				why = trimmedFailure(f.at.Offset, err, f.w.isRebuildable())
 			}
-			f.w.post(func() { f.w.core.Stop(why) })
+			f.w.post(func() { f.w.core.stopUnreadable(why) })
 			continue // the read blocks until an operator resumes the lane
 		}
 		f.w.logger.Warn("failed to read the log; retrying", "error", err)

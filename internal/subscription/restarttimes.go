@@ -9,7 +9,7 @@ import (
 // methodRestartTimes is the peer method that returns the restart times of a node's lanes.
 const methodRestartTimes = "subscriptions.restarts"
 
-// RestartTimes holds the time of the latest restart or history change of any lane, by subscription name and shard.
+// RestartTimes holds the time of the latest restart of any lane, by subscription name and shard.
 type RestartTimes map[string]map[uint32]time.Time
 
 func (r RestartTimes) add(name string, shard uint32, at time.Time) {

@@ -55,7 +55,7 @@ type Status struct {
 	// loaded is set if the worker has loaded its checkpoint. Otherwise, last is its previous checkpoint, if any.
 	loaded bool
 	last   *Cursor
-	// restart is the checkpoint's Cursor.Restart.
+	// restart is the time of the last restart. A history change does not count, because it skips no event.
 	restart int64
 	// pending is the number of incomplete events up to the offset scanned.
 	pending, scanned uint64
@@ -146,7 +146,7 @@ func (c *Core) Status(now time.Time) Status {
 
 // setProgress copies the position and holds from a checkpoint.
 func (s *Status) setProgress(at *Cursor) {
-	s.Position, s.Reached, s.restart, s.Held = at.Position, at.Reached, at.Restart, nil
+	s.Position, s.Reached, s.restart, s.Held = at.Position, at.Reached, at.restartAt(0), nil
 	s.pending, s.scanned, s.Oldest = 0, at.Position.Offset, time.Time{}
 	for _, p := range slices.SortedFunc(maps.Keys(at.Holds), compareHoldKeys) {
 		if h := at.Holds[p]; h.deferred() {

@@ -33,7 +33,7 @@ func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 		err := checkRetained(ctx, w.log, &spec, at)
 		w.post(func() {
 			if w.checkingTrim = false; errs.CodeOf(err) == errs.Trimmed && c.epoch == epoch && c.cursor.Position == at {
-				c.Stop(trimmedFailure(at.Offset, err, w.isRebuildable()))
+				c.stopUnreadable(trimmedFailure(at.Offset, err, w.isRebuildable()))
 			}
 		})
 	})

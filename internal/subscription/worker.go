@@ -265,6 +265,14 @@ func (w *worker) locate(ctx context.Context, at *Cursor) (Fork, error) {
 	if at.Position.History == end.History {
 		at.Reached = min(at.Reached, end.Offset) // it may come from a checkpoint of an earlier history
 	}
+	fork, err := findFork(ctx, w.log, at, end)
+	if err != nil || fork.Known || at.Position.History == end.History || at.Reached > 0 || w.src.TxSink == nil {
+		return fork, err
+	}
+	// The sink has followed a history that the log does not contain, but has received no event.
+	if *at, err = startCursor(ctx, w.log, &w.src); err != nil {
+		return fork, err
+	}
 	return findFork(ctx, w.log, at, end)
 }
 

@@ -115,7 +115,7 @@ func (x *recoveryFixture) expectRows(name, want string) {
 	x.check(err)
 	defer file.Close()
 	var got string
-	x.check(file.QueryRow("select group_concat(id || '=' || name, ' ') from (select * from t order by id)").Scan(&got))
+	x.check(file.QueryRow("select coalesce(group_concat(id || '=' || name, ' '), '') from (select * from t order by id)").Scan(&got))
 	if got != want {
 		x.t.Errorf("%s has the rows %q, want %q", name, got, want)
 	}
@@ -182,10 +182,11 @@ func TestTablesAheadOfTheLog(t *testing.T) {
 		x, ctx := newRecoveryFixture(t), t.Context()
 		x.put("seats", "a1", "", "free")
 		x.put("quiet", "q1", "", "old")
+		x.put("idle", "i1", "", "skipped")
 		x.apply(strings.Join([]string{
 			sqliteTable("rebuilt", "seats", "", copiesName), sqliteTable("kept", "seats", "", copiesName),
 			sqliteTable("versioned", "seats", "", copiesName+", version: revision"), sqliteTable("events", "seats", "", ""),
-			sqliteTable("quiet", "quiet", "", copiesName),
+			sqliteTable("quiet", "quiet", "", copiesName), sqliteTable("idle", "idle", ", from: end", copiesName),
 		}, "\n---\n"))
 		backup := x.copyData()
 		for range 20 { // more than the restored log will have
@@ -196,7 +197,7 @@ func TestTablesAheadOfTheLog(t *testing.T) {
 		x.restore(backup, 0)
 
 		x.expectLane("rebuilt", "paused", "recovery", "gesta subscriptions resume rebuilt")
-		x.resume("rebuilt", "kept", "versioned", "events", "quiet")
+		x.resume("rebuilt", "kept", "versioned", "events", "quiet", "idle")
 		x.expectLane("quiet", "running") // it has no lost event
 		x.resume("rebuilt")
 		x.expectLane("rebuilt", "ahead", "ahead of the log by 2", "only copy", "rebuild rebuilt", "resume rebuilt --from-fork")
@@ -235,7 +236,9 @@ func TestTablesAheadOfTheLog(t *testing.T) {
 
 		// The checkpoints now belong to a history that a second restore does not contain.
 		x.restore(backup, 0)
-		x.resume("rebuilt")
+		x.resume("rebuilt", "idle")
+		x.expectLane("idle", "running")
+		x.expectRows("idle", "")
 		x.expectLane("rebuilt", "ahead", "another restore")
 		if err := x.db.ResumeFromFork(ctx, "rebuilt"); client.CodeOf(err) != client.CodeInvalid {
 			t.Errorf("resuming from an unknown fork: %v", err)
