@@ -14,17 +14,16 @@ type Backup struct {
 	Name string
 	// Err is set if the repository could not be read.
 	Err error
-	// Window is how far back the current timeline can be restored. Lifetime is the longest time for which it keeps data
-	// that has left the log, including monthly points. Grace is the delay between an object's expiry and its deletion.
-	Window, Lifetime, Grace time.Duration
-	Timelines               []Timeline
+	// Lifetime is how long the current timeline keeps data that has left the log.
+	Lifetime  time.Duration
+	Timelines []Timeline
 }
 
 // Timeline is the part of a repository that one cluster has written. Only the current one expires.
 type Timeline struct {
 	ID      string
 	Current bool
-	// Ranges lists the restorable periods, and Points the named restore points by name.
+	// Ranges lists the restorable periods, and Points the restore points, including monthly ones, by name.
 	Ranges []Period
 	Points map[string]time.Time
 }
@@ -44,8 +43,8 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 		add("may contain the events; its repository could not be read: %v", b.Err)
 		return all
 	}
-	// A backup of any time between the first event and the rewriting of the files may contain the events. An event that
-	// was erased earlier has no time, and a deletion has no deadline.
+	// A backup of any time between the first event and the rewriting of the files may contain the events. A deletion has no
+	// deadline for that.
 	until, rewritten := now.Add(rewriteMargin), e.Removal > 0 && !e.Due.IsZero()
 	if !e.Due.IsZero() && (rewritten || e.Due.After(now)) {
 		until = e.Due.Add(rewriteMargin)
@@ -53,19 +52,19 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 	for _, t := range b.Timelines {
 		if !t.Current {
 			if overlaps(t.Ranges, e.Since, until) || len(pointsIn(t.Points, e.Since, until)) > 0 {
-				add("the old timeline %s keeps a copy until you run \"gesta backup delete --timeline %[1]s\"", t.ID)
+				add("the old timeline %s keeps a copy until it is deleted (gesta backup delete --timeline %[1]s)", t.ID)
 			}
 			continue
 		}
 		for _, name := range pointsIn(t.Points, e.Since, until) {
-			add("the restore point %s keeps a copy until you run \"gesta backup delete %[1]s\"", name)
+			add("the restore point %s keeps a copy until it is deleted (gesta backup delete %[1]s)", name)
 		}
-		expires := until.Add(b.Lifetime + b.Grace)
+		expires := until.Add(b.Lifetime)
 		switch {
 		case e.Due.IsZero():
 			add("keeps a copy until the files have been rewritten and have left its retention window; use gesta erase to set a deadline")
-		case now.Before(until.Add(b.Window + b.Grace)), overlaps(t.Ranges, e.Since, until) && now.Before(expires):
-			add("keeps a copy until %s", expires.UTC().Format(time.DateOnly))
+		case now.Before(expires):
+			add("the last copy in its retention window expires by the end of %s", expires.UTC().Format(time.DateOnly))
 		case overlaps(t.Ranges, e.Since, until):
 			add("keeps a copy that should have expired on %s; see \"gesta backup status\"", expires.UTC().Format(time.DateOnly))
 		}
