@@ -22,7 +22,7 @@ func (n *Node) serveErasures(work *retention.Retention) {
 	server := retention.NewErasures(work, retention.ErasureOptions{
 		Topic: n.topicPlacement, Removed: group.Removed, Replicas: n.replicas, Self: n.ID(), ErasedUpTo: n.erasedUpTo, Readers: n.erasureReaders, Limits: &n.config.Limits,
 		TopicEvents: n.topicEvents, UsersOf: group.UsersOf, DropTopic: n.dropTopic, Lineage: n.lineage(), Files: n.sinkFiles,
-		Reimports: n.reimports,
+		Reimports: n.reimports, Backups: n.backupCopies,
 		Allow: func(ctx context.Context) error {
 			return group.Require(ctx, meta.FeatureRemovals, "deleting events")
 		},

@@ -5,6 +5,7 @@ import (
 	"os"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +26,8 @@ type recoveryFixture struct {
 	erasureFixture
 	hook     keyRecorder
 	upstream drainableUpstream
+	// environment is that of the newest source connector that can run.
+	environment atomic.Pointer[source.Environment]
 }
 
 func newRecoveryFixture(t *testing.T) *recoveryFixture {
@@ -45,7 +48,12 @@ func (x *recoveryFixture) start() {
 			return subscription.Receiver{Sink: &x.hook}, nil
 		},
 	}), node.WithSources(map[string]source.Factory{
-		"postgres": func(source.Environment, *resource.Source) (source.Connector, error) { return x.upstream, nil },
+		"postgres": func(at source.Environment, _ *resource.Source) (source.Connector, error) {
+			if at.BackedUp != nil {
+				x.environment.Store(&at)
+			}
+			return x.upstream, nil
+		},
 	}))
 	x.db = clientOf(x.t, x.n)
 	x.settle()
@@ -349,6 +357,41 @@ func TestRetentionAndErasureAfterARestore(t *testing.T) {
 		}
 		if got := x.warnings(); got != "" {
 			t.Errorf("after everything was resumed: %s", got)
+		}
+	})
+}
+
+// TestBackupAfterARecovery checks what sources and erasure receipts learn about a backup, before and after a recovery.
+func TestBackupAfterARecovery(t *testing.T) {
+	testkit.Slow(t, "restores a node")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x, ctx := newRecoveryFixture(t), t.Context()
+		backedUp := func() bool {
+			checkpoint, covered, err := x.environment.Load().BackedUp()
+			x.check(err)
+			return covered >= checkpoint
+		}
+		x.upstream.happen(source.Event{Topic: "customers", Key: "c-1", Type: "Joined", Data: []byte(`{}`)})
+		x.apply("{kind: source, name: shop, topic: customers, postgres: {url: 'postgres://x/y', tables: [public.customers], confirm: backed_up}}")
+		if backedUp() {
+			t.Error("the source's checkpoint counts as backed up without a backup")
+		}
+		x.apply("{kind: backup, name: local, every: 1s, to: {directory: '" + t.TempDir() + "'}}")
+		_, err := x.db.CreateRestorePoint(ctx, "local", "before")
+		x.check(err)
+		if x.settle(); !backedUp() {
+			t.Error("the source's checkpoint is not backed up")
+		}
+		x.erase()
+		expiry := time.Now().AddDate(0, 0, 15).Format("2006-01-")
+		x.expectText(reasonsFor(receipt(t, x.db), "backup", "local"), "gesta backup delete before", expiry)
+
+		x.restore(x.copyData(), 0)
+		x.expectText(x.warnings(), "no running backup (gesta backup resume)")
+		x.expectText(reasonsFor(receipt(t, x.db), "backup", "local"), "gesta backup delete --timeline")
+		x.check(x.db.ResumeSource(ctx, "shop", false))
+		if x.settle(); backedUp() {
+			t.Error("the source's checkpoint counts as backed up while the backup is paused")
 		}
 	})
 }

@@ -1,0 +1,47 @@
+package node
+
+import (
+	"context"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/backup/repository"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retention"
+)
+
+// repositoryTimeout limits how long an erasure receipt waits for the repositories of the backups.
+const repositoryTimeout = 5 * time.Second
+
+// backupCopies returns what each backup can restore, for erasure receipts.
+func (n *Node) backupCopies(ctx context.Context) (all []retention.Backup) {
+	ctx, cancel := context.WithTimeout(ctx, repositoryTimeout)
+	defer cancel()
+	declared, _, _ := n.engine.host.Meta().Declared(resource.KindBackup)
+	for i := range declared {
+		b := retention.Backup{Name: declared[i].Name}
+		b.Lifetime, b.Timelines, b.Err = n.timelinesOf(ctx, &declared[i])
+		all = append(all, b)
+	}
+	return all
+}
+
+// timelinesOf reads the timelines of a backup, and returns how long the current one keeps erased data.
+func (n *Node) timelinesOf(ctx context.Context, r *resource.Resource) (lifetime time.Duration, all []retention.Timeline, err error) {
+	spec, err := r.Backup()
+	if err != nil {
+		return 0, nil, err
+	}
+	list, err := n.backups.ListTimelines(ctx, &gestav1.ListTimelinesRequest{Name: r.Name})
+	for _, m := range list.GetTimelines() {
+		t := retention.Timeline{ID: m.GetId(), Current: m.GetCurrent(), Points: map[string]time.Time{}}
+		for _, p := range m.GetRanges() {
+			t.Ranges = append(t.Ranges, retention.Period{From: p.GetFrom().AsTime(), To: p.GetTo().AsTime()})
+		}
+		for _, p := range m.GetPoints() {
+			t.Points[p.GetName()] = p.GetTime().AsTime()
+		}
+		all = append(all, t)
+	}
+	return repository.Policy{Window: time.Duration(spec.Keep.Window)}.Lifetime(), all, err
+}
