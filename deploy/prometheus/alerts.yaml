@@ -215,7 +215,7 @@ groups:
           description: "Commands for {{ $labels.kind }} are rejected on {{ $labels.instance }} because a handler's recent tasks all failed."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestahandlerfails
       - alert: GestaSubscriptionStopped
-        expr: 'sum by (subscription) (gesta_subscription_state{state="stopped"}) > 0'
+        expr: 'sum by (subscription) (gesta_subscription_state{state=~"stopped|ahead"}) > 0'
         for: 1m
         labels: {severity: page}
         annotations:
