@@ -95,7 +95,7 @@ func (x *recoveryFixture) rebuild(name string) {
 	x.settle()
 }
 
-// expectLane checks the state of a subscription's only lane, and that its reason contains the given texts.
+// expectLane checks the state of a subscription's only lane, and that its reason contains the given strings.
 func (x *recoveryFixture) expectLane(name, state string, texts ...string) (reason string) {
 	x.t.Helper()
 	lanes, err := x.db.SubscriptionLanes(x.t.Context(), name)
