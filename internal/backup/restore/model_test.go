@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/backup/restore"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
@@ -44,7 +45,11 @@ func TestRandomTimes(t *testing.T) {
 				random := rand.New(rand.NewPCG(seed, 36))
 				changes := runOperations(s, random, 50)
 				s.finish()
-				for _, i := range append(random.Perm(len(changes))[:4], len(changes)-1) {
+				covered := slices.DeleteFunc(random.Perm(len(changes)), func(i int) bool { return !w.covers(changes[i].done) })
+				if len(covered) < len(changes)/2 {
+					w.t.Fatalf("only %d of %d times are restorable", len(covered), len(changes))
+				}
+				for _, i := range append(covered[:4], len(changes)-1) {
 					q := at(changes[i].done)
 					if i == len(changes)-1 {
 						q = restore.Request{}
@@ -59,6 +64,22 @@ func TestRandomTimes(t *testing.T) {
 			})
 		})
 	}
+}
+
+// covers reports whether the backup offers a time. Entries that were rewritten before their upload leave a gap, for which
+// a restore must fail.
+func (w *world) covers(t time.Time) bool {
+	repo, err := w.repository()
+	w.must(err)
+	catalogs, err := restore.Catalogs(w.t.Context(), repo, "", repository.Target{})
+	w.must(err)
+	if slices.ContainsFunc(catalogs[0].Ranges(), func(r repository.Range) bool { return !t.Before(r.From) && !t.After(r.To) }) {
+		return true
+	}
+	if _, err := w.prepare(newDisk(), at(t)); err == nil {
+		w.t.Fatalf("%v can be restored, but the backup does not offer it", t)
+	}
+	return false
 }
 
 // runOperations changes the cluster n times.

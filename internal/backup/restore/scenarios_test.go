@@ -269,6 +269,9 @@ func TestConcurrentTimelines(t *testing.T) {
 		ids := s.put("orders", "o", 1)
 		clone.put("orders", "o", 1)
 		both := mark()
+		pass(settleTime)
+		s.put("later", "l", 1) // the watermarks of an idle cluster advance only every few minutes
+		clone.put("later", "l", 1)
 		s.finish()
 		clone.finish()
 		for _, q := range []restore.Request{{}, at(both)} {
