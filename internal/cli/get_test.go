@@ -97,6 +97,8 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 ---
 {kind: access, name: admins, subjects: ["token:ops"], actions: [admin]}
 ---
+{kind: backup, name: offsite, to: {directory: '` + t.TempDir() + `'}, encryption: {key: {secret: backup-key}}}
+---
 {kind: issuer, name: login, issuer: "` + issuer.URL + `", audiences: [gesta]}`,
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600); err != nil {
@@ -116,8 +118,8 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 	}
 	for addr, want := range map[string]string{from: "unchanged", to: "created"} {
 		out := mustRun(t, false, strings.NewReader(exported), "apply", "--force", "-o", "json", "-", "--addr", addr).out
-		if strings.Count(out, `"action":"`+want+`"`) != 10 {
-			t.Errorf("want 10 resources to be %s, got %s", want, out)
+		if strings.Count(out, `"action":"`+want+`"`) != 11 {
+			t.Errorf("want 11 resources to be %s, got %s", want, out)
 		}
 	}
 	if again := mustRun(t, false, nil, "get", "-o", "yaml", "--addr", to).out; again != exported {

@@ -55,11 +55,11 @@ func exportedMetrics(t *testing.T, n *Node) (shown []string) {
 	return shown
 }
 
-// documentedMetrics returns the metrics on the reference page, except the per-peer metrics.
+// documentedMetrics returns the metrics on the reference page, except those per peer and per backup.
 func documentedMetrics(n *Node) (documented []string) {
 	for _, d := range n.metrics.docs {
 		perPeer := slices.Contains(d.Labels, "node") && strings.Contains(d.Name, "_total") || slices.Contains(d.Labels, "node") && slices.Contains(d.Labels, "shard")
-		if !perPeer {
+		if !perPeer && !slices.Contains(d.Labels, "backup") {
 			documented = append(documented, d.Name)
 		}
 	}
