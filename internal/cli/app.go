@@ -21,7 +21,7 @@ import (
 // commands is the root of the command-line grammar.
 type commands struct {
 	Serve   serveCmd   `cmd:"" name:"serve" group:"server" help:"Start a Gesta server."`
-	As      asCmd      `cmd:"" name:"as" group:"server" help:"Start a server as a drop-in replacement for Chief of State, Goethe or BKES."`
+	As      asCmd      `cmd:"" name:"as" group:"server" help:"Start a server as a drop-in replacement for Chief of State, Goethe, BKES or Committed."`
 	Demo    demoCmd    `cmd:"" name:"demo" group:"server" help:"Run a guided demo on a temporary server with a sample data set."`
 	Dev     devCmd     `cmd:"" name:"dev" group:"server" help:"Run a local multi-node cluster for development and failover testing."`
 	Status  statusCmd  `cmd:"" name:"status" group:"server" help:"Show the status of a server and its shards."`
@@ -102,6 +102,8 @@ type app struct {
 	addrGiven       bool                   // --addr was given on the command line
 	onUnreachable   func(why string)       // called after each failed attempt to reach a server; may be nil
 	unreadableToken atomic.Pointer[string] // path of an admin token file that the user cannot read, if one was found
+	// derivedSecrets supplies the secrets that a compatibility mode defines; see redact.Store.
+	derivedSecrets func(name string) (value string, defined bool, err error)
 }
 
 // exitPanic carries an exit code out of the parser as a panic value. The parser would otherwise exit the process.
@@ -137,6 +139,7 @@ func newGrammar() *commands {
 	grammar.As.ChiefOfState.Plugins = serveFlags(chiefOfStateDefaults())
 	grammar.As.Goethe.Plugins = serveFlags(goetheDefaults())
 	grammar.As.BKES.Plugins = serveFlags(bkesDefaults())
+	grammar.As.Committed.Plugins = serveFlags(committedDefaults())
 	return &grammar
 }
 

@@ -6,7 +6,8 @@
 // define its flags and whose Run method executes it. The struct is named after the command: topicsCreateCmd is "gesta
 // topics create". Embedded structs such as remote and output add shared flags.
 //
-// The "gesta as" commands (compat*.go) start a server that replaces another product: Chief of State, Goethe or BKES.
+// The "gesta as" commands (compat*.go) start a server that replaces another product: Chief of State, Goethe, BKES or
+// Committed.
 // "gesta import-journal" (journal*.go) migrates Chief of State's data. In its terms, the journal is its event table in
 // PostgreSQL, a read side is a projection, and a tag is one of the partitions that a read side processes in parallel.
 //

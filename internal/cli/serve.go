@@ -138,7 +138,7 @@ func (c *serveCmd) loadWithDataDir(a *app, defaults map[string]string, dir strin
 func (a *app) serve(config node.Config, log *slog.Logger, extra ...node.Option) error {
 	signal.Ignore(syscall.SIGPIPE) // keep running if the log's reader goes away
 	dir := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
-	secrets := redact.Store{Dir: config.Secrets, Env: os.LookupEnv}
+	secrets := redact.Store{Dir: config.Secrets, Env: os.LookupEnv, Derived: a.derivedSecrets}
 	with := append(sinkOptions(secrets, dir), node.WithSecrets(secrets.Get), s3Option(secrets),
 		node.WithVersion(a.Version), node.WithLogger(log), node.WithSources(sourceConnectors(secrets)), backedTopicsOption(secrets))
 	with = append(with, extra...)

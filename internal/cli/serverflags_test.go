@@ -13,6 +13,7 @@ import (
 func serverCommands() map[string]map[string]string {
 	return map[string]map[string]string{
 		"serve": nil, "as chief-of-state": chiefOfStateDefaults(), "as goethe": goetheDefaults(), "as bkes": bkesDefaults(),
+		"as committed": committedDefaults(),
 	}
 }
 

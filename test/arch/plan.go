@@ -161,7 +161,7 @@ var plan = map[string]rule{
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {layer: layerServers, imports: []string{
 		"internal/compat/...",
-		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka"}},
+		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka", "internal/mysql", "internal/redact"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
 	"internal/transport": {layer: layerServers, imports: []string{"internal/authz", "internal/server/rpc", "internal/event"}},
@@ -257,6 +257,8 @@ var plan = map[string]rule{
 	"test/sdk": {layer: layerTop, imports: []string{"client", "client/conformance", "internal/cli/localcluster"}},
 
 	"test/projection": {layer: layerTop},
+	// Tests of the Committed mode, which use only its HTTP API.
+	"test/committed": {layer: layerTop},
 
 	// Applications that use another product's protocol, for the documentation and compatibility tests.
 	"test/apps/cosbank":    {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb", "internal/cli"}},
@@ -312,7 +314,8 @@ var restrictedImports = map[string][]string{
 	"github.com/MicahParks/jwkset":    {"internal/authn/oidc"},
 	"github.com/google/pprof":         {"internal/node"},
 	"github.com/golang-jwt/jwt":       {"internal/authn/oidc"},
-	"github.com/go-sql-driver/mysql":  {"internal/mysql", "internal/subscription/sink/mysql", "internal/source/mysql"},
+	"github.com/go-sql-driver/mysql":  {"internal/mysql", "internal/subscription/sink/mysql", "internal/source/mysql", "internal/compat/committed"},
+	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
@@ -345,4 +348,6 @@ var upwardTestImports = map[string][]string{
 
 	"internal/compat/goethe": {"internal/cli", "internal/node"}, // uses a real node and kills the binary
 	"internal/compat/bkes":   {"internal/cli"},                  // runs the binary with a broker
+
+	"internal/compat/committed": {"internal/node"}, // tests the server on a real node
 }

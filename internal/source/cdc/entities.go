@@ -133,7 +133,7 @@ func (r *Events) entity(t *Table, typ string, row []Cell, at Position) source.Ev
 	}
 }
 
-// key returns a row's entity key: the text of its only column, or a JSON array of the texts of several. known is false
+// key returns a row's entity key: the text of its only column, or a JSON array of strings for several. known is false
 // if the row lacks one of them.
 func (m *entityMapping) key(row []Cell) (key string, known bool) {
 	parts := make([]string, len(m.keys))

@@ -1,0 +1,222 @@
+package committed
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/compat/committed/document"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+)
+
+// exclusively runs a change to the documents with an up-to-date catalog. It repeats the change if another node has
+// modified the same document concurrently.
+func (s *session) exclusively(ctx context.Context, change func(*catalog) error) error {
+	select {
+	case s.configuring <- struct{}{}:
+		defer func() { <-s.configuring }()
+	case <-ctx.Done():
+		return errs.New(errs.Busy, "other configuration changes are in progress; retry")
+	}
+	for {
+		c, err := s.loadCatalog(ctx)
+		if err == nil {
+			err = change(c)
+		}
+		if !isConcurrentChange(err) || ctx.Err() != nil {
+			return err
+		}
+	}
+}
+
+// isConcurrentChange reports whether err is an unmet expectation about a document's revision or the resource version.
+func isConcurrentChange(err error) bool {
+	e := errs.As(err)
+	return e != nil && e.Code == errs.Conflict && e.Details["actual_revision"]+e.Details["actual"] != ""
+}
+
+// posted is the response to a new version.
+type posted struct {
+	ID       string   `json:"id"`
+	Version  int      `json:"version"`
+	Warnings []string `json:"warnings,omitempty"`
+}
+
+// configure validates a document, puts it into effect and stores it. If it is invalid, nothing changes.
+func (s *session) configure(ctx context.Context, kind document.Kind, id string, v *version) (*posted, error) {
+	var notes []string
+	err := v.parse(kind)
+	if err == nil && event.CheckTopic(nameOf(id)) != nil {
+		err = document.FieldError("id", "is too long; use at most 128 lowercase letters, digits and hyphens, or fewer other characters")
+	}
+	if err == nil {
+		err = s.exclusively(ctx, func(c *catalog) (err error) {
+			notes, err = s.replace(ctx, c, c.get(kind, id), v)
+			return err
+		})
+	}
+	if errs.CodeOf(err) == errs.Invalid {
+		return nil, withCode(err, http.StatusBadRequest, "invalid_"+string(kind)+"_config")
+	}
+	if err != nil {
+		return nil, err
+	}
+	if kind == document.KindIngestable {
+		notes = append(notes, s.awaitSnapshot(ctx, id)...)
+	}
+	return &posted{ID: id, Version: v.Number, Warnings: append(v.Warnings, notes...)}, nil
+}
+
+// replace makes v the current version of a document.
+func (s *session) replace(ctx context.Context, c *catalog, e entry, v *version) (notes []string, err error) {
+	if v.Number, err = nextNumber(e, v.Document); err != nil {
+		return nil, err
+	}
+	if err := checkReferences(c, v.Document, s.Env); err != nil {
+		return nil, err
+	}
+	if err := checkChange(c, e, v.Document, s.Env); err != nil {
+		return nil, err
+	}
+	if err := s.claimName(ctx, e); err != nil {
+		return nil, err
+	}
+	if notes, err = s.activate(ctx, c, e.with(v)); err != nil {
+		return nil, err
+	}
+	if err := s.store(ctx, e, v); err != nil {
+		return nil, err
+	}
+	s.updateDependents(ctx, e)
+	return notes, nil
+}
+
+// claimName prepares the name of a new ingestable or syncable. It removes a resource that an interrupted request has
+// left behind, and refuses to replace one that an operator has applied.
+func (s *session) claimName(ctx context.Context, e entry) error {
+	kind := resourceKinds[e.kind]
+	if e.exists() || kind == "" {
+		return nil
+	}
+	found, err := gestav1.NewResourcesClient(s.admin).GetResource(ctx, &gestav1.GetResourceRequest{Kind: kind, Name: nameOf(e.id)})
+	switch {
+	case errs.CodeOf(err) == errs.NotFound:
+		return nil
+	case err != nil:
+		return err
+	case found.GetResource().GetActor() != actor:
+		return document.FieldError("id", "is the name of an existing Gesta %s; choose another ID", kind)
+	}
+	q := &gestav1.DeleteResourceRequest{Kind: kind, Name: nameOf(e.id)}
+	if err := s.deleteResource(ctx, q); err == nil {
+		return nil
+	}
+	q.Force = true // the former database may no longer exist
+	return s.deleteResource(ctx, q)
+}
+
+func (s *session) deleteResource(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
+	if _, err := gestav1.NewResourcesClient(s.admin).DeleteResource(ctx, q); errs.CodeOf(err) != errs.NotFound {
+		return err
+	}
+	return nil
+}
+
+// activate checks a document against the systems that it names, creates its table and applies its resources.
+func (s *session) activate(ctx context.Context, c *catalog, e entry) (notes []string, err error) {
+	switch d := e.current(); {
+	case d.Database != nil:
+		conn, err := s.connect(ctx, d.Database, d.Database.Connection.Field)
+		if err == nil {
+			conn.close()
+		}
+		return nil, err
+	case d.Table != nil:
+		return nil, s.activateTable(ctx, c, e)
+	}
+	return s.apply(ctx, c, e, &gestav1.ApplyResourcesRequest{})
+}
+
+func (s *session) activateTable(ctx context.Context, c *catalog, e entry) error {
+	table := e.current().Table
+	conn, err := s.connectTable(ctx, c, table)
+	if err != nil {
+		return err
+	}
+	defer conn.close()
+	created, err := conn.ensureTable(ctx, table)
+	if err != nil {
+		return err
+	}
+	if _, err = s.apply(ctx, c, e, &gestav1.ApplyResourcesRequest{}); created && errs.CodeOf(err) == errs.Invalid {
+		_ = conn.dropTable(ctx, table) // best effort; the table is empty
+	}
+	return err
+}
+
+// updateDependents applies a changed type or database to the documents that refer to it, even if their own systems are
+// unavailable. The reconciler makes up for a failure.
+func (s *session) updateDependents(ctx context.Context, changed entry) {
+	c, err := s.loadCatalog(ctx)
+	if err == nil {
+		for _, e := range dependents(c, changed) {
+			_, failed := s.apply(ctx, c, e, &gestav1.ApplyResourcesRequest{Force: true})
+			err = cmp.Or(err, failed)
+		}
+	}
+	if err != nil {
+		s.Logger.Warn("failed to update the resources that depend on a document; retrying later", "document", changed.key(), "error", err)
+	}
+}
+
+// snapshotWait is how long the response to an ingestable waits for the initial snapshot. Clients assume that it is
+// complete once the source streams, whereas Gesta streams during the snapshot.
+const snapshotWait = 5 * time.Second
+
+// awaitSnapshot waits for an ingestable's snapshot. It returns a warning if the source stops instead.
+func (s *session) awaitSnapshot(ctx context.Context, id string) (warnings []string) {
+	ctx, cancel := context.WithTimeout(ctx, snapshotWait)
+	defer cancel()
+	_ = poll(ctx, func() (bool, error) { // the document is stored whatever the status
+		status, err := s.ingestableStatus(ctx, id)
+		if err == nil && status.WorkerState == workerParked {
+			warnings = []string{"the ingestable is parked: " + status.Message}
+		}
+		return err == nil && (status.Phase == phaseStreaming || warnings != nil), err
+	})
+	return warnings
+}
+
+// remove deletes an ingestable or a syncable, and optionally the syncable's table. It succeeds if there is none.
+func (s *session) remove(ctx context.Context, kind document.Kind, id string, dropTable bool) error {
+	return s.exclusively(ctx, func(c *catalog) (err error) {
+		e := c.get(kind, id)
+		if !e.exists() {
+			return nil
+		}
+		var conn *connection
+		table := e.current().Table
+		if table != nil && dropTable {
+			if conn, err = s.connectTable(ctx, c, table); err != nil {
+				return errs.New(errs.Unavailable, "%s; nothing was deleted, so retry, or pass keepData=true", errs.As(err).Message)
+			}
+			defer conn.close()
+		}
+		if err := s.store(ctx, e, nil); err != nil {
+			return err
+		}
+		if err := s.deleteResource(ctx, &gestav1.DeleteResourceRequest{Kind: resourceKinds[kind], Name: nameOf(id)}); err != nil {
+			s.Logger.Warn("failed to delete the resource of a deleted document; retrying later", "document", e.key(), "error", err)
+		}
+		if conn == nil {
+			return nil
+		}
+		if err := conn.dropTable(ctx, table); err != nil {
+			return errs.New(errs.Internal, "the syncable was deleted, but its table %s must be dropped manually: %w", table.Name, err)
+		}
+		return nil
+	})
+}

@@ -1,0 +1,162 @@
+package committed
+
+import (
+	"cmp"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/compat/committed/document"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+type deadLetter struct {
+	Index     uint64    `json:"index"`
+	Timestamp time.Time `json:"timestamp"`
+	Kind      string    `json:"kind"`
+	Message   string    `json:"message"`
+
+	held *gestav1.HeldStream
+}
+
+// deadLetters returns the parked commits or events of the request's syncable, in log order.
+func (r *request) deadLetters() ([]deadLetter, error) {
+	_, lane, err := r.lane()
+	all := []deadLetter{}
+	for _, held := range lane.GetHeld() {
+		letter := deadLetter{Timestamp: held.GetSince().AsTime(), Kind: "permanent", Message: held.GetReason(), held: held}
+		if strings.HasPrefix(held.GetReason(), subscription.ParkedByOperator) {
+			letter.Kind = "manual"
+		}
+		spec := event.ReadSpec{
+			Scope: event.ScopeStream, Topic: []byte(held.GetTopic()), Key: []byte(held.GetKey()), From: event.Point{Kind: event.Number, Number: held.GetRevision()},
+		}
+		err = cmp.Or(err, r.scan(r.ctx, spec, func(e *eventwire.Recorded, _ position.Position) bool {
+			if letter.Index = e.Offset; e.Revision == held.GetRevision() { // otherwise, it has been erased
+				all = append(all, letter)
+			}
+			return false
+		}))
+	}
+	slices.SortFunc(all, func(a, b deadLetter) int { return cmp.Compare(a.Index, b.Index) })
+	return all, err
+}
+
+func listDeadLetters(r *request) (any, error) {
+	since, err := r.number("since", 0, 0)
+	limit, invalid := r.number("limit", 100, 1)
+	if err = cmp.Or(err, invalid); err != nil {
+		return nil, err
+	}
+	all, err := r.deadLetters()
+	all = slices.DeleteFunc(all, func(l deadLetter) bool { return l.Index <= since })
+	return all[:min(limit, uint64(len(all)))], err
+}
+
+// parkFailing makes a stuck syncable continue, and records what it was stuck on as a dead letter.
+func parkFailing(r *request) (any, error) {
+	notStuck := newProblem(http.StatusConflict, "not_stuck", "syncable %.80q is not stuck", r.id())
+	status, err := r.syncableStatus()
+	if err != nil {
+		return nil, err
+	}
+	if !status.Stuck {
+		return nil, notStuck
+	}
+	q := &gestav1.SkipEventRequest{Name: nameOf(r.id()), Lane: new(uint32), Park: true}
+	_ = poll(r.ctx, func() (bool, error) {
+		_, err = r.subscriptions().SkipEvent(r.ctx, q)
+		return errs.CodeOf(err) != errs.Busy, nil
+	})
+	if errs.CodeOf(err) == errs.NotFound {
+		return nil, notStuck
+	}
+	return reply{status: http.StatusAccepted, body: map[string]uint64{"index": status.Index}}, err
+}
+
+// replayDeadLetter delivers a dead letter again, and waits for the outcome.
+func replayDeadLetter(r *request) (any, error) {
+	index, err := strconv.ParseUint(r.http.PathValue("index"), 10, 64)
+	if err != nil {
+		return nil, newProblem(http.StatusBadRequest, "invalid_parameter", "index is %.40q; it must be an integer", r.http.PathValue("index"))
+	}
+	all, err := r.deadLetters()
+	if err != nil {
+		return nil, err
+	}
+	i := slices.IndexFunc(all, func(l deadLetter) bool { return l.Index == index })
+	if i < 0 {
+		return nil, newProblem(http.StatusNotFound, "not_dead_lettered", "syncable %.80q has no dead letter at index %d", r.id(), index)
+	}
+	held := all[i].held
+	q := &gestav1.ReplaySubscriptionRequest{Name: nameOf(r.id()), Topic: held.GetTopic(), Key: held.GetKey(), Revision: held.GetRevision()}
+	if _, err := r.subscriptions().ReplaySubscription(r.ctx, q); err != nil {
+		return nil, err
+	}
+	err = poll(r.ctx, func() (bool, error) {
+		_, lane, err := r.lane()
+		if err != nil || lane.GetState() == subscription.Starting {
+			return false, err
+		}
+		i := slices.IndexFunc(lane.GetHeld(), func(h *gestav1.HeldStream) bool {
+			return h.GetKey() == q.GetKey() && h.GetRevision() == q.GetRevision()
+		})
+		if i < 0 {
+			held = nil
+			return true, nil
+		}
+		held = lane.GetHeld()[i]
+		return held.GetParked(), nil
+	})
+	if held != nil && (err == nil || r.ctx.Err() != nil) {
+		return nil, newProblem(http.StatusBadGateway, "replay_failed", "the dead letter was not delivered: %s", held.GetReason())
+	}
+	return nil, err
+}
+
+// rebuild empties a syncable's table, if it has one, and delivers all entities again.
+func rebuild(r *request) (any, error) {
+	name, subscriptions := nameOf(r.id()), r.subscriptions()
+	err := r.exclusively(r.ctx, func(c *catalog) error {
+		e := c.get(document.KindSyncable, r.id())
+		if !e.exists() {
+			return newProblem(http.StatusNotFound, "not_found", "syncable %.80q not found", e.id)
+		}
+		empty := func() error { return nil }
+		if table := e.current().Table; table != nil {
+			conn, err := r.connectTable(r.ctx, c, table)
+			if err != nil {
+				return errs.New(errs.Unavailable, "%s", errs.As(err).Message)
+			}
+			defer conn.close()
+			if _, err := conn.ensureTable(r.ctx, table); err != nil {
+				return err
+			}
+			empty = func() error { return conn.exec(r.ctx, "delete from "+quoteTable(conn.dialect, table.Name)) }
+		}
+		_, err := subscriptions.PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: true})
+		if err == nil {
+			err = empty()
+		}
+		if err == nil {
+			_, err = subscriptions.RestartSubscription(r.ctx, &gestav1.RestartSubscriptionRequest{Name: name, Emptied: true})
+		}
+		if err == nil {
+			_, err = subscriptions.PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name})
+		}
+		if err != nil {
+			return errs.New(errs.Unavailable, "the rebuild did not start, and the syncable stays parked until you repeat the request: %s", errs.As(err).Message)
+		}
+		return nil
+	})
+	status := "/v1/syncable/" + url.PathEscape(r.id()) + "/status"
+	return reply{status: http.StatusAccepted, location: status, body: map[string]string{"id": r.id(), "status": "rebuilding", "poll": status}}, err
+}

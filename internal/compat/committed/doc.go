@@ -1,0 +1,19 @@
+// Package committed implements the HTTP API of Committed as a translation onto Gesta's resources. It has no engine of
+// its own. Start reading at routes.go, then configure.go.
+//
+//	type          a topic on the first shard, and a schema if it validates
+//	database      the URL of the subscriptions that refer to it
+//	ingestable    a source that writes entities
+//	syncable      a subscription with strict order, to a SQL table or a webhook
+//	proposal      a commit of upsert and delete events
+//
+// # Documents
+//
+// Resources have no place for a document's text or its own version numbers, so documents are events in the topic
+// committed.documents, and that topic is the source of truth. Each node caches it as a catalog, which it brings up to
+// date with a linearizable read for every request.
+//
+// A new version is first applied as resources, which validates it against the external systems, and is then appended
+// with an expected revision. A crash between the two steps leaves resources that differ from the catalog. The shard's
+// leader therefore reconciles them periodically, and skips those that a request in progress may have changed.
+package committed

@@ -1,0 +1,73 @@
+package committed
+
+import (
+	"net/http"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/compat/committed/document"
+)
+
+const (
+	// requestTimeout bounds a request, because a cluster without a quorum does not respond.
+	requestTimeout = 15 * time.Second
+	// configureTimeout bounds a request that also waits for external systems.
+	configureTimeout = time.Minute
+)
+
+// route is an operation of the API.
+type route struct {
+	method, path string
+	timeout      time.Duration
+	// serve returns the response: nil for an empty body, a reply, or a value to encode as JSON.
+	serve func(*request) (any, error)
+}
+
+// documentRoutes returns the routes that releases 0.4 and later have in common, under a prefix.
+func documentRoutes(prefix string) []route {
+	all := []route{{http.MethodPost, prefix + "/proposal", requestTimeout, propose}}
+	for _, kind := range document.Kinds {
+		api, base := documentAPI{kind: kind, legacy: prefix == ""}, prefix+"/"+string(kind)
+		all = append(all,
+			route{http.MethodGet, base, requestTimeout, api.list},
+			route{http.MethodPost, base + "/{id}", configureTimeout, api.post},
+			route{http.MethodDelete, base + "/{id}", configureTimeout, api.delete},
+			route{http.MethodGet, base + "/{id}/versions", requestTimeout, api.versions},
+			route{http.MethodGet, base + "/{id}/versions/{version}", requestTimeout, api.version})
+		if kind != document.KindType {
+			all = append(all, route{http.MethodPost, base + "/{id}/rollback", configureTimeout, api.rollback})
+		}
+	}
+	return all
+}
+
+// currentRoutes returns the routes of the current release that need a token.
+func currentRoutes() []route {
+	return append(documentRoutes("/v1"),
+		route{http.MethodPost, "/v1/scrub", requestTimeout, startScrub},
+		route{http.MethodGet, "/v1/ingestable/{id}/status", requestTimeout, getIngestableStatus},
+		route{http.MethodGet, "/v1/syncable/{id}/status", requestTimeout, getSyncableStatus},
+		route{http.MethodGet, "/v1/syncable/{id}/errors", requestTimeout, listDeadLetters},
+		route{http.MethodPost, "/v1/syncable/{id}/deadletter", configureTimeout, parkFailing},
+		route{http.MethodPost, "/v1/syncable/{id}/replay/{index}", configureTimeout, replayDeadLetter},
+		route{http.MethodPost, "/v1/syncable/{id}/rebuild", configureTimeout, rebuild})
+}
+
+// legacyRoutes returns the routes of release 0.4.
+func legacyRoutes() []route {
+	return append(documentRoutes(""), route{http.MethodGet, "/proposal", requestTimeout, listProposals})
+}
+
+// unsupportedRoutes maps the patterns of Committed's remaining routes to their replacements in Gesta.
+var unsupportedRoutes = map[string]string{
+	"/v1/membership":                         "`gesta cluster`",
+	"/v1/membership/":                        "`gesta cluster`",
+	"/v1/node/status":                        "`gesta status`",
+	"/v1/cluster/status":                     "`gesta cluster status`",
+	"/v1/type/{id}/pipeline":                 "`gesta status`",
+	"/v1/type/{id}/migration-errors":         "`migrate` in a Gesta schema",
+	"/v1/type/{id}/migration-retry":          "`migrate` in a Gesta schema",
+	"/v1/type/{id}/migration-retry/":         "`migrate` in a Gesta schema",
+	"/v1/syncable/{id}/acknowledge":          "`gesta subscriptions skip`",
+	"/v1/syncable/{id}/deadletter/{rest...}": "`gesta subscriptions skip`",
+	"GET /type/{id}":                         "GET /v1/topics/{topic}/counts on Gesta's HTTP port",
+}

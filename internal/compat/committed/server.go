@@ -1,0 +1,124 @@
+package committed
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"log/slog"
+	"net"
+	"net/http"
+	"os"
+	"sync"
+	"sync/atomic"
+
+	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/compat/committed/document"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/limits"
+)
+
+// Options holds the dependencies of a Server.
+type Options struct {
+	Settings *Settings
+	Version  Version
+	Logger   *slog.Logger
+	// Env looks up the variables that documents refer to.
+	Env document.Lookup
+}
+
+// Server serves the Committed API.
+type Server struct {
+	Options
+	// Anonymous is the identity of clients if there is no token. It may be nil. Set it before Serve.
+	Anonymous *authz.Identity
+	// CheckHost returns an error for a request that may be a DNS rebinding attack. Set it before Serve.
+	CheckHost func(*http.Request) error
+	// Memory is the node's budget for request bodies. Set it before Serve.
+	Memory *gateway.Budget
+
+	web       *http.Server
+	gate      atomic.Pointer[gateway.Gateway] // nil until Open
+	catalog   atomic.Pointer[catalog]         // the newest one that this node has read
+	templates sync.Map                        // the template of each secret that this node has read
+	// configuring is a semaphore that serializes this node's changes to documents.
+	configuring chan struct{}
+	scrubs      *scrubber
+
+	ctx   context.Context // ends at Close
+	stop  context.CancelFunc
+	tasks sync.WaitGroup
+}
+
+// New returns a server that has not been started. It fails if the TLS files are invalid.
+func New(o Options) (*Server, error) {
+	config, err := loadTLS(o.Settings)
+	if err != nil {
+		return nil, err
+	}
+	s := &Server{Options: o, configuring: make(chan struct{}, 1), scrubs: newScrubber()}
+	s.ctx, s.stop = context.WithCancel(context.Background())
+	s.catalog.Store(&catalog{})
+	s.web = &http.Server{
+		Handler: s.handler(), TLSConfig: config, MaxHeaderBytes: 64 * limits.KiB, ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug),
+		ReadHeaderTimeout: o.Settings.ReadHeaderTimeout, ReadTimeout: o.Settings.ReadTimeout,
+		WriteTimeout: o.Settings.WriteTimeout, IdleTimeout: o.Settings.IdleTimeout,
+	}
+	return s, nil
+}
+
+// loadTLS returns the TLS configuration of the API, or nil if it uses plaintext.
+func loadTLS(s *Settings) (*tls.Config, error) {
+	if s.CertFile == "" {
+		return nil, nil
+	}
+	pair, err := tls.LoadX509KeyPair(s.CertFile, s.KeyFile)
+	if err != nil {
+		return nil, errs.New(errs.Invalid, "cannot load COMMITTED_HTTP_TLS_CERT_FILE and COMMITTED_HTTP_TLS_KEY_FILE: %w", err)
+	}
+	config := &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
+	if s.ClientCAFile == "" {
+		return config, nil
+	}
+	text, err := os.ReadFile(s.ClientCAFile)
+	if err != nil {
+		return nil, errs.New(errs.Invalid, "cannot read COMMITTED_HTTP_TLS_CLIENT_CA_FILE: %w", err)
+	}
+	config.ClientAuth, config.ClientCAs = tls.RequireAndVerifyClientCert, x509.NewCertPool()
+	if !config.ClientCAs.AppendCertsFromPEM(text) {
+		return nil, errs.New(errs.Invalid, "COMMITTED_HTTP_TLS_CLIENT_CA_FILE contains no PEM certificate")
+	}
+	return config, nil
+}
+
+// Serve accepts connections on l until Close is called, then closes l and returns nil.
+func (s *Server) Serve(l net.Listener) (err error) {
+	if s.Settings.CertFile != "" {
+		err = s.web.ServeTLS(l, "", "")
+	} else {
+		err = s.web.Serve(l)
+	}
+	if errors.Is(err, http.ErrServerClosed) {
+		return nil
+	}
+	return err
+}
+
+// Open starts passing requests to the gateway, and starts the background tasks.
+func (s *Server) Open(g *gateway.Gateway) {
+	s.gate.Store(g)
+	s.tasks.Go(func() { s.runReconciler(s.ctx) })
+	s.tasks.Go(func() { s.runScrubber(s.ctx) })
+}
+
+// Close waits for in-flight requests, and aborts them if ctx is done first.
+func (s *Server) Close(ctx context.Context) error {
+	err := s.web.Shutdown(ctx)
+	if err != nil {
+		_ = s.web.Close() // the first error describes the cause
+	}
+	s.stop()
+	s.tasks.Wait()
+	return err
+}

@@ -1,0 +1,106 @@
+package committed
+
+import (
+	"context"
+	"database/sql"
+	"errors"
+	"time"
+
+	driver "github.com/go-sql-driver/mysql"
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gesta-db/gesta/internal/compat/committed/document"
+	"github.com/gesta-db/gesta/internal/mysql"
+	"github.com/gesta-db/gesta/internal/redact"
+)
+
+// connectTimeout is how long a database may take to accept a connection.
+const connectTimeout = 10 * time.Second
+
+// connection is a short-lived connection to a database, for the statements that manage a syncable's table.
+type connection struct {
+	dialect document.Dialect
+	exec    func(ctx context.Context, statement string) error
+	close   func()
+}
+
+// connect connects to a database. An error has code errs.Invalid and names the given field.
+func (s *session) connect(ctx context.Context, db *document.Database, field string) (*connection, error) {
+	url, err := db.URL(s.Env)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithTimeout(ctx, connectTimeout)
+	defer cancel()
+	open := connectPostgres
+	if db.Dialect == document.MySQL {
+		open = connectMySQL
+	}
+	c, err := open(ctx, url)
+	if err != nil {
+		return nil, document.FieldError(field, "refers to a database that cannot be used: %s", redact.Of(redact.Passwords(url)...).Redact(err.Error()))
+	}
+	return c, nil
+}
+
+func connectPostgres(ctx context.Context, url string) (*connection, error) {
+	conn, err := pgconn.Connect(ctx, url)
+	if err != nil {
+		return nil, err
+	}
+	exec := func(ctx context.Context, statement string) error { return conn.Exec(ctx, statement).Close() }
+	return &connection{document.Postgres, exec, func() { _ = conn.Close(context.Background()) }}, nil
+}
+
+func connectMySQL(ctx context.Context, url string) (*connection, error) {
+	address, err := mysql.Parse(url)
+	if err != nil {
+		return nil, err
+	}
+	connector, err := driver.NewConnector(address.Config())
+	if err != nil {
+		return nil, err
+	}
+	db := sql.OpenDB(connector)
+	c := &connection{dialect: document.MySQL, close: func() { _ = db.Close() }}
+	c.exec = func(ctx context.Context, statement string) error {
+		_, err := db.ExecContext(ctx, statement)
+		return err
+	}
+	if err := db.PingContext(ctx); err != nil {
+		c.close()
+		return nil, err
+	}
+	return c, nil
+}
+
+// connectTable connects to the database of a syncable's table.
+func (s *session) connectTable(ctx context.Context, c *catalog, t *document.Table) (*connection, error) {
+	return s.connect(ctx, c.get(document.KindDatabase, t.Database).current().Database, "sql.db")
+}
+
+// ensureTable creates a table unless it exists, and reports whether it was missing.
+func (c *connection) ensureTable(ctx context.Context, t *document.Table) (missing bool, err error) {
+	err = c.exec(ctx, "select 1 from "+quoteTable(c.dialect, t.Name)+" where false")
+	if err == nil {
+		return false, nil
+	}
+	missing = isUnknownTable(err)
+	if err = c.exec(ctx, createStatement(c.dialect, t)); err != nil {
+		return false, document.FieldError("sql.table", "cannot be created from sql.mappings: %s", err)
+	}
+	return missing, nil
+}
+
+func isUnknownTable(err error) bool {
+	const undefinedTable, noSuchTable = "42P01", 1146
+	if e, is := errors.AsType[*pgconn.PgError](err); is {
+		return e.Code == undefinedTable
+	}
+	e, is := errors.AsType[*driver.MySQLError](err)
+	return is && e.Number == noSuchTable
+}
+
+func (c *connection) dropTable(ctx context.Context, t *document.Table) error {
+	return c.exec(ctx, "drop table if exists "+quoteTable(c.dialect, t.Name))
+}

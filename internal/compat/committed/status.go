@@ -1,0 +1,177 @@
+package committed
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/compat/committed/document"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// The values of workerState and phase.
+const (
+	workerRunning    = "running"
+	workerRecovering = "recovering"
+	workerParked     = "parked"
+
+	phasePending   = "pending"
+	phaseSnapshot  = "snapshot"
+	phaseStreaming = "streaming"
+)
+
+type ingestableStatus struct {
+	WorkerState        string          `json:"workerState"`
+	Phase              string          `json:"phase"`
+	SnapshotProgress   []tableProgress `json:"snapshotProgress"`
+	Position           string          `json:"position"`
+	Lag                uint64          `json:"lag"`
+	LagUnit            string          `json:"lagUnit"`
+	CaughtUp           bool            `json:"caughtUp"`
+	ReSnapshotRequired bool            `json:"reSnapshotRequired"`
+	Message            string          `json:"message,omitempty"`
+}
+
+type tableProgress struct {
+	Table    string `json:"table"`
+	Topic    string `json:"topic"`
+	Complete bool   `json:"complete"`
+}
+
+func getIngestableStatus(r *request) (any, error) { return r.ingestableStatus(r.ctx, r.id()) }
+
+func (s *session) ingestableStatus(ctx context.Context, id string) (*ingestableStatus, error) {
+	e, err := s.find(ctx, document.KindIngestable, id, "not_found")
+	if err != nil {
+		return nil, err
+	}
+	list, err := gestav1.NewSourcesClient(s.admin).ListSources(ctx, &gestav1.ListSourcesRequest{Name: nameOf(id)})
+	if err != nil {
+		return nil, err
+	}
+	var source *gestav1.SourceStatus
+	if len(list.GetSources()) > 0 {
+		source = list.GetSources()[0]
+	}
+	return ingestableStatusOf(e.current().Ingestable, source), nil
+}
+
+func ingestableStatusOf(in *document.Ingestable, source *gestav1.SourceStatus) *ingestableStatus {
+	status := &ingestableStatus{
+		WorkerState: workerRunning, Phase: phaseSnapshot, Position: source.GetPosition(), Lag: source.GetLagBytes(), LagUnit: "bytes",
+		Message: cmp.Or(source.GetReason(), strings.Join(source.GetWarnings(), "; ")),
+	}
+	switch source.GetState() {
+	case "retrying":
+		status.WorkerState = workerRecovering
+	case "stopped", "paused":
+		status.WorkerState, status.ReSnapshotRequired = workerParked, strings.Contains(source.GetReason(), "gesta sources resync")
+	}
+	switch {
+	case source.GetPhase() == "":
+		status.Phase = phasePending
+	case source.GetPhase() == "streaming" && !slices.ContainsFunc(source.GetTables(), isUnfinished):
+		status.Phase = phaseStreaming
+	}
+	for _, topic := range in.Topics {
+		for _, table := range topic.Rows.Tables {
+			unfinished := slices.ContainsFunc(source.GetTables(), func(t *gestav1.TableSnapshot) bool {
+				return isUnfinished(t) && strings.HasSuffix(strings.ToLower("."+t.GetTable()), strings.ToLower("."+table))
+			})
+			status.SnapshotProgress = append(status.SnapshotProgress, tableProgress{table, topic.Rows.Topic, status.Phase != phasePending && !unfinished})
+		}
+	}
+	status.CaughtUp = status.WorkerState == workerRunning && status.Phase == phaseStreaming && status.Lag == 0
+	return status
+}
+
+func isUnfinished(t *gestav1.TableSnapshot) bool { return t.GetState() != "done" }
+
+// stuckAfter is how long a failing commit must have waited before its syncable counts as stuck.
+const stuckAfter = 30 * time.Second
+
+type syncableStatus struct {
+	WorkerState     string `json:"workerState"`
+	Stuck           bool   `json:"stuck"`
+	CheckpointIndex uint64 `json:"checkpointIndex"`
+	HeadIndex       uint64 `json:"headIndex"`
+	Lag             uint64 `json:"lag"`
+	CaughtUp        bool   `json:"caughtUp"`
+	DeadLetters     int    `json:"deadLetters"`
+	OwnerNode       uint64 `json:"ownerNode"`
+	// These are set only if the syncable is stuck or parked.
+	Index   uint64    `json:"index,omitempty"`
+	Since   time.Time `json:"since,omitzero"`
+	Message string    `json:"message,omitempty"`
+}
+
+// lane returns the document of the request's syncable, and the status of its only lane.
+func (r *request) lane() (*version, *gestav1.SubscriptionLane, error) {
+	e, err := r.find(r.ctx, document.KindSyncable, r.id(), "not_found")
+	if err != nil {
+		return nil, nil, err
+	}
+	list, err := r.subscriptions().ListSubscriptions(r.ctx, &gestav1.ListSubscriptionsRequest{Name: nameOf(e.id)})
+	if err != nil {
+		return nil, nil, err
+	}
+	if len(list.GetLanes()) == 0 {
+		return nil, nil, errs.New(errs.NoLeader, "no node runs the syncable; retry")
+	}
+	return e.current(), list.GetLanes()[0], nil
+}
+
+func (r *request) subscriptions() gestav1.SubscriptionsClient {
+	return gestav1.NewSubscriptionsClient(r.admin)
+}
+
+func getSyncableStatus(r *request) (any, error) { return r.syncableStatus() }
+
+func (r *request) syncableStatus() (*syncableStatus, error) {
+	v, lane, err := r.lane()
+	if err != nil {
+		return nil, err
+	}
+	// The lane's own lag is only an upper bound, so look for the first commit after its checkpoint.
+	checkpoint, _ := position.Parse(lane.GetPosition()) // zero if it is not known yet
+	spec := entitiesAfter(nameOf(v.Delivery().Topic), checkpoint)
+	spec.Commits = true
+	var pending eventwire.Recorded
+	err = r.scan(r.ctx, spec, func(e *eventwire.Recorded, _ position.Position) bool {
+		pending = *e
+		return !e.EndsCommit
+	})
+	status := syncableStatusOf(lane, &pending, time.Now())
+	status.OwnerNode, _ = strconv.ParseUint(r.leader(r.ctx), 10, 64) // 0 if it is unknown
+	return status, err
+}
+
+// syncableStatusOf describes a lane. pending is the last event of its first undelivered commit, or has the offset 0.
+func syncableStatusOf(lane *gestav1.SubscriptionLane, pending *eventwire.Recorded, now time.Time) *syncableStatus {
+	status := &syncableStatus{
+		WorkerState: workerRunning, CheckpointIndex: lane.GetOffset(), HeadIndex: max(lane.GetHead(), lane.GetOffset(), pending.Offset),
+		CaughtUp: pending.Offset == 0, DeadLetters: len(lane.GetHeld()),
+	}
+	if status.CaughtUp {
+		status.CheckpointIndex = status.HeadIndex
+	} else {
+		status.Lag = max(lane.GetLag(), 1)
+	}
+	switch lane.GetState() {
+	case subscription.Stopped, subscription.Paused:
+		status.WorkerState = workerParked
+	case subscription.Retrying:
+		status.Stuck = !status.CaughtUp && now.Sub(pending.RecordedTime) >= stuckAfter
+	}
+	if status.Stuck || status.WorkerState == workerParked {
+		status.Index, status.Since, status.Message = pending.Offset, pending.RecordedTime, lane.GetReason()
+	}
+	return status
+}

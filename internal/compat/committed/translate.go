@@ -1,0 +1,150 @@
+package committed
+
+import (
+	"context"
+	"encoding/json"
+	"strconv"
+	"strings"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/compat/committed/document"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// resourceKinds maps the kinds of documents that can be deleted to the kinds of their resources.
+var resourceKinds = map[document.Kind]string{document.KindIngestable: resource.KindSource, document.KindSyncable: resource.KindSubscription}
+
+// translate returns the resources that implement the current version of a document. The documents that it refers to
+// must exist in c.
+func (s *session) translate(ctx context.Context, c *catalog, e entry) ([]*gestav1.ResourceFile, error) {
+	var spec any
+	var err error
+	switch d := e.current().Document; {
+	case d.Database != nil:
+		return nil, nil
+	case d.Type != nil:
+		return typeResources(e), nil
+	case d.Ingestable != nil:
+		spec, err = s.source(ctx, c, d.Ingestable)
+	default:
+		spec, err = s.subscription(ctx, c, d)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return []*gestav1.ResourceFile{resourceFile(resourceKinds[e.kind], e.id, spec)}, nil
+}
+
+// resourceFile encodes a resource as JSON, which is valid YAML.
+func resourceFile(kind, id string, spec any) *gestav1.ResourceFile {
+	fields := map[string]json.RawMessage{}
+	text, _ := json.Marshal(spec) // the specifications always encode, as objects
+	_ = json.Unmarshal(text, &fields)
+	fields["kind"], fields["name"] = json.RawMessage(strconv.Quote(kind)), json.RawMessage(strconv.Quote(nameOf(id)))
+	text, _ = json.Marshal(fields)
+	return &gestav1.ResourceFile{Text: text}
+}
+
+// typeResources returns a type's topic, and its schema if any version validates.
+func typeResources(e entry) []*gestav1.ResourceFile {
+	files := []*gestav1.ResourceFile{resourceFile(resource.KindTopic, e.id, resource.Topic{})}
+	schema := resource.EventSchema{Topic: nameOf(e.id), Type: resource.TypeUpsert, Mode: resource.Enforce, Versions: map[string]resource.SchemaVersion{}}
+	validates := false
+	for _, v := range e.versions {
+		text := "{}"
+		if v.Type.Validate {
+			text, validates = v.Type.Schema, true
+		}
+		schema.Versions[strconv.Itoa(v.Number)] = resource.SchemaVersion{JSON: resource.Document(text)}
+	}
+	if validates {
+		files = append(files, resourceFile(resource.KindSchema, e.id, schema))
+	}
+	return files
+}
+
+func (s *session) source(ctx context.Context, c *catalog, in *document.Ingestable) (*resource.Source, error) {
+	url, err := s.resourceText(ctx, connectionOf(&in.Database))
+	spec := &resource.Source{Topic: nameOf(in.Topics[0].Rows.Topic)}
+	var tables []string
+	for _, t := range in.Topics {
+		rows := t.Rows
+		rows.Topic, rows.SchemaVersion = nameOf(rows.Topic), c.get(document.KindType, rows.Topic).current().Number
+		spec.Committed, tables = append(spec.Committed, rows), append(tables, rows.Tables...)
+	}
+	if in.Dialect == document.MySQL {
+		spec.MySQL = &resource.MySQLSource{URL: url, Tables: tables}
+	} else {
+		spec.Postgres = &resource.PostgresSource{URL: url, Tables: tables, Slot: in.Slot, Publication: in.Publication, ManagePublication: true}
+	}
+	return spec, err
+}
+
+func (s *session) subscription(ctx context.Context, c *catalog, d *document.Document) (spec *resource.Subscription, err error) {
+	spec = &resource.Subscription{
+		Topic: nameOf(d.Delivery().Topic), Types: []string{resource.TypeUpsert, resource.TypeDelete}, Schema: resource.Stored,
+		From: resource.FromStart, Order: resource.Strict, OnError: resource.ParkEvent, To: &resource.To{},
+	}
+	if d.Webhook != nil {
+		spec.To.HTTP, err = s.webhook(ctx, d.Webhook, c.get(document.KindType, d.Webhook.Topic).current().Name)
+		return spec, err
+	}
+	// A row that the table rejects becomes a dead letter within seconds. An unavailable database uses up no attempts.
+	spec.Retry = &resource.Retry{Attempts: 3, Every: resource.Duration(time.Second)}
+	db := c.get(document.KindDatabase, d.Table.Database).current().Database
+	url, err := s.resourceText(ctx, connectionOf(db))
+	if table := tableMapping(db.Dialect, d.Table); db.Dialect == document.MySQL {
+		spec.To.MySQL = &resource.MySQL{URL: url, Table: table}
+	} else {
+		spec.To.Postgres = &resource.Postgres{URL: url, Table: table}
+	}
+	return spec, err
+}
+
+func (s *session) webhook(ctx context.Context, w *document.Webhook, typeName string) (to *resource.HTTP, err error) {
+	to = &resource.HTTP{
+		PerCommit: true, Timeout: resource.Duration(w.Timeout), Headers: map[string]resource.Text{},
+		Committed: &resource.CommittedWebhook{TypeID: w.Topic, TypeName: typeName, Method: w.Method},
+	}
+	for name, value := range w.Headers {
+		if to.Headers[name], err = s.resourceText(ctx, template{Field: value.Field, Text: value.Text}); err != nil {
+			return nil, err
+		}
+	}
+	to.URL, err = s.resourceText(ctx, template{Field: w.URL.Field, Text: w.URL.Text})
+	return to, err
+}
+
+// documentFields rewrites the messages of an apply for Committed's users, who know the fields of documents.
+var documentFields = strings.NewReplacer(
+	"line 1: ", "", "; pass --force to apply it anyway", "",
+	"to.postgres failed", "sql.db failed", "to.mysql failed", "sql.db failed", "to.postgres cannot", "sql.table cannot", "to.mysql cannot", "sql.table cannot",
+	"to.http failed", "http.url failed", "to.http cannot", "http cannot", "to.http.", "http.",
+	"postgres failed its", "sql.connectionString failed its", "mysql failed its", "sql.connectionString failed its",
+	"postgres cannot be used", "sql cannot be used", "mysql cannot be used", "sql cannot be used",
+	"postgres.slot", "sql.postgres.slot_name", "postgres.tables", "sql.tables", "mysql.tables", "sql.tables",
+	"committed.key", "sql.primaryKey", "committed.fields", "sql.mappings", "committed.omit", "sql.excludeColumns", "committed.json_columns", "sql.jsonColumns",
+)
+
+// apply applies the resources of a document with the options in q, and returns the notes about a source.
+func (s *session) apply(ctx context.Context, c *catalog, e entry, q *gestav1.ApplyResourcesRequest) (notes []string, err error) {
+	if q.Files, err = s.translate(ctx, c, e); err != nil || len(q.Files) == 0 {
+		return nil, err
+	}
+	applied, err := gestav1.NewResourcesClient(s.admin).ApplyResources(ctx, q)
+	if code := errs.CodeOf(err); code == errs.Invalid || code == errs.TooLarge || code == errs.Exists {
+		message := documentFields.Replace(errs.As(err).Message)
+		if e.kind == document.KindType {
+			return nil, document.FieldError("type.schema", "cannot be used: %s", message)
+		}
+		return nil, errs.New(errs.Invalid, "%s", message)
+	}
+	for _, effect := range applied.GetEffects() {
+		if effect.GetKind() == resource.KindSource {
+			notes = append(notes, effect.GetNotes()...)
+		}
+	}
+	return notes, err
+}
