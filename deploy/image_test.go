@@ -114,7 +114,7 @@ func stageEnv(s instructions.Stage) map[string]string {
 // and expose only the original product's ports. The Chief of State image takes its log format from LOG_STYLE.
 func TestCompatibilityImages(t *testing.T) {
 	all := allStages(t)
-	dataDirs := map[string]string{"chief-of-state": "/data", "goethe": "/var/lib/goethe/data", "bkes": "/data"}
+	dataDirs := map[string]string{"chief-of-state": "/data", "goethe": "/var/lib/goethe/data", "bkes": "/data", "committed": "/data"}
 	if len(all) != 3+len(dataDirs) || all[len(all)-1].Name != "" {
 		t.Errorf("there are %d stages, and the last one is %q", len(all), all[len(all)-1].Name)
 	}

@@ -6,7 +6,8 @@
 #
 #   docker build -f deploy/docker/Dockerfile --target chief-of-state -t gesta-chief-of-state .
 #
-# For Goethe (docs/migration/goethe.md) or BKES (docs/migration/bkes.md), use --target goethe or --target bkes.
+# For Goethe (docs/migration/goethe.md) or BKES (docs/migration/bkes.md), use --target goethe or --target bkes. For
+# Committed (docs/migration/committed.md), use --target committed.
 
 FROM --platform=$BUILDPLATFORM golang:1.26 AS build
 WORKDIR /src
@@ -73,6 +74,14 @@ ENV GESTA_GRPC=127.0.0.1:7070 \
     GESTA_HTTP=127.0.0.1:7080
 EXPOSE 50030
 ENTRYPOINT ["/gesta", "as", "bkes"]
+
+FROM node AS committed
+ENV GESTA_GRPC=127.0.0.1:7070 \
+    GESTA_HTTP=127.0.0.1:7080
+# 8080 HTTP API, 9022 peers
+EXPOSE 8080 9022
+HEALTHCHECK --interval=10s --timeout=5s --start-period=60s --retries=3 CMD ["/gesta", "as", "committed", "healthcheck"]
+ENTRYPOINT ["/gesta", "as", "committed"]
 
 FROM node
 ENV GESTA_LOG_FORMAT=json
