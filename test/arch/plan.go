@@ -140,6 +140,9 @@ var plan = map[string]rule{
 	// verify compares a mirror with its sources. It reaches both through interfaces.
 	"internal/verify": {layer: layerServices, imports: []string{"internal/resource"}},
 
+	// backup ships logs and metadata to a repository. It reads a shard's log through a small interface.
+	"internal/backup": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/objects", "internal/meta", "internal/seglog", "internal/event", "internal/resource"}},
+
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {layer: layerServices, imports: []string{"internal/shard", "internal/index", "internal/event", "internal/resource"}},
 
@@ -217,7 +220,8 @@ var plan = map[string]rule{
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
 	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/clusteradmin", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
-		"internal/apply", "internal/inbox", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
+		"internal/apply", "internal/inbox", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+		"internal/backup", "internal/backup/repository", "internal/objects"}},
 	"internal/cli/bench":   {layer: layerTop, imports: []string{".", "client"}},
 	"internal/cli/demo":    {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/tabular": {layer: layerTop},
@@ -225,10 +229,12 @@ var plan = map[string]rule{
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
 	"internal/cli": {layer: layerTop, imports: []string{"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "client", "client/conformance",
 		"internal/authz", "internal/schema", "internal/schema/registry",
-		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/redact", "internal/compat/..."}},
+		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/redact", "internal/compat/...",
+		"internal/objects", "internal/objects/s3"}},
 	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
 	"internal/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
-		"internal/vfs/crashfs", "internal/vfs/faultfs"}},
+		"internal/vfs/crashfs", "internal/vfs/faultfs",
+		"internal/backup", "internal/backup/repository", "internal/objects/memstore"}},
 	"internal/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
 	"internal/sim/whole":     {layer: layerTop, imports: []string{"internal/sim", "internal/sim/simnet", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/vfs/crashfs"}},
 	"internal/sim/mutations": {layer: layerTop},
