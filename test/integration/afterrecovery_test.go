@@ -90,8 +90,15 @@ func (x *recoveryFixture) resume(names ...string) {
 
 func (x *recoveryFixture) rebuild(name string) {
 	x.t.Helper()
-	_, err := x.db.RebuildSubscription(x.t.Context(), name, false)
+	rebuild, err := x.db.RebuildSubscription(x.t.Context(), name, false)
 	x.check(err)
+	for wait := 0; client.CodeOf(err) != client.CodeNotFound; wait++ {
+		if wait == 100 {
+			x.t.Fatalf("the rebuild of %s does not end: %v", name, err)
+		}
+		<-time.After(time.Second)
+		_, err = x.db.SubscriptionLanes(x.t.Context(), rebuild.Name)
+	}
 	x.settle()
 }
 
