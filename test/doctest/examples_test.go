@@ -33,6 +33,7 @@ func TestExamples(t *testing.T) {
 			needTools(t, steps)
 			s := newSession(t, built)
 			s.startDatabase(steps)
+			s.installSDK(p)
 			for _, st := range steps {
 				if err := s.run(st); errors.Is(err, errOutputDiffers) {
 					t.Errorf("%s:%d: %s\n%v", p.name, st.line, st.command, err)
