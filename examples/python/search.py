@@ -9,8 +9,6 @@ import sys
 
 from gestadb import Client, Delivery
 
-from account import accounts
-
 TABLE = """create table if not exists accounts
     (key text primary key, restart integer, revision integer, owner text, balance integer)"""
 FIND = "select key, owner, balance from accounts where instr(lower(owner), lower(?)) order by key"
@@ -23,8 +21,9 @@ WRITE = """insert into accounts values (?, ?, ?, ?, ?) on conflict do update
 
 def serve(table: sqlite3.Connection) -> None:
     def project(event: Delivery) -> None:
-        account = accounts.decode_state(event.state) if event.state else None
-        owner, balance = (account.owner, account.balance) if account else (None, None)
+        # Plain JSON, because the handler may be the Go one, which writes an empty `holds` as null.
+        account = event.state.data if event.state else {}
+        owner, balance = account.get("owner"), account.get("balance")
         with table:  # the row is committed before the event is acknowledged
             table.execute(WRITE, [event.key, event.restart, event.revision, owner, balance])
 
