@@ -160,6 +160,20 @@ async def test_reader_resumes_after_break(db, name):
 
 
 @in_loop
+async def test_nested_loops_over_a_reader_see_each_event_once(db, name):
+    for _ in range(6):
+        await db.append(name, "k", [Event("A", bytes(100_000))] * 4)  # the read needs several frames
+    reader, events = db.read(name), []
+    if hasattr(reader, "__aiter__"):
+        async for first in reader:
+            events += [first, *await take(reader, 4)]
+    else:
+        for first in reader:
+            events += [first, *await take(reader, 4)]
+    assert [event.revision for event in events] == list(range(1, 25))
+
+
+@in_loop
 async def test_closed_client_fails_at_once(db, name):
     await db.append(name, "k", Event("A"))
     reader = db.read(name, follow=True)

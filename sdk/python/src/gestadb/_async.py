@@ -185,10 +185,9 @@ class AsyncReader:
     async def batches(self) -> AsyncIterator[Batch]:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
-        if (rest := self._read.batch()).events:
-            yield rest
-        async for _ in _frames(self._tasks, self._read):
-            yield self._read.batch()
+        frames = _frames(self._tasks, self._read)
+        while (rest := self._read.batch()).events or not await anext(frames, True):
+            yield rest if rest.events else self._read.batch()
 
     def close(self) -> None:
         """End the read after its current batch."""
@@ -211,10 +210,12 @@ async def _frames(tasks: _Tasks, read: _read.Read) -> AsyncIterator[None]:
             with read.policy.begin() as attempt:
                 async for frame in _stream(attempt, _read.METHOD, request, read.overdue):
                     read.received(frame)
+                    pending = read.pending
                     yield
-                    if read.closed:
+                    if read.closed or read.pending is not pending:  # another loop has read past this stream
                         break
-            read.ended()
+                else:
+                    read.ended()
         except AttemptFailed as failure:
             await _sleep(read.failed(failure), read.overdue)
 
@@ -222,9 +223,9 @@ async def _frames(tasks: _Tasks, read: _read.Read) -> AsyncIterator[None]:
 async def _events(tasks: _Tasks, read: _read.Read) -> AsyncIterator[RecordedEvent]:
     frames = _frames(tasks, read)
     while True:
-        for event in read.pending:
+        for event in (pending := read.pending):
             yield event
-        if await anext(frames, True):
+        if pending is read.pending and await anext(frames, True):
             return
 
 

@@ -174,10 +174,9 @@ class Reader:
     def batches(self) -> Iterator[Batch]:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
-        if (rest := self._read.batch()).events:
-            yield rest
-        for _ in _frames(self._threads, self._read):
-            yield self._read.batch()
+        frames = _frames(self._threads, self._read)
+        while (rest := self._read.batch()).events or not next(frames, True):
+            yield rest if rest.events else self._read.batch()
 
     def close(self) -> None:
         """End the read after its current batch. It can be called from any thread."""
@@ -203,10 +202,12 @@ def _frames(threads: _Threads, read: _read.Read) -> Generator[None, None, None]:
             ):
                 for frame in frames:
                     read.received(frame)
+                    pending = read.pending
                     yield
-                    if read.closed:
+                    if read.closed or read.pending is not pending:  # another loop has read past this stream
                         break
-            read.ended()
+                else:
+                    read.ended()
         except AttemptFailed as failure:
             _sleep(read.failed(failure), read.overdue)
 
@@ -215,8 +216,8 @@ def _events(threads: _Threads, read: _read.Read) -> Iterator[RecordedEvent]:
     frames = _frames(threads, read)
     try:
         while True:
-            yield from read.pending
-            if next(frames, True):
+            yield from (pending := read.pending)
+            if pending is read.pending and next(frames, True):
                 return
     finally:
         frames.close()
