@@ -118,6 +118,7 @@ async def test_invalid_input_stores_nothing(db, name):
         await db.append(name, "k", [Event("A"), Event("Added", Added("many"))])
     for field, events, expect in [
         ("data", Event("A", object()), "any"),
+        ("data.a.1", Event("A", {"a": [None, float("nan")]}), "any"),
         ("events", [{"type": "A"}], "any"),
         ("time", Event("A", time=datetime(2024, 1, 1)), "any"),
         ("tags", Event("A", tags="tag"), "any"),

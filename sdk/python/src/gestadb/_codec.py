@@ -2,6 +2,7 @@
 
 import dataclasses
 import functools
+import math
 from collections.abc import Callable
 from typing import Any, Generic, TypeVar, cast
 
@@ -18,6 +19,17 @@ BYTES = "application/octet-stream"
 def is_json(content_type: str) -> bool:
     media_type = content_type.partition(";")[0].strip().lower()
     return media_type in ("", JSON, "text/json") or media_type.endswith("+json")
+
+
+def _check_finite(value: object, field: str) -> None:
+    """Reject NaN and infinity, which pydantic would store as null."""
+    if isinstance(value, float):
+        if not math.isfinite(value):
+            raise invalid(field, f"{field}: cannot encode {value} as JSON")
+    elif isinstance(value, (dict, list, tuple, set, frozenset)):
+        for name, item in value.items() if isinstance(value, dict) else enumerate(value):
+            if not isinstance(item, (str, int)):
+                _check_finite(item, f"{field}.{name}")
 
 
 class Codec(Generic[T]):
@@ -38,15 +50,19 @@ class Codec(Generic[T]):
         # A pydantic type has its own configuration. For other types, "2" is not an int.
         self._strict = None if hasattr(cls, "__pydantic_validator__") else True
         self.has_schema = self._strict is None or dataclasses.is_dataclass(cls)
+        self._finite = "ser_json_inf_nan" not in getattr(cls, "model_config", {})
 
     def encode(self, value: T) -> bytes:
         """Encode a value without validating it."""
         if self._adapter is None:
             return bytes(cast(bytes, value))
         try:
-            return self._adapter.dump_json(value, by_alias=True, round_trip=True, warnings=False)
+            data = self._adapter.dump_json(value, by_alias=True, round_trip=True, warnings=False)
+            if b"null" in data and self._finite:
+                _check_finite(self._adapter.dump_python(value, by_alias=True, round_trip=True, warnings=False), "data")
         except (ValueError, TypeError, AttributeError) as e:
             raise invalid("data", f"cannot encode {self._name}: {e}") from e
+        return data
 
     def decode(self, content_type: str, data: bytes) -> T:
         """Decode and validate a value. Missing data counts as an empty object."""
