@@ -76,6 +76,12 @@ def test_mistakes_in_fold_fail_the_task(fold, message):
     assert not result.kept
 
 
+@pytest.mark.parametrize("task", [{}, {"state_at": 1}])
+def test_state_that_a_snapshot_would_change_fails_the_task(task):
+    entity = counter(state=dict, fold=lambda state, event: {event.amount: "the key is loaded as a string"})
+    assert "changes when it is stored and loaded" in process(entity, 1, **task).failure.message
+
+
 def test_retry_delay_is_limited():
     assert process(counter(decide=later), 1).decisions[0].retry.after.seconds == 60
 

@@ -65,6 +65,10 @@ def has_not_run(result: object) -> bool:
     return inspect.isawaitable(result) or inspect.isgenerator(result) or inspect.isasyncgen(result)
 
 
+def same(a: object, b: object) -> bool:
+    return a == b or repr(a) == repr(b)  # a class need not define equality
+
+
 class Entity(Generic[S, C, E]):
     """An entity kind with the state S, the commands C and the events E.
 
@@ -202,7 +206,10 @@ class Entity(Generic[S, C, E]):
         return written
 
     def _write_state(self, state: S, revision: int) -> entities_pb2.EntityState:
-        data, _ = self._state.round_trip(state)  # a snapshot that cannot be read would make the entity unavailable
+        data, loaded = self._state.round_trip(state)  # an unreadable snapshot would make the entity unavailable
+        if not same(state, loaded):
+            advice = "annotate its fields precisely, such as dict[int, Decimal] instead of dict"
+            raise invalid("state", f"the state of {self.kind} changes when it is stored and loaded; {advice}")
         own = self._kind.state
         return entities_pb2.EntityState(
             type=own.name, version=own.version, content_type=self._state.content_type, data=data, revision=revision

@@ -10,7 +10,7 @@ from typing import Any, TypeAlias
 from gestadb import _codec
 from gestadb._entity import TOMBSTONE, Context, Entity
 from gestadb._errors import GestaError, Rejected, RetryAfter, describe, invalid, truncate
-from gestadb._pb import event_pb2
+from gestadb._pb import entities_pb2, event_pb2
 from gestadb._pb import runtime_pb2 as pb
 from gestadb._results import snapshot_of, time_of
 
@@ -51,6 +51,11 @@ class _Session:
     id: int
     revision: int
     state: Any
+    checked: bool = False  # a state of this session has been encoded and read back
+
+    def snapshot(self) -> entities_pb2.EntityState:
+        self.checked = True
+        return self.entity._write_state(self.state, self.revision)
 
     def replay(self, events: Iterable[event_pb2.RecordedEvent]) -> None:
         entity = self.entity
@@ -186,7 +191,7 @@ class Handler:
             raise ValueError(f"the task is for revision {task.revision}, but its events end at {session.revision}")
         result = pb.Result(task_id=task.id)
         if task.want_state or last.want_state:
-            result.state.CopyFrom(session.entity._write_state(session.state, session.revision))
+            result.state.CopyFrom(session.snapshot())
         states = _WantedStates(task.state_at or last.state_at, task.every_state or last.every_state)
         deleted = False
         for command in last.commands:
@@ -253,15 +258,17 @@ def _apply(session: _Session, events: list[Any], into: pb.Acceptance, return_sta
         session.state = entity._fold(session.state, event)
         session.revision += 1
         if want.every_event and want.budget > 0 and i < len(events):
-            into.earlier_states.append(entity._write_state(session.state, session.revision))
+            into.earlier_states.append(session.snapshot())
             want.budget -= len(into.earlier_states[-1].data)
     if len(into.earlier_states) + 1 < len(events):
         del into.earlier_states[:]  # the server computes them from the events
     session.revision += into.delete
     due = 0 < want.at_revision <= session.revision
     if return_state or due or (want.every_event and want.budget > 0 and events):
-        into.state.CopyFrom(entity._write_state(session.state, session.revision))
+        into.state.CopyFrom(session.snapshot())
         want.budget -= len(into.state.data)
+    if events and not session.checked:
+        session.snapshot()  # reveals a state that cannot be stored at the first command, not at the first snapshot
     if due:
         want.at_revision = 0
 

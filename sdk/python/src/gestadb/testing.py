@@ -17,9 +17,8 @@ from typing import Any, Generic, Self, TypeVar
 
 from gestadb import _codec
 from gestadb._async import AsyncClient
-from gestadb._entity import Context, Decision, Entity
+from gestadb._entity import Context, Decision, Entity, same
 from gestadb._errors import GestaError, Rejected, RetryAfter
-from gestadb._results import snapshot_of
 from gestadb._sync import Client
 
 __all__ = ["Given", "Server", "When", "given", "server"]
@@ -39,10 +38,6 @@ def given(entity: Entity[S, C, E], *events: E) -> "Given[S, C, E]":
 def _require(condition: object, message: str) -> None:
     if not condition:
         raise AssertionError(message)
-
-
-def _same(a: object, b: object) -> bool:
-    return a == b or repr(a) == repr(b)  # NaN is not equal to itself
 
 
 @dataclass(frozen=True)
@@ -79,7 +74,7 @@ class Given(Generic[S, C, E]):
         states = self._states()
         state, before = states["on the same state"], copy.deepcopy(states["on the same state"])
         result, description = self._decide(state, command, context)
-        _require(_same(state, before), f"decide modified the state from {before!r} to {state!r}")
+        _require(same(state, before), f"decide modified the state from {before!r} to {state!r}")
         for how, other in states.items():
             _, again = self._decide(other, command, context)
             _require(description == again, f"decide is not deterministic: it {description}, but {how} it {again}")
@@ -103,9 +98,9 @@ class Given(Generic[S, C, E]):
         entity = self.entity
         first = copy.deepcopy(self._replay())
         replayed = self._replay()
-        _require(_same(first, replayed), f"fold is not deterministic: it returned {first!r} and then {replayed!r}")
-        restored = entity.decode_state(snapshot_of(entity._write_state(first, 0)))
-        _require(_same(first, restored), f"a snapshot changes the state from {first!r} to {restored!r}")
+        _require(same(first, replayed), f"fold is not deterministic: it returned {first!r} and then {replayed!r}")
+        _, restored = entity._state.round_trip(first)
+        _require(same(first, restored), f"a snapshot changes the state from {first!r} to {restored!r}")
         return {"on the same state": first, "after a replay": replayed, "after a snapshot": restored}
 
     def _decide(self, state: S, command: C, context: Context) -> tuple[Decision[E] | Exception, str]:
@@ -169,7 +164,7 @@ class When(Generic[S, C, E]):
     def state(self, state: S) -> Self:
         """Assert that this is the state after the command."""
         actual = self._after._replay()
-        _require(_same(actual, state), f"expected the state {state!r}, but it is {actual!r}")
+        _require(same(actual, state), f"expected the state {state!r}, but it is {actual!r}")
         return self
 
     def _expect(self, matches: bool, wanted: str) -> Self:
