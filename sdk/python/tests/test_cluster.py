@@ -101,6 +101,14 @@ def test_stream_reconnects_without_limit_and_warns_once_per_outage(caplog):
     assert warnings == ["reader lost its connection; reconnecting: unavailable: connection reset"] * 2
 
 
+def test_attached_handler_reconnects_after_an_internal_error():
+    policy = Reconnect(new_cluster()[0], "handler", handler=True)
+    failure = AttemptFailed(GestaError("internal", "a bug in the server"), answered=True)
+    policy.begin()
+    policy.responded()
+    assert policy.failed(failure) > 0
+
+
 def test_unknown_outcome_mentions_why_other_attempts_failed():
     call = Call(new_cluster()[0], 3600, "idempotent", "method", b"", bytes, ["id"])
     with pytest.raises(GestaError, match=r"unknown_outcome: .*no handler is attached") as caught:

@@ -478,7 +478,7 @@ class AsyncClient(BaseClient[AsyncReader]):
                 policy.responded()
                 handler.receive(frame)
 
-        await self._reconnect(f"handler {service}", attach, stop, any_cluster=True)
+        await self._reconnect(f"handler {service}", attach, stop, handler=True)
 
     async def _call(self, call: Call[T]) -> T:
         self._tasks.enter()
@@ -496,11 +496,11 @@ class AsyncClient(BaseClient[AsyncReader]):
         name: str,
         run: Callable[[Attempt, Reconnect, Callable[[], bool]], Coroutine[Any, Any, None]],
         stop: asyncio.Event | None,
-        any_cluster: bool = False,
+        handler: bool = False,
         on_cancel: Callable[[], None] = lambda: None,
     ) -> None:
         self._tasks.enter()
-        policy = Reconnect(self._cluster, name, any_cluster)
+        policy = Reconnect(self._cluster, name, handler)
         canceled = False
 
         def ending() -> bool:

@@ -154,11 +154,11 @@ class Call(Policy, Generic[T]):
 class Reconnect(Policy):
     """A streaming call that reconnects without limit. It logs the first failure of each outage as a warning."""
 
-    __slots__ = ("_accepted", "_any_cluster", "_logged", "_name")
+    __slots__ = ("_accepted", "_handler", "_logged", "_name")
 
-    def __init__(self, cluster: Cluster, name: str, any_cluster: bool = False) -> None:
+    def __init__(self, cluster: Cluster, name: str, handler: bool = False) -> None:
         super().__init__(cluster)
-        self._any_cluster = any_cluster  # the call has no position, so it may move to another cluster
+        self._handler = handler  # a handler has no position, so it may move to another cluster
         self._name = name
         self._accepted = False
         self._logged = False
@@ -177,8 +177,8 @@ class Reconnect(Policy):
         if error.code == "unauthenticated" and self._accepted and self.rejections:
             log.warning("%s: the token was rejected; waiting for a new one: %s", self._name, error)
             return float(min(1 << min(self.rejections - 1, 6), 60))
-        interrupted = error.code == "internal" and not failure.answered and self._accepted
-        if (self.switched_cluster(error) and not self._any_cluster) or not (error.code in RETRYABLE or interrupted):
+        interrupted = error.code == "internal" and self._accepted and (self._handler or not failure.answered)
+        if (self.switched_cluster(error) and not self._handler) or not (error.code in RETRYABLE or interrupted):
             raise error
         self.log(f"lost its connection; reconnecting: {error}")
         return max(self.next_node(MAX_OUTAGE_BACKOFF), MIN_RECONNECT_DELAY)

@@ -479,7 +479,7 @@ class Client(BaseClient[Reader]):
                 outbox.put(None)
 
         with _stop_condition(stop) as stopping:
-            self._reconnect(f"handler {service}", attach, stopping, any_cluster=True)
+            self._reconnect(f"handler {service}", attach, stopping, handler=True)
 
     def _call(self, call: Call[T]) -> T:
         self._cluster.check_process()
@@ -497,10 +497,10 @@ class Client(BaseClient[Reader]):
         name: str,
         run: Callable[[Attempt, Reconnect, Callable[[], bool]], None],
         stopping: Callable[[], bool],
-        any_cluster: bool = False,
+        handler: bool = False,
     ) -> None:
         self._cluster.check_process()
-        policy = Reconnect(self._cluster, name, any_cluster)
+        policy = Reconnect(self._cluster, name, handler)
 
         def ending() -> bool:
             return stopping() or self._cluster.closed
