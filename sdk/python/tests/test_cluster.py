@@ -4,7 +4,7 @@ import logging
 from types import SimpleNamespace
 
 import pytest
-from gestadb import Client, GestaError, _cluster, _credentials, _retry
+from gestadb import TLS, Client, GestaError, _cluster, _credentials, _retry
 from gestadb._cluster import Cluster
 from gestadb._errors import AttemptFailed
 from gestadb._pb import cluster_pb2, node_pb2
@@ -56,6 +56,15 @@ def test_defaults_come_from_the_environment(monkeypatch, tmp_path):
     monkeypatch.setenv("GESTA_TOKEN", "from-variable")
     assert authorization(new_cluster()[0]) == "Bearer from-variable"
     assert authorization(new_cluster(token="")[0]) is None
+
+
+def test_client_certificate_keeps_the_ca_of_the_environment(monkeypatch, tmp_path):
+    pem = tmp_path / "client.pem"
+    pem.write_text("certificate and key")
+    monkeypatch.setenv("GESTA_TLS_CA", str(tmp_path / "missing-ca.pem"))
+    cluster, _ = new_cluster(tls=TLS(cert=pem, key=pem))
+    with pytest.raises(AttemptFailed, match="missing-ca"):
+        cluster.connect(cluster.choose())
 
 
 @pytest.mark.parametrize("addrs", ["", [], "localhost", "localhost:0", "localhost:x", "http://localhost:7070"])

@@ -5,6 +5,7 @@ import threading
 import time
 from collections import Counter
 from collections.abc import Generator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Protocol, TypeAlias
 
@@ -113,10 +114,11 @@ class Cluster:
             addrs = env("GESTA_ADDR") or DEFAULT_ADDR
         if token is None:
             token = env("GESTA_TOKEN", "").strip() or (Path(name) if (name := env("GESTA_TOKEN_FILE")) else None)
-        if tls is True or (tls is None and env("GESTA_TLS_CA")):
-            tls = TLS(ca=env("GESTA_TLS_CA") or None)
+        ca = env("GESTA_TLS_CA") or None
+        if tls is True or (tls is None and ca):
+            tls = TLS()
         self._driver = driver
-        self._tls = tls or None
+        self._tls = replace(tls, ca=tls.ca or ca) if tls else None
         self.tokens = TokenCache(token) if token else None
         seeds = [addr.strip() for addr in (addrs.split(",") if isinstance(addrs, str) else addrs)]
         for addr in seeds or [""]:

@@ -22,9 +22,9 @@ Token: TypeAlias = str | os.PathLike[str] | Callable[[], str]
 
 @dataclass(frozen=True, kw_only=True, slots=True)
 class TLS:
-    """Paths of PEM files: the CAs to trust (by default, gRPC's public roots), and a client certificate and its key.
+    """Paths of PEM files: the CAs to trust, and a client certificate and its key.
 
-    The files are read again for each new connection.
+    The default for `ca` is GESTA_TLS_CA, or gRPC's public roots. The files are read again for each new connection.
     """
 
     ca: str | os.PathLike[str] | None = None
