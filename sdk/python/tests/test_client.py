@@ -208,6 +208,7 @@ async def test_entities(db, name):
         await db.execute(entity, "a", Add(1))
     stop.set()
     await serving
+    assert (await db.append(name, "a", Event("Added", Added(1)), new_life=True)).revision == 4
 
 
 @in_loop

@@ -261,20 +261,27 @@ class AsyncClient(BaseClient[AsyncReader]):
         expect: Expect = "any",
         id: str | None = None,
         no_create: bool = False,
+        new_life: bool = False,
         timeout: float | None = None,
     ) -> AppendResult:
         """Append events to one stream, and return when they are durable.
 
         It fails with `conflict` if `expect` is not met. `id` is an idempotency key for the whole append. With
-        `no_create`, a missing topic is an error instead of being created.
+        `no_create`, a missing topic is an error instead of being created. `new_life` allows a deleted stream.
         """
-        return await self._call(self._append(topic, key, events, expect, id, no_create, timeout))
+        return await self._call(self._append(topic, key, events, expect, id, no_create, new_life, timeout))
 
     async def commit(
-        self, appends: Iterable[Append], *, id: str | None = None, no_create: bool = False, timeout: float | None = None
+        self,
+        appends: Iterable[Append],
+        *,
+        id: str | None = None,
+        no_create: bool = False,
+        new_life: bool = False,
+        timeout: float | None = None,
     ) -> CommitResult:
         """Append atomically to several streams of one shard. The options are those of `append`."""
-        return await self._call(self._commit(appends, id, no_create, timeout))
+        return await self._call(self._commit(appends, id, no_create, new_life, timeout))
 
     async def head(self, topic: str, key: str, *, timeout: float | None = None) -> Head:
         """Return the latest revision of a stream."""

@@ -137,17 +137,18 @@ class BaseClient(ABC, Generic[R]):
         expect: Expect,
         id: str | None,
         no_create: bool,
+        new_life: bool,
         timeout: float | None,
     ) -> Call[AppendResult]:
-        request = log_pb2.AppendRequest(command_id=id, no_create=no_create)
+        request = log_pb2.AppendRequest(command_id=id, no_create=no_create, new_life=new_life)
         ids = add_stream(request, topic, key, events, expect)
         data, limit = request.SerializeToString(), self._limit(timeout)
         return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, _appended, [id] if id else ids)
 
     def _commit(
-        self, appends: Iterable[Append], id: str | None, no_create: bool, timeout: float | None
+        self, appends: Iterable[Append], id: str | None, no_create: bool, new_life: bool, timeout: float | None
     ) -> Call[CommitResult]:
-        request = log_pb2.AppendRequest(command_id=id, no_create=no_create)
+        request = log_pb2.AppendRequest(command_id=id, no_create=no_create, new_life=new_life)
         ids = [event_id for a in appends for event_id in add_stream(request, a.topic, a.key, a.events, a.expect)]
         data, limit = request.SerializeToString(), self._limit(timeout)
         return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, _committed, [id] if id else ids)
