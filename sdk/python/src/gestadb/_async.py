@@ -186,8 +186,13 @@ class AsyncReader:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
         frames = _frames(self._tasks, self._read)
-        while (rest := self._read.batch()).events or not await anext(frames, True):
-            yield rest if rest.events else self._read.batch()
+        while True:
+            if (rest := self._read.batch()).events:
+                yield rest
+            elif await anext(frames, True):
+                return
+            else:
+                yield self._read.batch()
 
     def close(self) -> None:
         """End the read after its current batch."""
@@ -225,7 +230,9 @@ async def _events(tasks: _Tasks, read: _read.Read) -> AsyncIterator[RecordedEven
     while True:
         for event in (pending := read.pending):
             yield event
-        if pending is read.pending and await anext(frames, True):
+        if pending is not read.pending:
+            continue  # another loop has fetched a frame
+        if await anext(frames, True):
             return
 
 

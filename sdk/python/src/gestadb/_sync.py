@@ -175,8 +175,13 @@ class Reader:
         """Yield the events in batches, each with a position to store. A batch may have no events."""
         self._iterator = None
         frames = _frames(self._threads, self._read)
-        while (rest := self._read.batch()).events or not next(frames, True):
-            yield rest if rest.events else self._read.batch()
+        while True:
+            if (rest := self._read.batch()).events:
+                yield rest
+            elif next(frames, True):
+                return
+            else:
+                yield self._read.batch()
 
     def close(self) -> None:
         """End the read after its current batch. It can be called from any thread."""
@@ -217,7 +222,9 @@ def _events(threads: _Threads, read: _read.Read) -> Iterator[RecordedEvent]:
     try:
         while True:
             yield from (pending := read.pending)
-            if pending is read.pending and next(frames, True):
+            if pending is not read.pending:
+                continue  # another loop has fetched a frame
+            if next(frames, True):
                 return
     finally:
         frames.close()
