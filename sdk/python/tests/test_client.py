@@ -223,9 +223,10 @@ async def test_subscription_redelivers_until_the_callback_returns(db, name, node
             raise RetryAfter(0.01)
         if event.type == "B":
             stop.set()
+        return RetryAfter(0.01) if len(seen) == 2 else None
 
     await db.subscribe(name, callback, concurrency=2, stop=stop)
-    assert (seen[:2], seen[-1]) == (["A", "A"], "B")
+    assert (seen[:3], seen[-1]) == (["A", "A", "A"], "B")
     with fails("not_found"):
         await db.subscribe(name + "-missing", callback)
 

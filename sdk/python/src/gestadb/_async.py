@@ -432,14 +432,14 @@ class AsyncClient(BaseClient[AsyncReader]):
         async def handle(consumer: _consumer.Consumer, attempt: str, delivery: Delivery) -> None:
             try:
                 result = callback(delivery)
-                if inspect.isawaitable(result):
-                    await result
-                elif has_not_run(result):
+                while inspect.isawaitable(result):
+                    result = await result
+                if has_not_run(result):
                     raise TypeError("a subscription callback must not be a generator")
             except Exception as e:
                 consumer.settle(attempt, delivery, e)
             else:
-                consumer.settle(attempt, delivery, None)
+                consumer.settle(attempt, delivery, result)
 
         def start(consumer: _consumer.Consumer, attempt: str, delivery: Delivery) -> None:
             def finished(_: object) -> None:

@@ -35,8 +35,9 @@ class Consumer:
             self._running.update(deliveries)
         return deliveries, list(response.late)
 
-    def settle(self, attempt: str, delivery: Delivery, error: Exception | None) -> None:
-        """Send the verdict on a delivery whose callback has returned, or has raised error."""
+    def settle(self, attempt: str, delivery: Delivery, result: object) -> None:
+        """Send the verdict on a delivery, given what its callback returned or raised."""
+        error = result if isinstance(result, Exception) else None
         verdict = consumers_pb2.Verdict(attempt=attempt)
         if isinstance(error, Park):
             verdict.park, verdict.reason = True, truncate(error.reason, MAX_REASON_BYTES)

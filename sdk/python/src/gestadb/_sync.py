@@ -432,7 +432,7 @@ class Client(BaseClient[Reader]):
                 if has_not_run(result):
                     fatal.append(not_sync)
                 else:
-                    consumer.settle(attempt, delivery, None)
+                    consumer.settle(attempt, delivery, result)
             finally:
                 consumer.abandon(attempt)
 
