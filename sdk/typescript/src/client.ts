@@ -245,6 +245,8 @@ export class Client {
    */
   async subscribe(name: string, handle: DeliveryHandler, options: SubscribeOptions = {}): Promise<void> {
     if (typeof handle !== "function") throw invalid("handle", "must be a function");
+    // Calling a generator function does not run its body, so its events would be acknowledged without being handled.
+    if (Object.prototype.toString.call(handle).includes("Generator")) throw invalid("handle", "must not be a generator");
     return this.#run(options.signal, (stop) => subscribe(this.#cluster, name, handle, options, stop));
   }
 

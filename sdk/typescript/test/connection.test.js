@@ -185,6 +185,7 @@ test("malformed arguments fail with their field before anything is sent", async 
     ["key", async () => db.read({ topic: "t", key: undefined })],
     ["follow", () => db.read({ topic: "t" }, { follow: true }).toArray()],
     ["concurrency", () => db.subscribe("s", () => undefined, { concurrency: 0 })],
+    ["handle", () => db.subscribe("s", async function* () { yield; })],
     ["entity", () => db.serve({}, { service: "s" })],
     ["address", async () => new Client({ address: "http://127.0.0.1:7070" })],
     ["tls", async () => new Client({ tls: { cert: "cert.pem" } })],
