@@ -23,7 +23,7 @@ CHAOS := /test/chaos
 
 # Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
 # minutes to compile for it.
-NO_RACE := /api/|/examples/|/internal/(backup/repository|cli|cli/demo|cli/scripts|errs|event|filter|inspect|limits|schema|sim|sim/whole|subscription/sink/sqlite|testrun|vfs/crashfs)$$
+NO_RACE := /api/|/examples/|/internal/(backup/repository|backup/restore|cli|cli/demo|cli/scripts|errs|event|filter|inspect|limits|schema|sim|sim/whole|subscription/sink/sqlite|testrun|vfs/crashfs)$$
 NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|sdk)$$
 
 # Deterministic simulations in other packages. They run all their seeds only without the race detector (testkit.Seeds).

@@ -222,12 +222,16 @@ var plan = map[string]rule{
 	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/clusteradmin", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
 		"internal/apply", "internal/inbox", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/objects"}},
+	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
+	"internal/backup/restore": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/node", "internal/inspect", "internal/retention",
+		"internal/meta", "internal/shard", "internal/replica", "internal/seglog", "internal/index", "internal/event", "internal/resource"}},
 	"internal/cli/bench":   {layer: layerTop, imports: []string{".", "client"}},
 	"internal/cli/demo":    {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/tabular": {layer: layerTop},
 	// localcluster runs the binary and uses only its public interfaces.
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
-	"internal/cli": {layer: layerTop, imports: []string{"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "client", "client/conformance",
+	"internal/cli": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/backup/restore",
+		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "client", "client/conformance",
 		"internal/authz", "internal/schema", "internal/schema/registry",
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/redact", "internal/compat/...",
 		"internal/objects", "internal/objects/s3"}},
@@ -269,6 +273,7 @@ var plan = map[string]rule{
 	// Applications that use another product's protocol, for the documentation and compatibility tests.
 	"test/apps/cosbank":    {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb", "internal/cli"}},
 	"test/apps/driver":     {layer: layerTop, imports: []string{"client", "client/conformance", "examples/bank/account"}},
+	"test/apps/shop":       {layer: layerTop, imports: []string{"client"}}, // the application of the restore runbook
 	"test/apps/goethecall": {layer: layerTop, imports: []string{"internal/compat/goethe/goethepb"}},
 	// cosjournal creates Chief of State journals for tests.
 	"test/cosjournal": {layer: layerServers, imports: []string{"internal/compat/chiefofstate/cospb"}},
@@ -308,7 +313,7 @@ var restrictedImports = map[string][]string{
 	"go.opentelemetry.io":           {"internal/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "internal/compat/..."},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
@@ -323,7 +328,7 @@ var restrictedImports = map[string][]string{
 	"github.com/go-sql-driver/mysql":  {"internal/mysql", "internal/subscription/sink/mysql", "internal/source/mysql", "internal/compat/committed"},
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
-	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal"},
+	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"internal/sim"},
 	"testing":                         {"internal/gateway/gatewaytest", "internal/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription/sink/mirror/mirrortest"},
