@@ -35,6 +35,7 @@ export interface Payload {
 
 const JSON_TYPE = "application/json";
 const MAX_DEPTH = 1000;
+const stringOrNumber = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const utf8 = new TextDecoder("utf-8", { fatal: true });
 
 export const NO_PAYLOAD: Payload = { contentType: "", data: new Uint8Array() };
@@ -132,13 +133,26 @@ export function decodeAs(schema: Schema, { contentType, data }: Payload, field: 
   if (isBytes(schema)) return new Uint8Array(data);
   if (!isJson(contentType)) throw invalid(field, `expected JSON, got the content type ${contentType}`);
   if (data.length === 0) return validate(schema, normalize(schema, undefined, field), field);
+  let text: string;
   let value: unknown;
   try {
-    value = JSON.parse(utf8.decode(data));
+    value = JSON.parse((text = utf8.decode(data)));
   } catch (error) {
     throw invalid(field, `is not valid JSON: ${messageOf(error)}`, error);
   }
-  return validate(schema, value, field);
+  if (!/\d{16}/.test(text)) return validate(schema, value, field);
+  // JSON.parse rounds integers above 2^53, so the schema gets them as strings. If it wants numbers, it gets only those
+  // that JSON.stringify could have written.
+  const large: string[] = [];
+  const quoted = text.replace(stringOrNumber, (token) => {
+    if (!/^-?\d+$/.test(token) || Number.isSafeInteger(Number(token))) return token;
+    large.push(token);
+    return `"${token}"`;
+  });
+  if (large.length === 0) return validate(schema, value, field);
+  const exact: unknown = JSON.parse(quoted);
+  const asNumbers = large.every((token) => String(Number(token)) === token) && run(schema, exact, field).issues;
+  return validate(schema, asNumbers ? value : exact, field);
 }
 
 /** Returns the schema's output for a value, or throws `invalid` with the path of the first offending field. */
