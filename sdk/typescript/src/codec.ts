@@ -61,6 +61,9 @@ function checkJson(value: unknown, field: string, path: (string | number)[]): bo
     case "number":
       if (!Number.isFinite(value)) unsupported = String(value);
       break;
+    case "string":
+      if (!value.isWellFormed()) unsupported = "a string with an unpaired surrogate";
+      break;
     case "function":
     case "symbol":
       unsupported = `a ${typeof value}`;
@@ -79,6 +82,7 @@ function checkJson(value: unknown, field: string, path: (string | number)[]): bo
       }
       let hasBigint = false;
       for (const name of Array.isArray(value) ? value.keys() : Object.keys(value)) {
+        if (typeof name === "string") checkJson(name, field, path);
         path.push(name);
         hasBigint = checkJson((value as Record<string | number, unknown>)[name], field, path) || hasBigint;
         path.pop();

@@ -172,6 +172,8 @@ test("malformed arguments fail with their field before anything is sent", async 
     ["events.0", () => db.append("t", "k", [null])],
     ["events.0.payload", () => append({ payload: {} })],
     ["events.0.data.a.1", () => append({ data: { a: [1, Infinity] } })],
+    ["events.0.data.s", () => append({ data: { s: "\ud800" } })],
+    ["events.0.data", () => append({ data: { "\ud800": 1 } })],
     ["events.0.data.file", () => append({ data: { file: Buffer.of(1) } })],
     ["events.0.data", () => append({ data: circular })],
     ["events.0.time", () => append({ time: new Date(NaN) })],
