@@ -121,6 +121,7 @@ async def test_invalid_input_stores_nothing(db, name):
         ("data.a.1", Event("A", {"a": [None, float("nan")]}), "any"),
         ("events", [{"type": "A"}], "any"),
         ("time", Event("A", time=datetime(2024, 1, 1)), "any"),
+        ("metadata.a", Event("A", metadata={"a": 1}), "any"),
         ("tags", Event("A", tags="tag"), "any"),
         ("expect", Event("A"), -1),
         ("expect", Event("A"), True),
@@ -128,6 +129,8 @@ async def test_invalid_input_stores_nothing(db, name):
     ]:
         with fails("invalid", field=field):
             await db.append(name, "k", events, expect=expect)
+    with fails("invalid", field="key"):
+        await db.append(name, 1, Event("A"))
     assert (await db.head(name, "k")).revision == 0
 
 

@@ -25,7 +25,7 @@ from gestadb._results import (
     snapshot_of,
 )
 from gestadb._retry import Call
-from gestadb._writes import Append, Event, Expect, add_stream, aware, is_revision, new_id, strings
+from gestadb._writes import Append, Event, Expect, add_stream, aware, is_revision, new_id, string, string_map, strings
 
 R = TypeVar("R")
 
@@ -106,7 +106,7 @@ class BaseClient(ABC, Generic[R]):
         if shard is not None:
             request.shard = shard
         elif key is not None:
-            request.stream.CopyFrom(log_pb2.StreamRef(topic=topic, key=key))
+            request.stream.CopyFrom(log_pb2.StreamRef(topic=topic, key=string("key", key)))
         elif topic is not None:
             request.topic = topic
         if after:
@@ -154,7 +154,7 @@ class BaseClient(ABC, Generic[R]):
         return Call(self._cluster, limit, "idempotent", "/gesta.v1.Log/Append", data, _committed, [id] if id else ids)
 
     def _head(self, topic: str, key: str, timeout: float | None) -> Call[Head]:
-        data = log_pb2.HeadRequest(stream={"topic": topic, "key": key}).SerializeToString()
+        data = log_pb2.HeadRequest(stream={"topic": topic, "key": string("key", key)}).SerializeToString()
         return Call(self._cluster, self._limit(timeout), "read", "/gesta.v1.Log/Head", data, _head)
 
     def _cursor(self, name: str, timeout: float | None) -> Call[Cursor]:
@@ -192,13 +192,13 @@ class BaseClient(ABC, Generic[R]):
             raise invalid("name", "a command for a kind that is given as a string needs a name")
         request = entities_pb2.ExecuteRequest(
             kind=_kind(entity),
-            key=key,
+            key=string("key", key),
             command=name,
             payload={"content_type": content_type, "data": data},
             id=id or new_id(),
             expected_revision=_expected_revision(expect),
             return_state=return_state,
-            metadata=metadata,
+            metadata=string_map("metadata", metadata),
             as_json=True,
         )
 
@@ -216,7 +216,9 @@ class BaseClient(ABC, Generic[R]):
         from_events: bool,
         timeout: float | None,
     ) -> Call[StateResult[Any]]:
-        request = entities_pb2.StateRequest(kind=_kind(entity), key=key, as_json=True, from_events=from_events)
+        request = entities_pb2.StateRequest(
+            kind=_kind(entity), key=string("key", key), as_json=True, from_events=from_events
+        )
         if isinstance(at, int) and is_revision(at):
             request.revision = at
         elif at is not None:
@@ -240,10 +242,10 @@ class BaseClient(ABC, Generic[R]):
     ) -> Call[AppendResult]:
         request = entities_pb2.DeleteRequest(
             kind=_kind(entity),
-            key=key,
+            key=string("key", key),
             id=id or new_id(),
             expected_revision=_expected_revision(expect),
-            metadata=metadata,
+            metadata=string_map("metadata", metadata),
         )
         data, limit = request.SerializeToString(), self._limit(timeout)
         return Call(self._cluster, limit, "idempotent", "/gesta.v1.Entities/Delete", data, _deleted, [request.id])

@@ -60,6 +60,16 @@ def new_id() -> str:
     return os.urandom(16).hex()
 
 
+def string(field: str, value: object) -> str:
+    if not isinstance(value, str):
+        raise invalid(field, f"{field} must be a string, not {type(value).__name__}")
+    return value
+
+
+def string_map(field: str, values: Mapping[str, str] | None) -> dict[str, str]:
+    return {string(field, name): string(f"{field}.{name}", value) for name, value in (values or {}).items()}
+
+
 def strings(field: str, values: Iterable[str]) -> Iterable[str]:
     """Return values, unless it is a single string, which would be split into characters."""
     if isinstance(values, str):
@@ -81,7 +91,7 @@ def set_attributes(into: event_pb2.Event, attributes: Attributes) -> None:
     if attributes.source:
         into.source = attributes.source
     if attributes.metadata:
-        into.metadata.update(attributes.metadata)
+        into.metadata.update(string_map("metadata", attributes.metadata))
     if attributes.tags:
         into.tags.extend(strings("tags", attributes.tags))
 
@@ -94,7 +104,7 @@ def add_stream(
     request: log_pb2.AppendRequest, topic: str, key: str, events: Event | Iterable[Event], expect: Expect
 ) -> list[str]:
     """Add one stream to a commit, and return the IDs of its events."""
-    stream = request.streams.add(topic=topic, key=key)
+    stream = request.streams.add(topic=string("topic", topic), key=string("key", key))
     if expect == "any":
         pass
     elif isinstance(expect, str) and expect in _STREAM_STATES:
@@ -104,7 +114,7 @@ def add_stream(
     else:
         raise invalid("expect", f'expect must be a revision, "any", "none" or "exists", not {expect!r}')
     ids = []
-    for event in (events,) if isinstance(events, Event) else events:
+    for event in (events,) if isinstance(events, (Event, dict)) else events:
         if not isinstance(event, Event):
             raise invalid("events", f"events must be gestadb.Event(type, data), not {type(event).__name__}")
         content_type, data = _codec.encode(event.data)
