@@ -4,7 +4,7 @@ import itertools
 import json
 
 import pytest
-from gestadb import Decision, Envelope, GestaError, RetryAfter
+from gestadb import Decision, Envelope, GestaError, Rejected, RetryAfter
 from gestadb._handler import Handler, Service
 from gestadb._pb import runtime_pb2 as pb
 from gestadb.testing import given, server
@@ -80,6 +80,10 @@ def test_mistakes_in_fold_fail_the_task(fold, message):
 def test_state_that_a_snapshot_would_change_fails_the_task(task):
     entity = counter(state=dict, decide=lambda *_: Decision([Added(1)]), fold=lambda *_: {1: "loaded as a string"})
     assert "changes when it is stored and loaded" in process(entity, 1, **task).failure.message
+
+
+def test_rejection_may_be_returned():
+    assert process(counter(decide=lambda *_: Rejected("no")), 1).decisions[0].rejection.code == "no"
 
 
 def test_retry_delay_is_limited():

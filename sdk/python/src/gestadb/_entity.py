@@ -7,7 +7,7 @@ from datetime import datetime
 from typing import Any, Generic, TypeVar
 
 from gestadb._codec import codec_for
-from gestadb._errors import GestaError, invalid
+from gestadb._errors import GestaError, Rejected, RetryAfter, invalid
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
 from gestadb._results import RecordedEvent, Snapshot
 from gestadb._writes import set_attributes
@@ -217,6 +217,8 @@ class Entity(Generic[S, C, E]):
 
     def _decide(self, state: S, command: C, context: Context) -> Decision[E]:
         decision: object = self.decide(state, command, context)
+        if isinstance(decision, (Rejected, RetryAfter)):
+            raise decision
         if not isinstance(decision, Decision):
             hint = "be synchronous" if has_not_run(decision) else f"return a Decision, not {type(decision).__name__}"
             raise TypeError(f"decide must {hint}")
