@@ -118,6 +118,11 @@ _CODES: dict[grpc.StatusCode, ErrorCode] = {
 # gRPC reports these conditions only in the text of a status.
 _NOT_CONNECTED = ("failed to connect to all addresses", "DNS resolution failed", "errors resolving")
 _INTERRUPTED = ("RST_STREAM", "Stream removed", "http2 header with status", "error from Core", "ping timeout")
+_HINTS = {
+    "Connection refused": "check that a server is running there, or start one with `gesta serve`",
+    "HTTP/2": "check that this is the gRPC port (7070 by default)",
+    "WRONG_VERSION_NUMBER": "the server does not use TLS",
+}
 
 
 def failure_of(addr: str, rpc_error: Any) -> AttemptFailed:
@@ -133,7 +138,8 @@ def failure_of(addr: str, rpc_error: Any) -> AttemptFailed:
     if failure.disconnected and text.startswith(_NOT_CONNECTED):
         failure.sent = False
         reason = text.rpartition("last error: ")[2]
-        failure.error = GestaError(code, f"cannot connect to {addr}; check the address and TLS settings: {reason}")
+        hint = next((hint for part, hint in _HINTS.items() if part in reason), "check the address and TLS settings")
+        failure.error = GestaError(code, f"cannot connect to {addr}; {hint}: {reason}")
     return failure
 
 
