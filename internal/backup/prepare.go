@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
+	"io"
 	"strconv"
 	"strings"
 	"sync"
@@ -23,8 +24,8 @@ const prepareTimeout = time.Minute
 
 // closeStore closes a store that has connections. store may be nil.
 func closeStore(store objects.Store) {
-	if c, ok := store.(interface{ Close() }); ok {
-		c.Close()
+	if c, ok := store.(io.Closer); ok {
+		_ = c.Close() // it has nothing to flush
 	}
 }
 

@@ -66,7 +66,7 @@ type Options struct {
 	Nodes Nodes
 	// Cluster returns the cluster's ID.
 	Cluster func() string
-	// OpenStore returns the store at a location, without any I/O. If the store has a Close method, the server calls it.
+	// OpenStore returns the store at a location, without any I/O. The server closes a store that is an io.Closer.
 	OpenStore func(resource.BackupLocation) (objects.Store, error)
 	// Secret returns the value of a secret. Secrets detects rotations, and may be nil.
 	Secret  func(name string) (string, error)
