@@ -49,10 +49,10 @@ type session struct {
 	// The slots are not shared with other backups, which a store that hangs would otherwise stall.
 	chunkSlots, segmentSlots Slots
 
-	// opening is held to use store and repo, which are nil until the repository is open.
+	// opening is held to use store and to set repo, which are nil until the repository is open.
 	opening Slots
 	store   objects.Store
-	repo    *repository.Repository
+	repo    atomic.Pointer[repository.Repository]
 
 	// Server.mu guards the workers. Each belongs to one term of a local leader.
 	runner     *runner
@@ -138,8 +138,8 @@ func (s *Server) Lead(ctx context.Context, shard uint32, log Log) {
 	s.mu.Unlock()
 }
 
-// reconcile replaces the sessions whose definition has changed, and starts the coordinators if this node leads their
-// shard. It returns a channel that is closed when the resources change.
+// reconcile replaces the sessions whose definition or repository has changed, and starts the coordinators if this node
+// leads their shard. It returns a channel that is closed when the resources change.
 func (s *Server) reconcile() <-chan struct{} {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -157,7 +157,7 @@ func (s *Server) reconcile() <-chan struct{} {
 		}
 		want := definition{id: r.ID, timeline: timelineID(cluster, r), version: r.Version().Change, secret: s.o.Secrets.Version(d.Secrets()), paused: r.Paused}
 		current := s.sessions[r.Name]
-		if current == nil || current.definition != want {
+		if current == nil || current.definition != want || current.replaced() {
 			current = s.newSession(r, d.Body.(*resource.Backup), want, cluster, current)
 		}
 		next[r.Name] = current
@@ -184,7 +184,7 @@ func (s *Server) newSession(r *resource.Resource, spec *resource.Backup, d defin
 		chunkSlots: make(Slots, chunkSlots), segmentSlots: make(Slots, 1), opening: make(Slots, 1), shippers: map[uint32]*shipperWorker{},
 	}
 	n.ctx, n.cancel = context.WithCancel(s.ctx)
-	if previous != nil && previous.timeline == n.timeline && previous.spec.To.String() == spec.To.String() {
+	if previous != nil && !previous.replaced() && previous.timeline == n.timeline && previous.spec.To.String() == spec.To.String() {
 		n.known.Store(previous.lastStatusLocked())
 	}
 	s.start(n.watch)
@@ -276,16 +276,22 @@ func (s *session) repository(ctx context.Context) (repo *repository.Repository, 
 				return err
 			}
 		}
-		if s.repo == nil {
-			s.repo, _, err = s.server.open(ctx, s.store, s.spec)
+		if repo = s.repo.Load(); repo == nil {
+			repo, _, err = s.server.open(ctx, s.store, s.spec)
+			s.repo.Store(repo)
 		}
 		if errs.CodeOf(err) == errs.NotFound {
 			err = errs.New(errs.NotFound, "%w; to create the repository, apply the backup again", err)
 		}
-		repo = s.repo
 		return err
 	})
 	return repo, err
+}
+
+// replaced reports whether the repository has been deleted and created again since the session opened it.
+func (s *session) replaced() bool {
+	repo := s.repo.Load()
+	return repo != nil && repo.Replaced()
 }
 
 // errChanged returns the error for a call that raced with a change of its backup.

@@ -13,6 +13,7 @@ import (
 	"encoding/json"
 	"io"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"filippo.io/age"
@@ -50,6 +51,7 @@ type Repository struct {
 	descriptor descriptor
 	// rawDescriptor is the content of repository.json when the repository was opened.
 	rawDescriptor []byte
+	replaced      atomic.Bool
 	// identity is the repository key, or nil without encryption.
 	identity *age.X25519Identity
 	encoder  *zstd.Encoder
@@ -156,10 +158,14 @@ func parseDescriptor(raw []byte) (d descriptor, err error) {
 func (r *Repository) checkPresent(ctx context.Context) error {
 	raw, err := r.readDescriptor(ctx)
 	if err == nil && !bytes.Equal(raw, r.rawDescriptor) {
+		r.replaced.Store(true)
 		return errDamaged(descriptorKey, "has changed since the repository was opened")
 	}
 	return err
 }
+
+// Replaced reports whether an operation has found another repository at the location, which must then be opened again.
+func (r *Repository) Replaced() bool { return r.replaced.Load() }
 
 // Origin returns the original ID of the cluster that the repository belongs to.
 func (r *Repository) Origin() string { return r.descriptor.Origin }
