@@ -337,7 +337,11 @@ func (c *Coordinator) write(ctx context.Context, cp repository.Checkpoint) error
 // uploadState uploads the meta state and the cursors if they have changed or their objects are damaged.
 func (c *Coordinator) uploadState(ctx context.Context, force bool) error {
 	if c.state.Digest != c.uploadedState || c.next.Meta == nil && c.catalog.NeedsMeta() {
-		m, err := c.Repository.PutMeta(ctx, c.Timeline, c.state.Index, c.Chains(), c.state.State)
+		index := c.state.Index
+		if stored := newest(c.catalog.Metas); stored.Damaged && c.state.Digest == c.uploadedState {
+			index = stored.Index // only cursors have changed since, so this is a new copy of that state
+		}
+		m, err := c.Repository.PutMeta(ctx, c.Timeline, index, c.Chains(), c.state.State)
 		if err != nil {
 			return err
 		}

@@ -194,7 +194,8 @@ func (c *Catalog) advance(end End, now time.Time) error {
 	return nil
 }
 
-// addState appends a meta state or the cursors to states, unless m is nil or already there.
+// addState appends a meta state or the cursors to states, unless m is nil or already there. A new copy of a damaged
+// state replaces it.
 func (c *Catalog) addState(states *[]Meta, m *Meta) error {
 	if m == nil || findState(*states, m.Key) != nil {
 		return nil
@@ -202,16 +203,33 @@ func (c *Catalog) addState(states *[]Meta, m *Meta) error {
 	if err := c.checkObject(&m.Object); err != nil {
 		return err
 	}
+	c.added(&m.Object)
 	if n := len(*states); n > 0 {
-		(*states)[n-1].Until = c.Time
+		last := &(*states)[n-1]
+		if last.Damaged && last.Index == m.Index {
+			c.repairState(last, m.Object)
+			return nil
+		}
+		last.Until = c.Time
 	}
 	state := *m
 	if state.Time.Before(c.Since) { // the clock is far behind, and the state would apply to the whole window
 		state.Time = c.Time
 	}
 	*states = append(*states, state)
-	c.added(&m.Object)
 	return nil
+}
+
+// repairState replaces the object of a state, and updates the points that refer to it.
+func (c *Catalog) repairState(state *Meta, o Object) {
+	for i := range c.Points {
+		for _, key := range []*string{&c.Points[i].Meta, &c.Points[i].Cursors} {
+			if *key == state.Key {
+				*key = o.Key
+			}
+		}
+	}
+	state.Object = o
 }
 
 // findState returns the state with the given object key, or nil.
