@@ -271,6 +271,8 @@ func (r *runner) takePoint(p *pointChange) bool {
 func (r *runner) changePoint(ctx context.Context, p *pointChange) error {
 	_, exists := r.c.catalog.Point(p.name)
 	switch {
+	case p.create && p.name == flushPoint:
+		return nil
 	case p.create && exists:
 		return errs.New(errs.Exists, "restore point %s already exists; delete it, or choose another name", p.name).With("point", p.name)
 	case !p.create && !exists:

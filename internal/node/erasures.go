@@ -111,6 +111,7 @@ func (n *Node) dropTopic(ctx context.Context, topic string) error {
 			return err
 		}
 	}
+	n.backups.Flush(ctx)
 	return group.DropTopic(ctx, topic)
 }
 

@@ -473,6 +473,26 @@ func TestShippingHoldsNothingBack(t *testing.T) {
 	})
 }
 
+// A topic deletion rewrites files at once, so it first waits for the backup. It does not wait for a store that hangs.
+func TestShippingBeforeTopicDeletion(t *testing.T) {
+	testShipping(t, oneShippingNode, func(t *testing.T, s *shipping) {
+		s.backUp()
+		s.awaitCurrent()
+		appendTo(t, s.client, "orders", "o-1", 0)
+		before := s.Now()
+		_, err := s.client.DeleteTopicWithEvents(testContext(t), "orders", false)
+		s.must(err)
+		if b := s.awaitState("running"); b.RecoveryPoint.Before(before) {
+			t.Errorf("the topic was deleted at %v, before the backup had its last event: %+v", before, b)
+		}
+		appendTo(t, s.client, "invoices", "i-1", 0)
+		s.fail(memstore.Fault{Delay: 24 * time.Hour})
+		_, err = s.client.DeleteTopicWithEvents(testContext(t), "invoices", false)
+		s.must(err)
+		s.heal()
+	})
+}
+
 // An idle cluster lists nothing and uploads only a checkpoint every five minutes, which advances the recovery point.
 func TestShippingIdle(t *testing.T) {
 	testShipping(t, oneShippingNode, func(t *testing.T, s *shipping) {
