@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 
 import { create, type DescMessage, type DescMethod, fromBinary, type MessageInitShape, type MessageShape, toBinary } from "@bufbuild/protobuf";
-import { timestampDate } from "@bufbuild/protobuf/wkt";
+import type { Timestamp } from "@bufbuild/protobuf/wkt";
 
 import { Cluster } from "./cluster.js";
 import { checkArray, checkInteger, checkMembers, checkMetadata, checkString, decode, encode, toNumber } from "./codec.js";
@@ -214,7 +214,7 @@ export class Client {
     checkMembers(options, callOptions, "options");
     const stream = { topic: checkString(topic, "topic"), key: checkString(key, "key") };
     const { revision, offset, position, recordedTime } = await this.#call(Log.method.head, { stream }, options);
-    return { revision: toNumber(revision, "revision"), offset: toNumber(offset, "offset"), position, recorded: recordedTime && timestampDate(recordedTime) };
+    return { revision: toNumber(revision, "revision"), offset: toNumber(offset, "offset"), position, recorded: recordedTime && dateOf(recordedTime) };
   }
 
   /** Reads a stream, a topic or a shard. After a lost connection, the read resumes without gaps or duplicates. */
@@ -387,6 +387,11 @@ function stateOf(entity: AnyEntity | string, state: EntityState): unknown {
   }
 }
 
+/** Truncates to milliseconds, as reads do. A time that was rounded up would be later than its event. */
+function dateOf({ seconds, nanos }: Timestamp): Date {
+  return new Date(Number(seconds) * 1000 + Math.floor(nanos / 1e6));
+}
+
 function cursorOf(cursor: CursorMessage | undefined): Cursor {
-  return { name: cursor?.name ?? "", position: cursor?.position ?? "", updated: cursor?.updated && timestampDate(cursor.updated) };
+  return { name: cursor?.name ?? "", position: cursor?.position ?? "", updated: cursor?.updated && dateOf(cursor.updated) };
 }

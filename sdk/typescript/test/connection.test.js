@@ -160,6 +160,11 @@ test("revisions and offsets are numbers, and one above 2^53 - 1 is an error", as
   await assert.rejects(db.read({ topic: "t", key: String(2n ** 53n + 1n) }).toArray(), { code: "unsupported" });
 });
 
+test("the recorded time of a head is truncated to milliseconds", async (t) => {
+  const { address } = await fakeServer(t, [Log.method.head, () => ({ recordedTime: { seconds: 1n, nanos: 1_999_999 } })]);
+  assert.equal((await connect(t, { address }).head("t", "k")).recorded.getTime(), 1001);
+});
+
 test("malformed arguments fail with their field before anything is sent", async (t) => {
   const db = connect(t, { address: (await fakeServer(t)).address });
   const circular = {};
