@@ -21,6 +21,9 @@ const (
 	idleInterval = 5 * time.Minute
 	// cursorInterval is the minimum time between uploads of the named cursors. An older cursor only repeats events.
 	cursorInterval = time.Minute
+	// checkWait is how long a new coordinator waits for a shard whose requests fail before it commits without that shard.
+	// It outlasts the elections after a start.
+	checkWait = time.Minute
 	// maxRequested limits the segments, and the spans to repair, in one request.
 	maxRequested = 256
 	// maxUncovered limits the committed ends of a shard that wait for the recovery point to pass them.
@@ -40,6 +43,8 @@ type Coordinator struct {
 	// catalog is the committed state, or nil if it must be loaded. ranges caches its restorable times.
 	catalog *repository.Catalog
 	ranges  []repository.Range
+	// loaded is the time at which the catalog was loaded.
+	loaded time.Time
 	// diverged is the reason why the backup has stopped, or "".
 	diverged string
 
@@ -97,7 +102,7 @@ func (c *Coordinator) Load(ctx context.Context, create bool) error {
 	if err != nil {
 		return err
 	}
-	c.shards, c.next = map[uint32]*shardProgress{}, repository.Checkpoint{}
+	c.shards, c.next, c.loaded = map[uint32]*shardProgress{}, repository.Checkpoint{}, c.Now()
 	c.uploadedState, c.uploadedCursors = [sha256.Size]byte{}, nil
 	if stored := newest(catalog.Metas); stored.Index > state.Index {
 		c.diverged = fmt.Sprintf("the backup has the cluster metadata up to entry %d, but the cluster is at entry %d", stored.Index, state.Index)
@@ -298,8 +303,7 @@ func (c *Coordinator) Commit(ctx context.Context, force bool) error {
 			return nil
 		}
 	}
-	// An old copy of the cluster must not add its metadata to the timeline before its logs reveal what it is.
-	if !slices.ContainsFunc(c.progress(), func(p *shardProgress) bool { return p.checked }) {
+	if !c.mayCommit() {
 		return nil
 	}
 	if err := c.uploadState(ctx, force); err != nil {
@@ -316,6 +320,20 @@ func (c *Coordinator) Commit(ctx context.Context, force bool) error {
 		}
 	}
 	return c.write(ctx, cp)
+}
+
+// mayCommit reports whether enough logs have been compared with the backup. An old copy of the cluster may differ in
+// only one shard, and must add nothing to the timeline before that shard reports. A shard that stays unavailable must
+// not stop the backup of the others.
+func (c *Coordinator) mayCommit() (checked bool) {
+	waited := c.Now().Sub(c.loaded).Abs() >= checkWait
+	for _, p := range c.shards {
+		if !p.checked && p.end.Index > 0 && (p.failure == "" || !waited) {
+			return false
+		}
+		checked = checked || p.checked
+	}
+	return checked
 }
 
 // write commits a checkpoint that has all uncommitted changes.
