@@ -75,9 +75,9 @@ type probeResult struct {
 }
 
 // Prepare checks on every node that the store of a backup is usable and shared. Unless dryRun is set, it then creates
-// the repository, or makes the first listed key the one that opens it. Nothing else creates a repository, so a missing
-// mount is an error later on. It returns warnings for the operator. An errs.Invalid error means that the resource
-// cannot work as it is.
+// the repository, or adds the first listed key to it. It removes no key, because the resource may fail to commit.
+// Nothing else creates a repository, so a missing mount is an error later on. It returns warnings for the operator. An
+// errs.Invalid error means that the resource cannot work as it is.
 func (s *Server) Prepare(ctx context.Context, r *resource.Resource, dryRun bool) (notes []string, err error) {
 	spec, err := r.Backup()
 	if err != nil {
@@ -117,7 +117,7 @@ func (s *Server) Prepare(ctx context.Context, r *resource.Resource, dryRun bool)
 			_, err = s.probeAll(ctx, probeCall{Spec: call.Spec}) // only now can the nodes compare their keys
 		}
 	case spec.Encryption != nil && len(spec.Encryption.Key) > 1:
-		err = repo.Rewrap(ctx, o.Key)
+		err = repo.AddKey(ctx, o.Key)
 	}
 	return notes, permanent(err)
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -41,11 +42,12 @@ type runner struct {
 	stopped <-chan struct{}
 
 	// Only the goroutine of run uses the fields in this group.
-	c           Coordinator
-	inFlight    map[uint32]bool // the shards whose reports are outstanding
-	reports     chan shipResult
-	maintenance maintenance
-	failures    int // consecutive rounds that ended in the state Retrying
+	c              Coordinator
+	inFlight       map[uint32]bool // the shards whose reports are outstanding
+	reports        chan shipResult
+	maintenance    maintenance
+	failures       int // consecutive rounds that ended in the state Retrying
+	oldKeysRemoved bool
 
 	mu     sync.Mutex
 	points []*pointChange
@@ -99,6 +101,9 @@ func (r *runner) run(ctx context.Context) {
 		if errs.AsPanic(err) != nil {
 			errs.LogPanic(r.session.log, err)
 			r.c.catalog = nil
+		}
+		if r.c.diverged != "" {
+			r.session.saveDivergence(r.c.diverged)
 		}
 		r.publish(err)
 		r.scheduleMaintenance(ctx, err)
@@ -154,11 +159,28 @@ func (r *runner) round(ctx context.Context) error {
 			}
 		}
 	}
+	return r.removeOldKeys(ctx)
+}
+
+// removeOldKeys completes a change of the encryption key, now that the resource with the new key is committed.
+func (r *runner) removeOldKeys(ctx context.Context) error {
+	if r.oldKeysRemoved || r.session.spec.Encryption == nil {
+		return nil
+	}
+	if err := r.c.Repository.RemoveOtherKeys(ctx, r.session.key); err != nil {
+		return fmt.Errorf("cannot remove the old encryption key: %w", err)
+	}
+	r.oldKeysRemoved = true
 	return nil
 }
 
-// load opens the repository and loads the catalog, if necessary.
+// load checks for a saved divergence, and opens the repository and loads the catalog if necessary.
 func (r *runner) load(ctx context.Context) (err error) {
+	if r.c.diverged == "" {
+		if r.c.diverged, err = r.session.loadDivergence(); err != nil {
+			return err
+		}
+	}
 	ctx, cancel := context.WithTimeout(ctx, loadTimeout)
 	defer cancel()
 	if r.c.Repository, err = r.session.repository(ctx); err != nil {

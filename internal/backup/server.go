@@ -22,6 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/suggest"
 	"github.com/gesta-db/gesta/internal/supervisor"
+	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 const (
@@ -66,6 +67,9 @@ type Options struct {
 	Nodes Nodes
 	// Cluster returns the cluster's ID.
 	Cluster func() string
+	// FS and Dir locate the node's data directory, which records the timelines that have diverged.
+	FS  vfs.FS
+	Dir string
 	// OpenStore returns the store at a location, without any I/O. The server closes a store that is an io.Closer.
 	OpenStore func(resource.BackupLocation) (objects.Store, error)
 	// Secret returns the value of a secret. Secrets detects rotations, and may be nil.
@@ -87,6 +91,8 @@ type Server struct {
 	mu       sync.Mutex
 	sessions map[string]*session // by the backup's name
 	leads    map[uint32]*leadership
+
+	divergenceMu sync.Mutex // held to write a session's divergenceFile
 
 	startMu sync.Mutex // acquired after mu
 	closed  bool

@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/objects/memstore"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 // fakeNode is a single node with one backup, whose log has one empty entry and whose meta state never changes.
@@ -76,6 +77,7 @@ func testServer(t *testing.T, test func(*testing.T, *fakeNode)) {
 		n.index.Store(1)
 		n.server = NewServer(Options{
 			Meta: n, Nodes: n, Cluster: func() string { return "cluster" }, Clock: clock.System(), Logger: slog.New(slog.DiscardHandler),
+			FS: vfs.OS(), Dir: t.TempDir(),
 			OpenStore: func(resource.BackupLocation) (objects.Store, error) {
 				n.open.Add(1)
 				return countedStore{n.store, &n.open}, nil

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"log/slog"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -53,6 +54,8 @@ type session struct {
 	opening Slots
 	store   objects.Store
 	repo    atomic.Pointer[repository.Repository]
+	// key is the first encryption key as it was when repo was opened.
+	key string
 
 	// Server.mu guards the workers. Each belongs to one term of a local leader.
 	runner     *runner
@@ -260,6 +263,9 @@ func (s *session) fetchStatus(ctx context.Context) *gestav1.BackupStatus {
 			st.State, st.Reason = Retrying, "cannot reach the backup's coordinator, which runs on the leader of shard 1: "+err.Error()
 		}
 	}
+	if st.State == Diverged && st.Timeline == s.timeline && st.Location == s.spec.To.String() {
+		s.saveDivergence(strings.TrimSuffix(st.Reason, divergenceAdvice)) // this node may run the next coordinator
+	}
 	s.known.Store(st)
 	return st
 }
@@ -277,7 +283,9 @@ func (s *session) repository(ctx context.Context) (repo *repository.Repository, 
 			}
 		}
 		if repo = s.repo.Load(); repo == nil {
-			repo, _, err = s.server.open(ctx, s.store, s.spec)
+			var first repository.Options
+			repo, first, err = s.server.open(ctx, s.store, s.spec)
+			s.key = first.Key
 			s.repo.Store(repo)
 		}
 		if errs.CodeOf(err) == errs.NotFound {
@@ -301,6 +309,9 @@ func errChanged(name string) error {
 
 // ship runs a request on the local leader of its shard.
 func (s *session) ship(ctx context.Context, q Request) (Report, error) {
+	if reason, err := s.loadDivergence(); err != nil || reason != "" {
+		return Report{Diverged: reason}, err
+	}
 	repo, err := s.repository(ctx)
 	if err != nil {
 		return Report{}, err

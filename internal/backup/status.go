@@ -78,8 +78,7 @@ func countDamaged(c *repository.Catalog) (n uint32) {
 func (c *Coordinator) condition(failure error) (state, reason string) {
 	switch {
 	case c.diverged != "":
-		return Diverged, c.diverged + ". This cluster, or another one that writes to the repository, is a clone or an old copy. " +
-			"To continue, run gesta backup resume --new-timeline"
+		return Diverged, c.diverged + divergenceAdvice
 	case failure != nil:
 		return Retrying, failure.Error()
 	}

@@ -7,10 +7,12 @@ import (
 	"encoding/hex"
 	"errors"
 	"io"
+	"slices"
 
 	"filippo.io/age"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/objects"
 )
 
 const (
@@ -96,9 +98,20 @@ func (r *Repository) findKey(ctx context.Context, userKey string) (*age.X25519Id
 	if len(listed) == 0 {
 		return nil, errDamaged(keyPrefix, "is missing; the repository cannot be decrypted without it")
 	}
-	for _, o := range listed {
-		wrapped, err := r.store.Get(ctx, o.Key)
-		if err != nil && errs.CodeOf(err) != errs.NotFound {
+	for i := 0; i < len(listed); i++ {
+		wrapped, err := r.store.Get(ctx, listed[i].Key)
+		if errs.CodeOf(err) == errs.NotFound { // RemoveOtherKeys may have replaced it since the listing
+			current, err := r.store.List(ctx, keyPrefix, "")
+			if err != nil {
+				return nil, err
+			}
+			for _, o := range current {
+				if !slices.ContainsFunc(listed, func(seen objects.Info) bool { return seen.Key == o.Key }) {
+					listed = append(listed, o)
+				}
+			}
+			continue
+		} else if err != nil {
 			return nil, err
 		}
 		plain, err := decrypt(scrypt, wrapped)
@@ -113,26 +126,35 @@ func (r *Repository) findKey(ctx context.Context, userKey string) (*age.X25519Id
 	return nil, errKey("the encryption key does not match the backup repository, or the object in %s is corrupt", keyPrefix)
 }
 
-// Rewrap makes newKey the only key that opens the repository. No other object changes, so the repository key stays the
-// same. If Rewrap fails, the old or the new key works, and it can be repeated.
-func (r *Repository) Rewrap(ctx context.Context, newKey string) error {
+// AddKey makes newKey open the repository, in addition to the keys that already do. No other object changes, so the
+// repository key stays the same.
+func (r *Repository) AddKey(ctx context.Context, newKey string) error {
 	if !r.Encrypted() {
 		return errKey("the backup repository is not encrypted; to start encrypting, use a new location")
 	}
 	if err := r.checkPresent(ctx); err != nil {
 		return err
 	}
-	// Listing first keeps concurrent calls from deleting each other's objects.
+	if _, err := r.findKey(ctx, newKey); err == nil {
+		return nil
+	}
+	return r.putWrappedKey(ctx, newKey)
+}
+
+// RemoveOtherKeys makes key the only one that opens the repository. It does nothing if key does not open it. After a
+// failure, key still works, and the call can be repeated.
+func (r *Repository) RemoveOtherKeys(ctx context.Context, key string) error {
 	previous, err := r.store.List(ctx, keyPrefix, "")
-	if err != nil {
+	if err != nil || len(previous) <= 1 {
 		return err
 	}
-	if len(previous) == 1 {
-		if _, err := r.findKey(ctx, newKey); err == nil {
-			return nil
-		}
+	if _, err := r.findKey(ctx, key); errs.CodeOf(err) == errs.Invalid {
+		return nil
+	} else if err != nil {
+		return err
 	}
-	if err := r.putWrappedKey(ctx, newKey); err != nil {
+	// A concurrent call with another key may delete every listed object, but not a copy that is written after its listing.
+	if err := r.putWrappedKey(ctx, key); err != nil {
 		return err
 	}
 	for _, o := range previous {

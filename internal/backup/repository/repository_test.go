@@ -5,6 +5,7 @@ import (
 	"context"
 	"io"
 	"math/rand/v2"
+	"strings"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -41,7 +42,7 @@ func TestOpenRefuses(t *testing.T) {
 	wantError(t, err, errs.Corrupt, "contains backups")
 }
 
-func TestEncryptionAndRewrap(t *testing.T) {
+func TestEncryptionAndKeyChange(t *testing.T) {
 	testkit.Slow(t, "derives keys with scrypt")
 	c := newCluster(t, 1, testKey)
 	c.write(c.shards[0], 10)
@@ -61,16 +62,26 @@ func TestEncryptionAndRewrap(t *testing.T) {
 	}
 	const newKey = "the next key, also long enough"
 	wantError(t, open(""), errs.Invalid, "no key")
+	must(t, c.repo.AddKey(t.Context(), newKey))
+	must(t, c.repo.RemoveOtherKeys(t.Context(), "a key that was never added"))
 	for _, op := range []memstore.Op{memstore.Put, memstore.Delete} {
 		c.fail(op, keyPrefix, 1, memstore.Fault{Err: memstore.ErrUnavailable})
-		wantError(t, c.repo.Rewrap(t.Context(), newKey), errs.Unavailable, "unavailable")
+		wantError(t, c.repo.RemoveOtherKeys(t.Context(), newKey), errs.Unavailable, "unavailable")
 	}
 	must(t, open(testKey))
-	written := c.store.Stats().BytesWritten
-	must(t, c.repo.Rewrap(t.Context(), newKey))
-	must(t, c.repo.Rewrap(t.Context(), newKey))
+	written, removing := c.store.Stats().BytesWritten, false
+	c.store.Inject(func(op memstore.Op, key string) memstore.Fault { // the keys change after Open has listed them
+		if op == memstore.Get && strings.HasPrefix(key, keyPrefix) && !removing {
+			removing = true
+			must(t, c.repo.RemoveOtherKeys(t.Context(), newKey))
+		}
+		return memstore.Fault{}
+	})
+	must(t, open(newKey))
+	must(t, c.repo.AddKey(t.Context(), newKey))
+	must(t, c.repo.RemoveOtherKeys(t.Context(), newKey))
 	if written = c.store.Stats().BytesWritten - written; written > 300 || len(c.keys(keyPrefix)) != 1 {
-		t.Errorf("rewrapping wrote %d bytes and left %v", written, c.keys(keyPrefix))
+		t.Errorf("removing the old key wrote %d bytes and left %v", written, c.keys(keyPrefix))
 	}
 	wantError(t, open(testKey), errs.Invalid, "does not match")
 	must(t, open(newKey))

@@ -1,0 +1,56 @@
+package backup
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path/filepath"
+
+	"github.com/gesta-db/gesta/internal/vfs"
+)
+
+// divergenceAdvice follows the reason in the status of a diverged backup.
+const divergenceAdvice = ". This cluster, or another one that writes to the repository, is a clone or an old copy. " +
+	"To continue, run gesta backup resume --new-timeline"
+
+// maxReasonBytes limits how much of a saved reason is read.
+const maxReasonBytes = 4096
+
+// divergenceFile returns the path of the file that marks the session's timeline and location as diverged. A log stops
+// showing the divergence once the last shipped entry is compacted, so every node that learns of it writes this file.
+func (s *session) divergenceFile() string {
+	sum := sha256.Sum256([]byte(s.timeline + "/" + s.spec.To.String()))
+	return filepath.Join(s.o.Dir, fmt.Sprintf("backup-diverged-%x", sum[:8]))
+}
+
+// loadDivergence returns the saved reason why this cluster cannot continue the timeline, or "".
+func (s *session) loadDivergence() (string, error) {
+	f, err := s.o.FS.Open(s.divergenceFile())
+	if errors.Is(err, fs.ErrNotExist) {
+		return "", nil
+	}
+	var reason []byte
+	if err == nil {
+		defer f.Close()
+		reason, err = io.ReadAll(io.NewSectionReader(f, 0, maxReasonBytes))
+	}
+	if err != nil {
+		return "", fmt.Errorf("cannot check whether the backup has diverged: %w", err)
+	}
+	return string(reason), nil
+}
+
+// saveDivergence saves a reason, unless one is saved already. After a failure, the next round or status tries again.
+func (s *session) saveDivergence(reason string) {
+	s.server.divergenceMu.Lock()
+	defer s.server.divergenceMu.Unlock()
+	saved, err := s.loadDivergence()
+	if err == nil && saved == "" {
+		err = vfs.Replace(s.o.FS, s.divergenceFile(), []byte(reason))
+	}
+	if err != nil {
+		s.log.Warn("failed to record that the backup has diverged", "error", err)
+	}
+}
