@@ -38,8 +38,11 @@ type builder struct {
 	// verbatim disables deduplication by event ID and content type defaults, because the events are already stored
 	// upstream.
 	verbatim bool
-	prefix   string // prefix of generated event IDs
-	ids      uint64
+	// byLastEvent orders the streams of a commit by their last event instead of their first. Several streams can belong
+	// to one Committed entity, whose last change must stay last.
+	byLastEvent bool
+	prefix      string // prefix of generated event IDs
+	ids         uint64
 }
 
 // newBuilder returns a builder for the checkpoint stream with the given key. writerID makes its generated event IDs
@@ -146,6 +149,9 @@ func (b *builder) eventCommit(all []Event, renamed bool) (*event.Commit, error) 
 	for i := range all {
 		s := &r.streams[r.at[i]]
 		s.Events, s.Further = append(s.Events, b.event(&all[i], renamed)), append(s.Further, all[i].Further)
+	}
+	if b.byLastEvent {
+		r.sortByLastEvent()
 	}
 	return event.New(&event.CommitSpec{NewLife: true, Streams: r.streams}, &b.lim, b.newID)
 }

@@ -236,6 +236,7 @@ func (m *Sources) runWorker(ctx context.Context, r *running, logger *slog.Logger
 	}
 	if s.spec.CapturesTables() {
 		build.forTables()
+		build.byLastEvent = len(s.spec.Committed) > 0
 	}
 	// Each Kafka offset is ingested only once, and producers may reuse an ID, so IDs are not deduplicated.
 	build.verbatim = build.verbatim || s.spec.Kafka != nil

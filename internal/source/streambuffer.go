@@ -77,3 +77,14 @@ func (r *streamBuffer) allocate() {
 		from += int(n)
 	}
 }
+
+// sortByLastEvent orders the streams by their last event. No event can be added afterwards.
+func (r *streamBuffer) sortByLastEvent() {
+	sorted := make([]event.AppendSpec, 0, len(r.streams))
+	for _, at := range r.at {
+		if r.counts[at]--; r.counts[at] == 0 {
+			sorted = append(sorted, r.streams[at])
+		}
+	}
+	copy(r.streams, sorted)
+}

@@ -200,3 +200,16 @@ func partialKey(s *scenario) {
 	s.expect(selectCopy, "2,c")
 	s.expect("select id, name from pairs", "2,c")
 }
+
+// sharedEntityKey changes the part of a table's key that is not in the entity key, so that one entity has several streams.
+func sharedEntityKey(s *scenario) {
+	s.exec("create table items (id int, name varchar(20), primary key (id, name))", "insert into items values (1, 'a'), (2, 'a'), (3, 'a')")
+	s.ingest("@", ingestItems)
+	s.post("syncable/@-copy", copyItems)
+	must(s.t, s.transaction("update items set name = 'b' where id = 1", "update items set name = 'a' where id = 1", "insert into items values (4, 'a')").Commit())
+	s.expect(selectCopy, "1,a;2,a;3,a;4,a")
+	s.call(s.t, http.StatusOK, "DELETE", s.expand("/v1/ingestable/@"), "")
+	s.exec("update items set name = 'b' where id = 2", "delete from items where id = 3")
+	s.ingest("@", ingestItems)
+	s.expect(selectCopy, "1,a;2,b;4,a")
+}

@@ -214,14 +214,14 @@ func (d *deployment) refuse(t *testing.T, method, path, body string, status int,
 // eventually polls until check succeeds. If it never does, the test fails with the last description.
 func eventually(t *testing.T, check func() (ok bool, description any)) {
 	t.Helper()
-	deadline, tick := time.After(testkit.Timeout), time.Tick(100*time.Millisecond)
-	for {
+	deadline := time.After(testkit.Timeout)
+	for pause := 50 * time.Millisecond; ; pause = min(pause*3/2, time.Second) { // many scenarios wait at once
 		ok, description := check()
 		if ok {
 			return
 		}
 		select {
-		case <-tick:
+		case <-time.After(pause):
 		case <-deadline:
 			t.Fatalf("timed out: %.3000s", fmt.Sprint(description))
 		}

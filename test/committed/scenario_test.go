@@ -75,11 +75,15 @@ func TestPipelines(t *testing.T) {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
 			d := deploy(t, nodes, "POSTGRES_HOST="+engines[0].host, "MYSQL_HOST="+engines[1].host)
 			stop := func() { d.stop(syscall.SIGTERM) }
-			runGroup(t, d, engines, map[string]func(*scenario){
+			group := map[string]func(*scenario){
 				"legacy tour": legacyTour, "single changes": singleChanges, "transactions": transactions, "rollbacks": rollbacks,
 				"parent and child": parentAndChild, "values": values, "partial key": partialKey, "unseen deletion": unseenDeletion,
-				"history": history, "scrub": scrub, "refused changes": refusedChanges, "table forms": tableForms,
-			}, d.killLeader)
+				"history": history, "scrub": scrub, "table forms": tableForms,
+			}
+			if nodes == 1 { // these do not depend on the number of nodes
+				group["refused changes"], group["shared entity key"] = refusedChanges, sharedEntityKey
+			}
+			runGroup(t, d, engines, group, d.killLeader)
 			runGroup(t, d, engines, map[string]func(*scenario){"restart": restart}, d.killLeader, stop, d.start, func() {})
 			runGroup(t, d, engines, map[string]func(*scenario){"gap": gap}, d.killLeader, stop, d.start)
 		})

@@ -111,7 +111,11 @@ func isDeletion(typ string) bool { return typ == TypeDeleted || typ == resource.
 // DeleteStale generates deletions for the rows that Stale returns, which were deleted upstream while the source was not
 // capturing. Each deletion expects the stream's current revision, so a row that reappears concurrently is kept.
 func (s *Streams) DeleteStale(ctx context.Context, rel *Relation, since uint64, to Translator, at Position) error {
-	return s.delete(ctx, rel, s.Stale(ctx, rel, since), to, at)
+	stale := s.Stale(ctx, rel, since)
+	if t := s.Keyed(rel); t.entities != nil && len(t.entities.keys) < len(t.keys) {
+		stale = s.withoutLiveEntities(ctx, rel, stale)
+	}
+	return s.delete(ctx, rel, stale, to, at)
 }
 
 // DeleteFormer generates deletions for the streams that are named after a table's former key and cannot belong to a row

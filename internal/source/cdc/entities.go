@@ -2,10 +2,13 @@ package cdc
 
 import (
 	"bytes"
+	"context"
 	"encoding/base64"
 	"encoding/hex"
 	"encoding/json"
+	"iter"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -174,6 +177,51 @@ func (f *entityField) appendValue(to []byte, cell *Cell) []byte {
 		return append(to, text...)
 	}
 	return f.codec.Append(to, text)
+}
+
+// withoutLiveEntities omits the stale rows whose entity key also belongs to a row that exists, which is possible if it
+// is only a part of the table's key. Their deletions would follow the snapshot, and so delete that row's entity.
+func (s *Streams) withoutLiveEntities(ctx context.Context, rel *Relation, stale iter.Seq2[source.Stream, error]) iter.Seq2[source.Stream, error] {
+	t := s.Keyed(rel)
+	entityOf := func(row source.Stream) (key string, known bool) {
+		_ = t.EmitDelete(rel, row.Key, func(c *Change) error { // only this function could fail
+			key, known = t.entities.key(c.Old)
+			return nil
+		})
+		return key, known
+	}
+	return func(yield func(source.Stream, error) bool) {
+		var rows []source.Stream
+		isStale, live := map[string]bool{}, map[string]bool{} // by stream key, and by the entity key of a stale row
+		for row, err := range stale {
+			if err != nil {
+				yield(row, err)
+				return
+			}
+			rows, isStale[row.Key] = append(rows, row), true
+			if key, known := entityOf(row); known {
+				live[key] = false
+			}
+		}
+		if len(rows) == 0 {
+			return
+		}
+		for row, err := range s.Stale(ctx, rel, math.MaxUint64) { // all rows
+			if err != nil {
+				yield(row, err)
+				return
+			}
+			key, known := entityOf(row)
+			if _, wanted := live[key]; known && wanted && !isStale[row.Key] {
+				live[key] = true
+			}
+		}
+		for _, row := range rows {
+			if key, _ := entityOf(row); !live[key] && !yield(row, nil) {
+				return
+			}
+		}
+	}
 }
 
 // CheckEntities returns an invalid error if a source's entity mapping names a column that its table lacks. The notes
