@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"net/http"
+	"slices"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -118,11 +119,19 @@ func (s *session) claimName(ctx context.Context, e entry) error {
 	return s.deleteResource(ctx, q)
 }
 
-func (s *session) deleteResource(ctx context.Context, q *gestav1.DeleteResourceRequest) error {
-	if _, err := gestav1.NewResourcesClient(s.admin).DeleteResource(ctx, q); errs.CodeOf(err) != errs.NotFound {
-		return err
+// deleteResource deletes a resource if it exists. It retries long enough to outlast an election, because the reconciler
+// takes minutes to make up for a failure.
+func (s *session) deleteResource(ctx context.Context, q *gestav1.DeleteResourceRequest) (err error) {
+	retries, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	_ = poll(retries, func() (bool, error) {
+		_, err = gestav1.NewResourcesClient(s.admin).DeleteResource(ctx, q)
+		return !slices.Contains([]errs.Code{errs.Busy, errs.NoLeader, errs.Unavailable, errs.UnknownOutcome}, errs.CodeOf(err)), nil
+	})
+	if errs.CodeOf(err) == errs.NotFound {
+		return nil
 	}
-	return nil
+	return err
 }
 
 // activate checks a document against the systems that it names, creates its table and applies its resources.

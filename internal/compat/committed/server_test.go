@@ -14,10 +14,13 @@ import (
 	"time"
 
 	"go.yaml.in/yaml/v3"
+	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/testkit"
@@ -233,6 +236,22 @@ func TestReconcile(t *testing.T) {
 	if got := fmt.Sprint(webhookURLs(t, s)); got != "map[hook:http://127.0.0.1:1/first native:http://127.0.0.1:1/unstored]" {
 		t.Errorf("the subscriptions are %s", got)
 	}
+}
+
+// A deleted syncable must stop at once, even if the first attempt to delete its subscription meets an election.
+func TestDeletionOutlastsElection(t *testing.T) {
+	var deletions int
+	own := &session{admin: func(context.Context, *admin.Call, proto.Message) (proto.Message, error) {
+		if deletions++; deletions == 1 {
+			return nil, errs.New(errs.NoLeader, "no leader")
+		}
+		return &gestav1.DeleteResourceResponse{}, nil
+	}}
+	testkit.VirtualTime(t, func(t *testing.T) {
+		if err := own.deleteResource(t.Context(), &gestav1.DeleteResourceRequest{}); err != nil || deletions != 2 {
+			t.Errorf("got %v after %d attempts", err, deletions)
+		}
+	})
 }
 
 func TestOpenAPIListsTheRoutes(t *testing.T) {
