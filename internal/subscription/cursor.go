@@ -33,7 +33,9 @@ type Cursor struct {
 	Accepted uint64
 	// Synced is set once a rebuild has caught up with the log.
 	Synced bool
-	Holds  map[HoldKey]Hold
+	// Supersedes is set in addition if the live lane cannot continue from its checkpoint, which may lie beyond the log.
+	Supersedes bool
+	Holds      map[HoldKey]Hold
 }
 
 // HoldKey identifies the target of a Hold: a stream, or a single event of a stream.

@@ -13,18 +13,19 @@ import (
 // The same format holds both deltas and full checkpoints: a full checkpoint is a delta from the empty one.
 type storedCheckpoint struct {
 	// Whole marks a full checkpoint, which replaces all earlier state.
-	Whole    bool             `json:"whole,omitempty"`
-	Position string           `json:"position"`
-	Ahead    []uint64         `json:"ahead,omitempty"`
-	Restart  int64            `json:"restart,omitempty"`
-	Earlier  []EarlierRestart `json:"earlier,omitempty"`
-	Synced   bool             `json:"synced,omitempty"`
-	Rewound  int64            `json:"rewound,omitempty"`
-	Repeated uint64           `json:"repeated,omitempty"`
-	Reached  uint64           `json:"reached,omitempty"`
-	Applied  Applied          `json:"applied,omitzero"`
-	Accepted uint64           `json:"accepted,omitempty"`
-	Held     []storedHold     `json:"held,omitempty"`
+	Whole      bool             `json:"whole,omitempty"`
+	Position   string           `json:"position"`
+	Ahead      []uint64         `json:"ahead,omitempty"`
+	Restart    int64            `json:"restart,omitempty"`
+	Earlier    []EarlierRestart `json:"earlier,omitempty"`
+	Synced     bool             `json:"synced,omitempty"`
+	Supersedes bool             `json:"supersedes,omitempty"`
+	Rewound    int64            `json:"rewound,omitempty"`
+	Repeated   uint64           `json:"repeated,omitempty"`
+	Reached    uint64           `json:"reached,omitempty"`
+	Applied    Applied          `json:"applied,omitzero"`
+	Accepted   uint64           `json:"accepted,omitempty"`
+	Held       []storedHold     `json:"held,omitempty"`
 	// Freed lists the holds that have been released.
 	Freed []HoldKey `json:"freed,omitempty"`
 }
@@ -56,7 +57,7 @@ func (c *Cursor) Changes(since *Cursor) []byte {
 func (c *Cursor) encode(ch storedCheckpoint, known map[HoldKey]Hold) []byte {
 	ch.Position, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached = c.Position.String(), c.Ahead, c.Restart, c.Repeated, c.Reached
 	ch.Applied, ch.Accepted = c.Applied, c.Accepted
-	ch.Rewound, ch.Earlier, ch.Synced = c.Rewound, c.Earlier, c.Synced
+	ch.Rewound, ch.Earlier, ch.Synced, ch.Supersedes = c.Rewound, c.Earlier, c.Synced, c.Supersedes
 	for p, h := range c.Holds {
 		if k, ok := known[p]; !ok || k != h {
 			ch.Held = append(ch.Held, storedHold{p, h})
@@ -93,7 +94,7 @@ func (c *Cursor) Fold(data []byte) error {
 	}
 	c.Position, c.Ahead, c.Restart, c.Repeated, c.Reached = at, ch.Ahead, ch.Restart, ch.Repeated, ch.Reached
 	c.Applied, c.Accepted = ch.Applied, ch.Accepted
-	c.Rewound, c.Earlier, c.Synced = ch.Rewound, ch.Earlier, ch.Synced
+	c.Rewound, c.Earlier, c.Synced, c.Supersedes = ch.Rewound, ch.Earlier, ch.Synced, ch.Supersedes
 	for _, p := range ch.Freed {
 		delete(c.Holds, p)
 	}

@@ -41,6 +41,18 @@ type Replacement struct {
 	// Live and Rebuilt are subscription IDs, as in Lane.Subscription. Both have Lanes lanes per shard.
 	Live, Rebuilt string
 	Lanes         int
+	// Unused reports whether a shard has none of the subscription's topics. A live checkpoint of such a shard remains from
+	// a topic that was deleted or lost in a restore, and the rebuild has no lane that could reach it. It may be nil.
+	Unused func(shard uint32) bool
+}
+
+// Behind is like the function Behind, but ignores the live checkpoint of an unused shard.
+func (r *Replacement) Behind(live, rebuilt []byte) (events uint64, err error) {
+	var was Cursor
+	if len(rebuilt) == 0 && r.Unused != nil && was.Fold(live) == nil && r.Unused(was.Position.Shard) {
+		return 0, nil
+	}
+	return Behind(live, rebuilt)
 }
 
 // MaxSwitchLag is the rebuild's maximum lag, in events, at which the live subscription is blocked to let it catch up.
@@ -48,8 +60,8 @@ const MaxSwitchLag = 10_000
 
 // Behind returns the lag of a rebuild's checkpoint relative to the live one, in events. If the rebuild has a hold that
 // the live subscription lacks, waiting will not help, and the lag is math.MaxUint64. Refusals do not count, because
-// both tables lack those changes. If the live checkpoint belongs to another history, its offset may never be reached,
-// and the rebuild is behind until it has caught up with the log.
+// both tables lack those changes. If the live checkpoint is unreadable or belongs to another history, its offset may
+// never be reached, and the rebuild is behind until it has caught up with the log.
 func Behind(live, rebuilt []byte) (events uint64, err error) {
 	var was, now Cursor
 	for _, c := range []struct {
@@ -68,7 +80,7 @@ func Behind(live, rebuilt []byte) (events uint64, err error) {
 			return math.MaxUint64, nil
 		}
 	}
-	if h := was.Position.History; h != 0 && now.Position.History != 0 && h != now.Position.History {
+	if h := was.Position.History; now.Supersedes || h != 0 && now.Position.History != 0 && h != now.Position.History {
 		if now.Synced {
 			return 0, nil
 		}
@@ -279,22 +291,45 @@ func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *wo
 	// Flush the checkpoint, because progress over filtered events is otherwise only in memory.
 	asked, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
+	stuck := m.liveAwaitsRebuild(name, r.lane)
 	err := w.execute(asked, func(c *Core) error {
 		if c.health.stopped != "" {
 			return errNeedsResume
 		}
 		c.writes.must, c.cursor.Synced = true, c.cursor.Position.Offset >= end
+		c.cursor.Supersedes = c.cursor.Synced && stuck
 		return nil
 	})
 	if err != nil || r.lane.Number > 0 {
 		return nil // the lane's status reports any error
 	}
-	done, err := table.Replace(ctx, Replacement{Live: live.ID, Rebuilt: rebuild.ID, Lanes: r.sub.lanes()})
+	done, err := table.Replace(ctx, Replacement{Live: live.ID, Rebuilt: rebuild.ID, Lanes: r.sub.lanes(), Unused: func(shard uint32) bool {
+		return m.isUnused(ctx, r.sub.spec, shard)
+	}})
 	if err != nil || !done {
 		return err
 	}
 	m.o.Logger.Info("switched to the rebuilt table", "subscription", name)
 	return withdrawRebuild(ctx, m.o.Store, &rebuild)
+}
+
+// liveAwaitsRebuild reports whether the live subscription's counterpart of a lane has stopped at a checkpoint that a
+// rebuild may replace.
+func (m *Subscriptions) liveAwaitsRebuild(name string, lane Lane) bool {
+	return slices.ContainsFunc(m.localLanes(name, &lane.Shard), func(r *laneRunner) bool {
+		w, _ := r.Worker()
+		return r.lane.Number == lane.Number && w != nil && w.awaitsRebuild.Load()
+	})
+}
+
+// isUnused reports whether a shard has none of a subscription's topics. It refreshes the metadata before it says so,
+// because another node may already deliver a topic that this node has not seen.
+func (m *Subscriptions) isUnused(ctx context.Context, s *resource.Subscription, shard uint32) bool {
+	unused := func() bool {
+		topics, _ := m.topics()
+		return topics != nil && !slices.Contains(topics.shardsOf(s), shard)
+	}
+	return unused() && m.o.Store.Refresh(ctx) == nil && unused()
 }
 
 // outdated reports whether the schemas of the subscription's topics have changed since the resource was applied.

@@ -274,6 +274,54 @@ func TestTablesAheadOfTheLog(t *testing.T) {
 	})
 }
 
+// TestRebuildWithoutARecovery rebuilds a table whose checkpoint lies beyond the log, in the same history.
+func TestRebuildWithoutARecovery(t *testing.T) {
+	testkit.Slow(t, "starts a copy of a node")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x := newRecoveryFixture(t)
+		x.put("seats", "a1", "", "free")
+		x.apply(sqliteTable("seats", "seats", "", copiesName))
+		backup := x.copyData()
+		for range 50 { // more than the copy's log will have
+			x.put("seats", "a2", "", "sold")
+		}
+		x.settle()
+		closeNode(t, x.n)
+		x.config.Data = backup
+		x.check(os.RemoveAll(backup + "/admin.token")) // the copy has lost its file mode
+		x.start()
+
+		x.expectLane("seats", "stopped")
+		x.rebuild("seats")
+		x.put("seats", "a3", "", "held")
+		x.settle()
+		x.expectRows("seats", "a1=free a3=held")
+	})
+}
+
+// TestRebuildWithALostShard rebuilds a table that has a checkpoint for a shard that the restored cluster lacks.
+func TestRebuildWithALostShard(t *testing.T) {
+	testkit.Slow(t, "restores a node")
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x, ctx := newRecoveryFixture(t), t.Context()
+		x.put("seats-a", "a1", "", "free")
+		x.apply(sqliteTable("seats", "'seats-*'", "", copiesName))
+		backup := x.copyData()
+		_, err := x.db.AddShard(ctx, 1)
+		x.check(err)
+		_, err = x.db.CreateTopic(ctx, "seats-b", client.OnShards(2))
+		x.check(err)
+		x.put("seats-b", "b1", "", "sold")
+		x.settle()
+		x.expectRows("seats", "a1=free b1=sold")
+		x.restore(backup, 0)
+
+		x.resume("seats")
+		x.rebuild("seats")
+		x.expectRows("seats", "a1=free")
+	})
+}
+
 // TestRepeatsAfterARestore checks that events up to the fork are redelivered with their original keys, and that their
 // IDs are still known although the copy is older than the deduplication window.
 func TestRepeatsAfterARestore(t *testing.T) {

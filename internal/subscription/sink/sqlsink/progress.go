@@ -35,7 +35,7 @@ func (p *Progress) behind() (maxLag uint64, err error) {
 		maxLag = 1
 	}
 	for lane, at := range p.live {
-		behind, err := subscription.Behind(at, p.rebuilt[lane])
+		behind, err := p.Behind(at, p.rebuilt[lane])
 		if err != nil {
 			return 0, err
 		}
