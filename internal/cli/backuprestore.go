@@ -146,6 +146,9 @@ func (c *backupRestoreCmd) printPlan(a *app, p *restore.Plan) error {
 	if p.DamagedCheckpoint != "" {
 		pairs = append(pairs, "warning", p.DamagedCheckpoint+" is missing or corrupt; an erasure or revocation that only it records is not repeated")
 	}
+	if !p.ResourcesTime.IsZero() {
+		pairs = append(pairs, "warning", "the backup has no checkpoint near that time, so schemas and other resources are restored as of "+restoreTime(p.ResourcesTime)+"; apply later changes again")
+	}
 	if len(p.Tokens) > 0 {
 		pairs = append(pairs, "tokens", strings.Join(p.Tokens, ", ")+" (from the newest checkpoint)")
 	}

@@ -71,7 +71,7 @@ func (p *Plan) resolveErasures(scan *erasureScan) {
 		return e.Event != "" && listed[retention.Repeat{Topic: e.Topic, Key: e.Key}]
 	})
 	for i := range p.Erasures {
-		p.Erasures[i].Blocked = scan.blocked(p.Erasures[i].Repeat)
+		p.Erasures[i].Blocked = scan.blocked(p.Erasures[i].Repeat, p.keepsState(p.Erasures[i].Topic))
 	}
 	slices.SortFunc(p.Erasures, func(a, b Erasure) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Event, b.Event), cmp.Compare(a.Key, b.Key))
@@ -238,7 +238,8 @@ func (s *erasureScan) addErasure(recorded []byte) error {
 }
 
 // blocked returns the reason why package retention would refuse an erasure, or "". The scan must be complete.
-func (s *erasureScan) blocked(e retention.Repeat) string {
+// allEntities is set if every stream of the topic counts as an entity.
+func (s *erasureScan) blocked(e retention.Repeat, allEntities bool) string {
 	if e.Event == "" {
 		return ""
 	}
@@ -248,7 +249,7 @@ func (s *erasureScan) blocked(e retention.Repeat) string {
 		return ""
 	case revision >= stream.newest:
 		return "it is the last event of its stream"
-	case stream.entity && e.Key != "" && revision >= stream.snapshot:
+	case (stream.entity || allEntities) && e.Key != "" && revision >= stream.snapshot:
 		return "its entity has no later snapshot"
 	}
 	return ""

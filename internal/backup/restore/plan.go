@@ -22,6 +22,9 @@ import (
 // Request.AcceptShardLag. Shards that all have a leader differ by a few seconds.
 const maxShardLag = time.Minute
 
+// maxCheckpointInterval is more than the time between two checkpoints of an idle cluster.
+const maxCheckpointInterval = 6 * time.Minute
+
 // Request describes a restore.
 type Request struct {
 	Target repository.Target
@@ -55,6 +58,9 @@ type Plan struct {
 	Shards []Shard   `json:"shards"`
 	// ShardLag is set if a shard is so far behind that the latest consistent state discards this much of the others.
 	ShardLag time.Duration `json:"shard_lag_ns,omitzero"`
+	// ResourcesTime is set if no checkpoint was written near Time, for example during an outage of the store. The events
+	// were uploaded later, but the resources are those of this earlier time.
+	ResourcesTime time.Time `json:"resources_time,omitzero"`
 	// Erasures lists the erasures that the first start repeats. SkippedErasures counts those that the request omits.
 	Erasures        []Erasure `json:"erasures"`
 	SkippedErasures int       `json:"skipped_erasures,omitzero"`
@@ -139,6 +145,9 @@ func (p *Plan) selectObjects(ctx context.Context) error {
 	if p.objects.Discarded > maxShardLag && !target.EachShardLatest {
 		p.ShardLag = p.objects.Discarded
 	}
+	if until, next := p.objects.Meta.Until, p.objects.NextMeta; next != nil && p.Time.After(until) && next.Time.Sub(until) > maxCheckpointInterval {
+		p.ResourcesTime = until.UTC()
+	}
 	return nil
 }
 
@@ -171,7 +180,7 @@ func sameState(a, b *repository.Plan) bool {
 
 // loadMeta reads the states of the meta group and the named cursors.
 func (p *Plan) loadMeta(ctx context.Context) error {
-	newest, err := newestMeta(ctx, p.repo, p.catalog, p.objects.NewestMeta)
+	newest, err := p.newestMeta(ctx)
 	read := func(m *repository.Meta) (content []byte) {
 		if m != nil && err == nil {
 			content, err = p.repo.ReadAll(ctx, m.Object)
@@ -204,6 +213,16 @@ func (p *Plan) importerOf(topic string) string {
 		}
 	}
 	return ""
+}
+
+// keepsState reports whether a topic's retention policy names a snapshot type.
+func (p *Plan) keepsState(topic string) bool {
+	r, declared := p.meta.Resource(resource.KindTopic, topic)
+	if !declared {
+		return false
+	}
+	t, err := r.Topic()
+	return err == nil && t.Keep != nil && t.Keep.State != ""
 }
 
 // MissingChoices returns an error for each choice that the request has yet to make.

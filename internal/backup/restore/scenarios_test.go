@@ -224,6 +224,34 @@ func TestAccessControlIsNewest(t *testing.T) {
 	})
 }
 
+// TestRevocationAfterDamage revokes a token on a later timeline, which then loses an earlier checkpoint.
+func TestRevocationAfterDamage(t *testing.T) {
+	testkit.Slow(t, "restores a node")
+	inWorld(t, 1, func(w *world, s *server) {
+		ctx := w.t.Context()
+		_, err := s.CreateToken(ctx, "leaked", 0)
+		w.must(err)
+		s.finish()
+		r, first := w.restore(restore.Request{Recovery: node.Recovery{Tokens: node.KeepTokens}})
+		w.must(r.ResumeBackup(ctx, "", false))
+		pass(settleTime)
+		r.put("orders", "o", 1)
+		pass(settleTime)
+		lost := slices.Max(slices.DeleteFunc(w.store.Keys(), func(key string) bool {
+			return !strings.Contains(key, "/checkpoints/") || strings.HasPrefix(key, first.Timeline)
+		}))
+		_, _, err = r.RevokeToken(ctx, "leaked")
+		w.must(err)
+		r.finish()
+		w.store.Lose(lost)
+
+		p, err := w.prepare(newDisk(), restore.Request{Timeline: first.Timeline})
+		if w.must(err); len(p.Tokens) > 0 || p.DamagedCheckpoint != lost {
+			w.t.Errorf("the plan has the tokens %v and the damaged checkpoint %q, want none and %s", p.Tokens, p.DamagedCheckpoint, lost)
+		}
+	})
+}
+
 // TestTimelines restores a cluster, continues its backup, and restores again.
 func TestTimelines(t *testing.T) {
 	inWorld(t, 1, func(w *world, s *server) {
@@ -446,6 +474,54 @@ func TestBlockedErasures(t *testing.T) {
 		r.wantStream("people", "ann", nil)
 		r.wantStream("accounts", "needed", nil)
 		r.wantStream("accounts", "covered", covered[1:])
+	})
+}
+
+// TestErasureBeforeFirstSnapshot restores a time at which a stream of a topic with keep.state has no snapshot yet. The
+// node would refuse to erase its event, and could then not start.
+func TestErasureBeforeFirstSnapshot(t *testing.T) {
+	inWorld(t, 1, func(w *world, s *server) {
+		s.apply("kind: topic\nname: accounts\nkeep: {state: account/1}\n")
+		ids := s.put("accounts", "ann", 2)
+		q := at(pass(settleTime))
+		pass(settleTime)
+		_, err := s.Append(w.t.Context(), client.Append{
+			Topic: "accounts", Key: "ann", Events: []client.Event{w.newEvent()}, States: []client.EntityState{{Type: "account", Version: 1, Data: []byte("{}")}},
+		})
+		w.must(err)
+		s.erase("accounts", "ann", ids[0])
+		s.finish()
+
+		q.EraseBlockedStreams = true
+		r, _ := w.restore(q)
+		r.wantStream("accounts", "ann", nil)
+	})
+}
+
+// TestTimeDuringAnOutage checks that the plan reports resources that are older than the restored events.
+func TestTimeDuringAnOutage(t *testing.T) {
+	testkit.Slow(t, "runs a node for minutes of virtual time")
+	inWorld(t, 1, func(w *world, s *server) {
+		s.put("orders", "o", 1)
+		before := pass(settleTime)
+		pass(settleTime)
+		w.store.Inject(func(memstore.Op, string) memstore.Fault { return memstore.Fault{Err: memstore.ErrUnavailable} })
+		s.apply("kind: topic\nname: logs\nkeep: {age: 1h}\n")
+		during := pass(settleTime)
+		pass(6 * time.Minute)
+		w.store.Inject(nil)
+		pass(time.Minute)
+		_, err := s.CreateRestorePoint(w.t.Context(), "", "after")
+		w.must(err)
+		s.finish()
+		p, err := w.prepare(newDisk(), at(during))
+		if w.must(err); p.ResourcesTime.IsZero() || !p.ResourcesTime.Before(during) {
+			w.t.Errorf("the plan has the resources of %v", p.ResourcesTime)
+		}
+		p, err = w.prepare(newDisk(), at(before.Add(-settleTime)))
+		if w.must(err); !p.ResourcesTime.IsZero() {
+			w.t.Errorf("before the outage, the plan has the resources of %v", p.ResourcesTime)
+		}
 	})
 }
 

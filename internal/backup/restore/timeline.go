@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -89,7 +90,8 @@ func selectTimeline(covering []*repository.Catalog, target repository.Target) (*
 
 // newestMeta returns the newest state of the meta group in a timeline and the timelines that succeed it. A token that
 // was revoked after an earlier restore thus stays revoked.
-func newestMeta(ctx context.Context, repo *repository.Repository, c *repository.Catalog, own repository.Meta) (repository.Meta, error) {
+func (p *Plan) newestMeta(ctx context.Context) (repository.Meta, error) {
+	repo, c, own := p.repo, p.catalog, p.objects.NewestMeta
 	timelines, err := repo.Timelines(ctx)
 	if err != nil {
 		return own, err
@@ -102,8 +104,9 @@ func newestMeta(ctx context.Context, repo *repository.Repository, c *repository.
 		if err != nil {
 			return own, fmt.Errorf("load timeline %s, which has newer access control: %w", t.ID, err)
 		}
-		if len(later.Metas) > 0 {
-			c, own = later, later.Metas[len(later.Metas)-1]
+		p.DamagedCheckpoint = cmp.Or(p.DamagedCheckpoint, repository.DamagedKey(later.Broken))
+		if m, found := later.NewestMeta(); found {
+			c, own = later, m
 		}
 	}
 	return own, nil
