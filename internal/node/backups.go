@@ -146,3 +146,17 @@ func (m *metrics) backupMetrics(known func() []backup.Known, now func() time.Tim
 		}
 	})
 }
+
+// backupWarnings reports a backup that has stopped because it diverged. It does not name the backup, because readiness
+// checks need no credentials.
+func (n *Node) backupWarnings() []string {
+	if n.starting.gate.Load() == nil { // n.backups may not be set yet
+		return nil
+	}
+	for _, b := range n.backups.Known() {
+		if b.GetState() == backup.Diverged {
+			return []string{"a backup has stopped because this cluster's log differs from the one in its repository (gesta backup status)"}
+		}
+	}
+	return nil
+}

@@ -1,12 +1,14 @@
 package node
 
+import "slices"
+
 // clusterReady reports whether this node has caught up and can serve requests. If it cannot, the reasons include
 // problems with its peer certificate and the age of its access rules. Otherwise they are warnings.
 func (n *Node) clusterReady() (bool, []string) {
 	host := n.engine.host
 	ok, reasons := host.Ready()
 	if ok {
-		return ok, append(reasons, pauseWarnings(host.Meta())...)
+		return ok, slices.Concat(reasons, pauseWarnings(host.Meta()), n.backupWarnings())
 	}
 	certProblem := n.certificates.peerCertExpired()
 	if host.AccessEnforced() && n.certificates.peers() == nil && len(host.Meta().Members()) > 1 {

@@ -605,6 +605,9 @@ func TestShippingOldCopyDiverges(t *testing.T) {
 		s.restart(func() { s.must(errors.Join(os.RemoveAll(data), os.Rename(copied, data))) })
 		sequence := s.catalog(original.Timeline, "").Sequence
 		s.awaitState("diverged")
+		if _, body := s.http("n1", "GET", "/ready", ""); !strings.Contains(body, "a backup has stopped") {
+			t.Errorf("the readiness report does not mention the backup: %s", body)
+		}
 		s.fill("orders", "copy")
 		s.restart(func() {})
 		s.awaitState("diverged")
