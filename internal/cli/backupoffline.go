@@ -128,7 +128,7 @@ func (c *backupListCmd) Run(a *app) error {
 			return err
 		}
 		var timelines []client.BackupTimeline
-		var broken error // reported last, so that it does not hide the other timelines
+		broken := repo.CheckTimelines(a.ctx) // reported last, so that it does not hide the other timelines
 		for _, t := range all {
 			catalog, err := repo.Load(a.ctx, t.ID)
 			if err == nil {

@@ -155,7 +155,7 @@ func (c *backupRestoreCmd) printPlan(a *app, p *restore.Plan) error {
 	if len(p.KafkaTopics) > 0 {
 		pairs = append(pairs, "Kafka-backed", strings.Join(p.KafkaTopics, ", "),
 			"", "when resumed, they read all later events from Kafka again; a restore cannot undo those",
-			"", "the first append takes the transactional ID from the original cluster")
+			"", "the first append fences the original cluster, which can then no longer write to Kafka")
 	}
 	pairs = append(pairs, "disk space", bytesText(uint64(p.Bytes))+" for the logs, plus their index")
 	if p.Resumes {

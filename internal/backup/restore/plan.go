@@ -64,7 +64,7 @@ type Plan struct {
 	// Erasures lists the erasures that the first start repeats. SkippedErasures counts those that the request omits.
 	Erasures        []Erasure `json:"erasures"`
 	SkippedErasures int       `json:"skipped_erasures,omitzero"`
-	// DamagedCheckpoint is the key of a later checkpoint that cannot be read. The erasures and revocations that only it
+	// DamagedCheckpoint is the key of a later checkpoint or a timeline that cannot be read. The erasures and revocations that only it
 	// records are lost.
 	DamagedCheckpoint string `json:"damaged_checkpoint,omitempty"`
 	// Tokens names the tokens in the newest checkpoint.
@@ -138,9 +138,16 @@ func (p *Plan) selectObjects(ctx context.Context) error {
 	if p.objects, err = p.catalog.Plan(target); errs.CodeOf(err) == errs.NotFound && p.catalog.Broken != nil {
 		return errs.New(errs.Corrupt, "%w, so the later checkpoints cannot be used: %s", p.catalog.Broken, errs.As(err).Message)
 	} else if err != nil {
-		return err
+		return explainGap(err, p.catalog, target.Time)
 	}
 	p.DamagedCheckpoint = repository.DamagedKey(p.catalog.Broken)
+	if p.request.Timeline != "" { // otherwise Catalogs has checked this
+		err := p.repo.CheckTimelines(ctx)
+		if err != nil && repository.DamagedKey(err) == "" {
+			return err
+		}
+		p.DamagedCheckpoint = cmp.Or(p.DamagedCheckpoint, repository.DamagedKey(err))
+	}
 	p.Timeline, p.Time, p.Bytes = p.catalog.Timeline.ID, p.objects.Time.UTC(), p.objects.Bytes()
 	if p.objects.Discarded > maxShardLag && !target.EachShardLatest {
 		p.ShardLag = p.objects.Discarded

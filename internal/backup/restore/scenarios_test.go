@@ -252,6 +252,52 @@ func TestRevocationAfterDamage(t *testing.T) {
 	})
 }
 
+// TestMissingTimelineObject checks that a restore does not fall back to an earlier timeline.
+func TestMissingTimelineObject(t *testing.T) {
+	testkit.Slow(t, "restores a node twice")
+	inWorld(t, 1, func(w *world, s *server) {
+		s.stop()
+		r, first := w.restore(restore.Request{})
+		w.must(r.ResumeBackup(w.t.Context(), "", false))
+		pass(settleTime)
+		ids := r.put("orders", "o", 1)
+		r.finish()
+		second, err := w.prepare(newDisk(), restore.Request{})
+		w.must(err)
+		key := "timelines/" + second.Timeline
+		w.store.Lose(key)
+
+		_, err = w.prepare(newDisk(), restore.Request{})
+		w.wantError(err, errs.Corrupt, key)
+		p, err := w.prepare(newDisk(), restore.Request{Timeline: first.Timeline})
+		if w.must(err); p.DamagedCheckpoint != key {
+			w.t.Errorf("the plan warns about %q, want %s", p.DamagedCheckpoint, key)
+		}
+		w.must(w.store.Put(w.t.Context(), key, nil))
+		_, err = w.prepare(newDisk(), restore.Request{})
+		w.wantError(err, errs.Invalid, "--timeline")
+		r, _ = w.restore(restore.Request{Timeline: second.Timeline})
+		r.wantStream("orders", "o", ids)
+	})
+}
+
+// TestTimeInAGap erases events while the store is unavailable.
+func TestTimeInAGap(t *testing.T) {
+	testkit.Slow(t, "runs a node for minutes of virtual time")
+	inWorld(t, 1, func(w *world, s *server) {
+		w.store.Inject(func(memstore.Op, string) memstore.Fault { return memstore.Fault{Err: memstore.ErrUnavailable} })
+		s.put("people", "ann", 2)
+		q := at(mark())
+		s.erase("people", "ann")
+		pass(30 * time.Second)
+		w.store.Inject(nil)
+		pass(time.Minute)
+		s.finish()
+		_, err := w.prepare(newDisk(), q)
+		w.wantError(err, errs.NotFound, "the last restorable time before it")
+	})
+}
+
 // TestTimelines restores a cluster, continues its backup, and restores again.
 func TestTimelines(t *testing.T) {
 	inWorld(t, 1, func(w *world, s *server) {

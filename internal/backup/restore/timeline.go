@@ -32,6 +32,11 @@ func isLatest(t repository.Target) bool { return t.Time.IsZero() && t.Point == "
 // Catalogs returns the catalogs of the timelines that cover a target, oldest first. Every timeline with a checkpoint has
 // a latest state, and one with a damaged checkpoint may cover anything. If id is not empty, only that timeline is considered.
 func Catalogs(ctx context.Context, repo *repository.Repository, id string, target repository.Target) ([]*repository.Catalog, error) {
+	if id == "" {
+		if err := repo.CheckTimelines(ctx); err != nil {
+			return nil, err
+		}
+	}
 	timelines, err := repo.Timelines(ctx)
 	if err != nil {
 		return nil, err
@@ -110,6 +115,20 @@ func (p *Plan) newestMeta(ctx context.Context) (repository.Meta, error) {
 		}
 	}
 	return own, nil
+}
+
+// explainGap returns errs.NotFound instead of err if a time cannot be restored although no object is damaged.
+func explainGap(err error, c *repository.Catalog, t time.Time) error {
+	if t.IsZero() || errs.CodeOf(err) != errs.Corrupt || repository.DamagedKey(err) != "" || errs.As(err).Details["object"] != "" {
+		return err
+	}
+	remedy := "gesta backup list shows what can be restored"
+	for _, r := range c.Ranges() {
+		if r.To.Before(t) {
+			remedy = "the last restorable time before it is " + formatTime(r.To)
+		}
+	}
+	return errs.New(errs.NotFound, "%s is in a gap of the backup, because events were deleted before they were uploaded or their upload has not finished; %s", formatTime(t), remedy).With("field", "at")
 }
 
 // formatTime formats a time so that ParseTarget accepts it.
