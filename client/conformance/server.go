@@ -24,13 +24,12 @@ type Server struct {
 	//
 	// Deprecated: Use Timeout.
 	Patience time.Duration
-	// OnSkip, if not nil, is called when Play skips a script because the handler does not declare a command.
-	OnSkip func(script Script, command string)
 
 	addr     string
 	server   *grpc.Server
 	served   sync.WaitGroup
 	attached chan *attachment
+	onSkip   *func(Script, string) // a pointer, because Server must remain comparable
 }
 
 const defaultStepTimeout = 10 * time.Second
@@ -54,6 +53,9 @@ func NewServer(l net.Listener) *Server {
 
 // Addr returns the HOST:PORT to which the handler must attach.
 func (s *Server) Addr() string { return s.addr }
+
+// OnSkip sets a function that Play calls when it skips a script because the handler does not declare a command.
+func (s *Server) OnSkip(f func(script Script, command string)) { s.onSkip = &f }
 
 // Close stops the server.
 func (s *Server) Close() {
@@ -170,8 +172,8 @@ func (s *Server) Play(ctx context.Context, script Script) error {
 	defer close(a.done)
 	for _, command := range script.requires {
 		if !declares(a.hello, command) {
-			if s.OnSkip != nil {
-				s.OnSkip(script, command)
+			if s.onSkip != nil {
+				(*s.onSkip)(script, command)
 			}
 			return nil
 		}

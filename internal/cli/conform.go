@@ -128,9 +128,9 @@ func (c *conformCmd) runScripts(ctx context.Context, a *app, server *conformance
 	}()
 	for _, s := range scripts {
 		outcome := "ok  " + s.Name
-		server.OnSkip = func(_ conformance.Script, command string) {
+		server.OnSkip(func(_ conformance.Script, command string) {
 			outcome = "skipped  " + s.Name + ": the handler does not declare the command " + command
-		}
+		})
 		if err := server.Play(ctx, s); err != nil {
 			if a.ctx.Err() != nil {
 				return a.ctx.Err()

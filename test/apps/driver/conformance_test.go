@@ -51,7 +51,7 @@ func TestHandlerScripts(t *testing.T) {
 	testkit.VirtualTime(t, func(t *testing.T) {
 		server := conformance.NewServer(testkit.Listen(t, ""))
 		defer server.Close()
-		server.OnSkip = func(s conformance.Script, command string) { t.Errorf("%s: the handler lacks %s", s.Name, command) }
+		server.OnSkip(func(s conformance.Script, command string) { t.Errorf("%s: the handler lacks %s", s.Name, command) })
 		d := start(t)
 		if _, err := d.Do(t.Context(), "c", object{"op": "connect", "addrs": []string{server.Addr()}}); err != nil {
 			t.Fatal(err)
