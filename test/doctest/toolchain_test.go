@@ -169,7 +169,7 @@ func goArchive(t *testing.T) []byte {
 // TestBuildsWithoutGo checks that the README's commands work on a machine without Go.
 func TestBuildsWithoutGo(t *testing.T) {
 	testkit.Slow(t, "builds the binary with a downloaded toolchain")
-	tests := regexp.MustCompile(`_test\.go$|(^|/)testdata/|^(docs|deploy|examples|bench)/`)
+	tests := regexp.MustCompile(`_test\.go$|(^|/)testdata/|^(docs|deploy|examples|bench|test)/`)
 	f := newBareMachine(t, func(name string) bool { return !tests.MatchString(name) })
 	f.publish(goArchive(t))
 	out, err := f.run("make", "build")
