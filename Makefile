@@ -23,10 +23,12 @@ CHAOS := /test/chaos
 
 # Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
 # minutes to compile for it.
-NO_RACE := /api/|/examples/|/internal/(backup/repository|backup/restore|cli|cli/demo|cli/scripts|errs|event|filter|inspect|limits|schema|sim|sim/whole|subscription/sink/sqlite|testrun|vfs/crashfs)$$
+NO_RACE := /api/|/examples/|/internal/(backup/repository|backup/restore|cli|cli/demo|cli/scripts|errs|event|filter|inspect|limits|schema|sim/whole|subscription/sink/sqlite|testrun|vfs/crashfs)$$
 NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|sdk)$$
 
-# Deterministic simulations in other packages. They run all their seeds only without the race detector (testkit.Seeds).
+# The consensus simulator, and the deterministic simulations in other packages. Those run all their seeds only without the
+# race detector (testkit.Seeds).
+SIMULATOR   := /internal/sim$$
 SIMULATIONS := -run '^TestSimulation' $(addprefix ./internal/,source source/backed subscription subscription/sink/kafka)
 
 # If Go is missing or too old, tools/golang downloads it into bin/tools/go.
@@ -40,13 +42,14 @@ endif
 # The race detector needs a C compiler. Without one, the same tests run without it and print a note.
 HAVE_CC := $(shell PATH='$(PATH)'; command -v "$$(go env CC | cut -d' ' -f1)" 2>/dev/null)
 RACE_TEST = $(if $(HAVE_CC),CGO_ENABLED=1 $(TEST) -race,echo "NOTE: no C compiler found; testing without the race detector" >&2; $(TEST))
-RACE_PACKAGES = $$(go list ./... | grep -vE '$(NO_RACE)|$(CHAOS)')
+RACE_PACKAGES = $$(go list ./... | grep -vE '$(NO_RACE)|$(CHAOS)|$(SIMULATOR)')
 
 TOOLS := bin/tools/buf
 BUF   := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
 
 .DEFAULT_GOAL := help
-.PHONY: help build demo test test-all test-race test-sdk test-integration test-chaos format-check lint unit deploy vulnerabilities soak generate
+.PHONY: help build demo test test-all test-race test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
+.PHONY: unit deploy vulnerabilities soak generate
 .PHONY: baseline release release-test bench bench-compare mutate fuzz soak-hostile clean
 .NOTPARALLEL:
 
@@ -65,7 +68,15 @@ test: format-check ## run the quick tests: a few minutes, no root, no external s
 	go vet -trimpath ./...
 	$(TEST) -short -p 4 $$(go list ./... | grep -vE '$(CHAOS)')
 
-test-all: test lint test-sdk test-integration test-chaos deploy release-test ## run every test; needs root and tools/servers
+# The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
+BACKGROUND := lint-go test-simulations deploy
+FOREGROUND := lint-sdk test-sdk test-integration test-chaos release-test
+
+test-all: test $(TOOLS) ## run every test; needs root and tools/servers
+	@nice -n 19 $(MAKE) --no-print-directory $(BACKGROUND) >bin/background.log 2>&1 & \
+	  trap 'kill $$!' INT TERM; \
+	  $(MAKE) --no-print-directory $(FOREGROUND); failed=$$?; \
+	  wait $$! || failed=1; cat bin/background.log; exit $$failed
 
 test-race: ## run the quick tests of the concurrent packages under the race detector
 	$(RACE_TEST) -short $(RACE_PACKAGES)
@@ -73,23 +84,29 @@ test-race: ## run the quick tests of the concurrent packages under the race dete
 test-sdk: build ## run the Python and TypeScript SDKs' own tests; needs Python and Node
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
 
-test-integration: ## test clusters, real databases, Kafka, docs, examples, upgrades and all simulator seeds
+test-integration: ## test clusters, real databases, Kafka, docs, examples and upgrades
 	@failed=0; \
 	  $(TEST) $$(go list ./... | grep -E '$(NO_RACE)') || failed=1; \
-	  $(TEST) $(SIMULATIONS) || failed=1; \
 	  $(RACE_TEST) $(RACE_PACKAGES) || failed=1; \
 	  exit $$failed
+
+test-simulations: PACKAGE_TIMEOUT = 60m
+test-simulations: ## run the deterministic simulators with all their seeds
+	$(TEST) ./internal/sim
+	$(TEST) $(SIMULATIONS)
 
 test-chaos: ## kill, freeze and partition real nodes, and fill their disks; needs root
 	$(TEST) -p 1 $$(go list ./... | grep -E '$(CHAOS)')
 
-unit: test-integration test-chaos
+unit: test-simulations test-integration test-chaos
 
 format-check:
 	@unformatted=$$(gofmt -l *.go $$(ls -d */ | grep -vE '^(bin|sdk)/')); \
 	  if [ -n "$$unformatted" ]; then echo "run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 
-lint: format-check $(TOOLS) ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility and the SDKs
+lint: lint-go lint-sdk ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility and the SDKs
+
+lint-go: format-check $(TOOLS)
 	go mod tidy -diff
 	go vet -trimpath ./...
 	GOOS=darwin go vet ./internal/vfs
@@ -97,10 +114,11 @@ lint: format-check $(TOOLS) ## check formatting, vet, staticcheck, go.mod, gener
 	GOFLAGS="$$(go env GOFLAGS) -trimpath" bin/tools/staticcheck ./...
 	$(BUF) lint
 	$(BUF) breaking api --against api/baseline.binpb
-	@rm -rf bin/generated && mkdir -p bin/generated && $(BUF) generate -o bin/generated
-	@for f in $$(cd bin/generated && find . -name '*.go') $$(git ls-files "*.pb.go"); do \
-	  cmp -s "bin/generated/$$f" "$$f" || { echo "$$f is out of date; run make generate"; exit 1; }; done
-	@rm -rf bin/generated # it would be a package of the module
+	@rm -rf bin/.generated && mkdir -p bin/.generated && $(BUF) generate -o bin/.generated
+	@for f in $$(cd bin/.generated && find . -name '*.go') $$(git ls-files "*.pb.go"); do \
+	  cmp -s "bin/.generated/$$f" "$$f" || { echo "$$f is out of date; run make generate"; exit 1; }; done
+
+lint-sdk:
 	tools/sdk lint
 
 # These tests are separate modules with large dependencies. If those cannot be downloaded, the tests are skipped with a note.
