@@ -1,0 +1,1 @@
+export { TopicList as Topics } from "./list";
