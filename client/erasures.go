@@ -20,6 +20,8 @@ type Erasure struct {
 	// Events is the number of affected events, and Since is the recorded time of the first.
 	Events uint64    `json:"events"`
 	Since  time.Time `json:"since,omitzero"`
+	// UndeliveredActions is the number of the entity's pending timers and undelivered commands that were discarded.
+	UndeliveredActions uint64 `json:"undelivered_actions,omitempty"`
 	// Requested is the time of the request. Due is when the files will be rewritten, or zero for a deletion.
 	Requested time.Time `json:"requested,omitzero"`
 	Due       time.Time `json:"due,omitzero"`
@@ -130,7 +132,7 @@ func erasureOf(m *gestav1.Erasure) Erasure {
 	e := Erasure{
 		Topic: m.GetTopic(), Key: m.GetKey(), EventID: m.GetEventId(), State: m.GetState(), Events: m.GetEvents(),
 		Since: timeOf(m.GetSince()), Requested: timeOf(m.GetRequested()), Due: timeOf(m.GetDue()), Revision: m.GetRevision(),
-		Before: m.GetBefore(),
+		Before: m.GetBefore(), UndeliveredActions: m.GetUndeliveredActions(),
 	}
 	for _, h := range m.GetHolders() {
 		e.Holders = append(e.Holders, ErasureHolder{h.GetKind(), h.GetName(), h.GetReason()})

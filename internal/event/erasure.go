@@ -59,6 +59,8 @@ type Erasure struct {
 	// Events is the number of erased events, and Since is the recorded time of the first.
 	Events uint64    `json:"events"`
 	Since  time.Time `json:"since,omitzero"`
+	// Actions is the number of the entity's pending timers and undelivered commands that the erasure has discarded.
+	Actions uint64 `json:"actions,omitempty"`
 	// Requested is the time of the request. Due is when the files must be rewritten, or zero if there is no deadline.
 	Requested time.Time `json:"requested"`
 	Due       time.Time `json:"due,omitzero"`

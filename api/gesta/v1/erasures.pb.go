@@ -302,9 +302,11 @@ type Erasure struct {
 	// The revision of the tombstone (gesta.deleted), or 0 if there is none.
 	Revision uint64 `protobuf:"varint,10,opt,name=revision,proto3" json:"revision,omitempty"`
 	// True if there was nothing left to remove. The receipt then describes an earlier request.
-	Before        bool `protobuf:"varint,11,opt,name=before,proto3" json:"before,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Before bool `protobuf:"varint,11,opt,name=before,proto3" json:"before,omitempty"`
+	// The number of pending timers and undelivered commands of the entity that were discarded. Unset if there were none.
+	UndeliveredActions *uint64 `protobuf:"varint,12,opt,name=undelivered_actions,json=undeliveredActions,proto3,oneof" json:"undelivered_actions,omitempty"`
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Erasure) Reset() {
@@ -412,6 +414,13 @@ func (x *Erasure) GetBefore() bool {
 		return x.Before
 	}
 	return false
+}
+
+func (x *Erasure) GetUndeliveredActions() uint64 {
+	if x != nil && x.UndeliveredActions != nil {
+		return *x.UndeliveredActions
+	}
+	return 0
 }
 
 // ErasureHolder is a location that may still have a copy of erased events.
@@ -744,7 +753,7 @@ const file_gesta_v1_erasures_proto_rawDesc = "" +
 	"\adry_run\x18\x05 \x01(\bR\x06dryRun\x12\x0e\n" +
 	"\x02id\x18\x06 \x01(\tR\x02id\">\n" +
 	"\rEraseResponse\x12-\n" +
-	"\berasures\x18\x01 \x03(\v2\x11.gesta.v1.ErasureR\berasures\"\xfb\x02\n" +
+	"\berasures\x18\x01 \x03(\v2\x11.gesta.v1.ErasureR\berasures\"\xc9\x03\n" +
 	"\aErasure\x12\x14\n" +
 	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x19\n" +
@@ -757,7 +766,9 @@ const file_gesta_v1_erasures_proto_rawDesc = "" +
 	"\aholders\x18\t \x03(\v2\x17.gesta.v1.ErasureHolderR\aholders\x12\x1a\n" +
 	"\brevision\x18\n" +
 	" \x01(\x04R\brevision\x12\x16\n" +
-	"\x06before\x18\v \x01(\bR\x06before\"O\n" +
+	"\x06before\x18\v \x01(\bR\x06before\x124\n" +
+	"\x13undelivered_actions\x18\f \x01(\x04H\x00R\x12undeliveredActions\x88\x01\x01B\x16\n" +
+	"\x14_undelivered_actions\"O\n" +
 	"\rErasureHolder\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -838,6 +849,7 @@ func file_gesta_v1_erasures_proto_init() {
 	if File_gesta_v1_erasures_proto != nil {
 		return
 	}
+	file_gesta_v1_erasures_proto_msgTypes[4].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
