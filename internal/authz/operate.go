@@ -25,6 +25,9 @@ func (r *Rule) LimitsOperate() bool {
 // operates reports whether a target of Operate is within the rule's scope: either the rule lists its name, or the rule
 // lists all of its topics.
 func (r *Rule) operates(target string, workers map[string][]string) bool {
+	if kind, ok := strings.CutPrefix(target, SubscriptionTarget+"@actions."); ok { // it delivers actions to that kind
+		return covers(r.Subscriptions, nil) || covers(r.Topics, []byte(kind))
+	}
 	target, _, _ = strings.Cut(target, "@") // NAME@rebuild belongs to NAME
 	kind, name, _ := strings.Cut(target, "/")
 	var names []string
