@@ -174,7 +174,12 @@ type Decision struct {
 	// EarlierStates is empty, or has the state after each event but the last.
 	EarlierStates []State
 	Delete        bool
-	Actions       int
+	// Actions is ignored.
+	//
+	// Deprecated: Use ActionList.
+	Actions int
+	// ActionList holds the commands to send, and the timers to set or cancel.
+	ActionList []Action
 	// Code, Message and Details describe a rejection. Message also describes a retry or a failure.
 	Code, Message string
 	Details       map[string]string

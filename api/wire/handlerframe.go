@@ -167,8 +167,8 @@ func acceptance(c *Codec, d *handling.Decision) {
 			c.Close()
 		}
 		c.Flag(4, &d.Delete)
-		for c.Open(5, false) { // actions are not supported yet, so only count them
-			d.Actions++
+		for i := 0; c.Open(5, i < len(d.ActionList)); i++ {
+			action(c, Item(c, &d.ActionList, i))
 			c.Close()
 		}
 		for i := 0; c.Open(6, i < len(d.EarlierStates)); i++ {
@@ -178,5 +178,34 @@ func acceptance(c *Codec, d *handling.Decision) {
 			}
 			c.Close()
 		}
+	}
+}
+
+func action(c *Codec, a *handling.Action) {
+	for c.Fields("action") {
+		c.Text(1, &a.Name)
+		if c.Open(2, a.Send != nil) {
+			sendCommand(c, Made(c, &a.Send))
+			c.Close()
+		}
+		c.Flag(3, &a.Cancel)
+	}
+}
+
+func sendCommand(c *Codec, s *handling.SendCommand) {
+	at, p := uint64(s.At), &s.Payload
+	for c.Fields("send") {
+		c.Name(1, &s.Kind)
+		c.Text(2, &s.Key)
+		c.Name(3, &s.Command)
+		if c.Open(4, p.ContentType != "" || p.Type != "" || len(p.Data) > 0) {
+			Payload(c, p)
+			c.Close()
+		}
+		if c.Fixed(5, &at) {
+			s.At = int64(at)
+		}
+		c.Map(6, &s.Metadata)
+		c.Name(7, &s.OnFailure)
 	}
 }

@@ -47,7 +47,8 @@ func (c *Commit) allowsRecreation(topic []byte) bool {
 // MayFollowDeletion reports whether an append may continue a deleted stream. It may if the entity kind allows
 // recreation, if the commit copies a recreated stream, or if the commit was decided on that tombstone or on an entity's
 // state, which reflects the deletion. A stream without a key is not an entity: the first release accepted tombstones
-// there, and they do not end the stream.
+// there, and they do not end the stream. Neither does one in a system topic, where it marks an erasure.
 func (c *Commit) MayFollowDeletion(stream int) bool {
-	return len(c.Streams[stream].Key) == 0 || len(c.ExpectedID) > 0 || c.Request != nil || c.allowsRecreation(c.Streams[stream].Topic)
+	s := &c.Streams[stream]
+	return len(s.Key) == 0 || len(c.ExpectedID) > 0 || c.Request != nil || c.allowsRecreation(s.Topic) || IsSystem(s.Topic)
 }

@@ -385,7 +385,11 @@ type EntityKind struct {
 	// Other event types that may occur in the entities' streams, for example because they were written by mistake. The
 	// handler receives these events but does not fold them. An entry without versions covers all versions not listed in
 	// `events`. Up to 1,024 distinct types.
-	Ignored       []*EventType `protobuf:"bytes,13,rep,name=ignored,proto3" json:"ignored,omitempty"`
+	Ignored []*EventType `protobuf:"bytes,13,rep,name=ignored,proto3" json:"ignored,omitempty"`
+	// The kinds that the handler's actions may address: up to 256 distinct names. A kind that sets timers for itself must
+	// list its own name. The handler needs the `execute` permission on every other kind in the list. Kafka-backed kinds
+	// can neither send nor receive actions.
+	Sends         []string `protobuf:"bytes,14,rep,name=sends,proto3" json:"sends,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -507,6 +511,13 @@ func (x *EntityKind) GetEntityQueue() uint32 {
 func (x *EntityKind) GetIgnored() []*EventType {
 	if x != nil {
 		return x.Ignored
+	}
+	return nil
+}
+
+func (x *EntityKind) GetSends() []string {
+	if x != nil {
+		return x.Sends
 	}
 	return nil
 }
@@ -1445,7 +1456,9 @@ type Acceptance struct {
 	State *EntityState `protobuf:"bytes,3,opt,name=state,proto3" json:"state,omitempty"`
 	// Delete the entity: a tombstone is written after the events.
 	Delete bool `protobuf:"varint,4,opt,name=delete,proto3" json:"delete,omitempty"`
-	// Follow-up actions. This version does not support them: a decision with actions fails with `unsupported`.
+	// Commands to send, and timers to set or cancel: up to 100. They require at least one event or `delete`, and count
+	// toward the size of the commit. A decision that deletes the entity cannot set timers. If the kind declares no
+	// `sends`, a decision with actions fails with `unsupported`.
 	Actions []*Action `protobuf:"bytes,5,rep,name=actions,proto3" json:"actions,omitempty"`
 	// The state after each event except the last, in order, if requested by every_state.
 	EarlierStates []*EntityState `protobuf:"bytes,6,rep,name=earlier_states,json=earlierStates,proto3" json:"earlier_states,omitempty"`
@@ -1525,10 +1538,12 @@ func (x *Acceptance) GetEarlierStates() []*EntityState {
 	return nil
 }
 
-// Action is a side effect to perform after a decision is committed.
+// Action is stored with a decision's events, and performed after they are committed. An action with a name or a time is
+// a timer.
 type Action struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// An optional name, unique within the entity, by which a later action can replace or cancel this one.
+	// An optional name of up to 256 bytes, unique within the entity. A later action with the same name replaces or
+	// cancels this one, unless it has already fired.
 	Name string `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"`
 	// Types that are valid to be assigned to What:
 	//
@@ -1611,7 +1626,7 @@ type Action_Send struct {
 }
 
 type Action_Cancel struct {
-	// Cancel the action with this name.
+	// Cancel the timer with this name. It is not an error if there is none.
 	Cancel bool `protobuf:"varint,3,opt,name=cancel,proto3,oneof"`
 }
 
@@ -1619,21 +1634,27 @@ func (*Action_Send) isAction_What() {}
 
 func (*Action_Cancel) isAction_What() {}
 
-// SendCommand sends a command to an entity, immediately or at a given time.
+// SendCommand sends a command to an entity, immediately or at a given time. The command has exactly one outcome.
+// Commands from one entity to another are decided in the order in which they were sent.
 type SendCommand struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
-	// The kind of the target entity.
+	// The kind of the target entity, which must be listed in EntityKind.sends. If kind and key are both empty, the target
+	// is the deciding entity.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The key of the target entity.
 	Key string `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
 	// The command name.
 	Command string `protobuf:"bytes,3,opt,name=command,proto3" json:"command,omitempty"`
-	// The command's data.
+	// The command's data: up to 64 KiB.
 	Payload *Payload `protobuf:"bytes,4,opt,name=payload,proto3" json:"payload,omitempty"`
 	// The time at which to send the command, in Unix nanoseconds, or 0 to send it immediately.
 	AtUnixNanos uint64 `protobuf:"fixed64,5,opt,name=at_unix_nanos,json=atUnixNanos,proto3" json:"at_unix_nanos,omitempty"`
-	// The command's metadata.
-	Metadata      map[string]string `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The command's metadata. Unless they are set here, actor, correlation_id and traceparent are copied from the deciding
+	// command, and causation_id is the ID of the decision's last event.
+	Metadata map[string]string `protobuf:"bytes,6,rep,name=metadata,proto3" json:"metadata,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	// The name of a command that the deciding entity receives if this one is rejected or abandoned, or if its target has
+	// been deleted. That command has this one's metadata, and an ActionFailure in JSON as its data.
+	OnFailure     string `protobuf:"bytes,7,opt,name=on_failure,json=onFailure,proto3" json:"on_failure,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1710,6 +1731,131 @@ func (x *SendCommand) GetMetadata() map[string]string {
 	return nil
 }
 
+func (x *SendCommand) GetOnFailure() string {
+	if x != nil {
+		return x.OnFailure
+	}
+	return ""
+}
+
+// ActionFailure is the data of the command that SendCommand.on_failure names.
+type ActionFailure struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The ID of the failed action, which was also its command ID.
+	ActionId string `protobuf:"bytes,1,opt,name=action_id,json=actionId,proto3" json:"action_id,omitempty"`
+	// The timer's name, if the action had one.
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// The kind of the target entity.
+	Kind string `protobuf:"bytes,3,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The key of the target entity.
+	Key string `protobuf:"bytes,4,opt,name=key,proto3" json:"key,omitempty"`
+	// The name of the failed command.
+	Command string `protobuf:"bytes,5,opt,name=command,proto3" json:"command,omitempty"`
+	// One of: rejected; gone (the target has been deleted); abandoned (by an operator).
+	Outcome string `protobuf:"bytes,6,opt,name=outcome,proto3" json:"outcome,omitempty"`
+	// The code of the rejection. For other outcomes, it equals `outcome`.
+	Code string `protobuf:"bytes,7,opt,name=code,proto3" json:"code,omitempty"`
+	// A human-readable explanation.
+	Message string `protobuf:"bytes,8,opt,name=message,proto3" json:"message,omitempty"`
+	// The details of the rejection.
+	Details       map[string]string `protobuf:"bytes,9,rep,name=details,proto3" json:"details,omitempty" protobuf_key:"bytes,1,opt,name=key" protobuf_val:"bytes,2,opt,name=value"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ActionFailure) Reset() {
+	*x = ActionFailure{}
+	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActionFailure) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActionFailure) ProtoMessage() {}
+
+func (x *ActionFailure) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActionFailure.ProtoReflect.Descriptor instead.
+func (*ActionFailure) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ActionFailure) GetActionId() string {
+	if x != nil {
+		return x.ActionId
+	}
+	return ""
+}
+
+func (x *ActionFailure) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+func (x *ActionFailure) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *ActionFailure) GetKey() string {
+	if x != nil {
+		return x.Key
+	}
+	return ""
+}
+
+func (x *ActionFailure) GetCommand() string {
+	if x != nil {
+		return x.Command
+	}
+	return ""
+}
+
+func (x *ActionFailure) GetOutcome() string {
+	if x != nil {
+		return x.Outcome
+	}
+	return ""
+}
+
+func (x *ActionFailure) GetCode() string {
+	if x != nil {
+		return x.Code
+	}
+	return ""
+}
+
+func (x *ActionFailure) GetMessage() string {
+	if x != nil {
+		return x.Message
+	}
+	return ""
+}
+
+func (x *ActionFailure) GetDetails() map[string]string {
+	if x != nil {
+		return x.Details
+	}
+	return nil
+}
+
 // Rejection refuses a command. Nothing is written, and the caller receives the error `rejected`.
 type Rejection struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -1726,7 +1872,7 @@ type Rejection struct {
 
 func (x *Rejection) Reset() {
 	*x = Rejection{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1738,7 +1884,7 @@ func (x *Rejection) String() string {
 func (*Rejection) ProtoMessage() {}
 
 func (x *Rejection) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[17]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1751,7 +1897,7 @@ func (x *Rejection) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Rejection.ProtoReflect.Descriptor instead.
 func (*Rejection) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{17}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Rejection) GetCode() string {
@@ -1788,7 +1934,7 @@ type Retry struct {
 
 func (x *Retry) Reset() {
 	*x = Retry{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1800,7 +1946,7 @@ func (x *Retry) String() string {
 func (*Retry) ProtoMessage() {}
 
 func (x *Retry) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[18]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1813,7 +1959,7 @@ func (x *Retry) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retry.ProtoReflect.Descriptor instead.
 func (*Retry) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{18}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Retry) GetAfter() *durationpb.Duration {
@@ -1841,7 +1987,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1853,7 +1999,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[19]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1866,7 +2012,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{19}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Failure) GetMessage() string {
@@ -1895,7 +2041,7 @@ type Fault struct {
 
 func (x *Fault) Reset() {
 	*x = Fault{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1907,7 +2053,7 @@ func (x *Fault) String() string {
 func (*Fault) ProtoMessage() {}
 
 func (x *Fault) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[20]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1920,7 +2066,7 @@ func (x *Fault) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Fault.ProtoReflect.Descriptor instead.
 func (*Fault) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{20}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Fault) GetTaskId() uint64 {
@@ -1974,7 +2120,7 @@ type Evict struct {
 
 func (x *Evict) Reset() {
 	*x = Evict{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1986,7 +2132,7 @@ func (x *Evict) String() string {
 func (*Evict) ProtoMessage() {}
 
 func (x *Evict) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[21]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1999,7 +2145,7 @@ func (x *Evict) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Evict.ProtoReflect.Descriptor instead.
 func (*Evict) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{21}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Evict) GetKind() string {
@@ -2034,7 +2180,7 @@ type Drain struct {
 
 func (x *Drain) Reset() {
 	*x = Drain{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2046,7 +2192,7 @@ func (x *Drain) String() string {
 func (*Drain) ProtoMessage() {}
 
 func (x *Drain) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[22]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2059,7 +2205,7 @@ func (x *Drain) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Drain.ProtoReflect.Descriptor instead.
 func (*Drain) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{22}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Drain) GetReason() string {
@@ -2080,7 +2226,7 @@ type Goodbye struct {
 
 func (x *Goodbye) Reset() {
 	*x = Goodbye{}
-	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2092,7 +2238,7 @@ func (x *Goodbye) String() string {
 func (*Goodbye) ProtoMessage() {}
 
 func (x *Goodbye) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_runtime_proto_msgTypes[23]
+	mi := &file_gesta_v1_runtime_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2105,7 +2251,7 @@ func (x *Goodbye) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Goodbye.ProtoReflect.Descriptor instead.
 func (*Goodbye) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{23}
+	return file_gesta_v1_runtime_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *Goodbye) GetReason() string {
@@ -2139,7 +2285,7 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\x05kinds\x18\x04 \x03(\v2\x14.gesta.v1.EntityKindR\x05kinds\x12\x16\n" +
 	"\x06credit\x18\x05 \x01(\rR\x06credit\x12 \n" +
 	"\vdescriptors\x18\x06 \x01(\fR\vdescriptors\x12\x18\n" +
-	"\aprocess\x18\a \x01(\tR\aprocess\"\x8f\x04\n" +
+	"\aprocess\x18\a \x01(\tR\aprocess\"\xa5\x04\n" +
 	"\n" +
 	"EntityKind\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x121\n" +
@@ -2155,7 +2301,8 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	" \x01(\rR\vconcurrency\x12\x14\n" +
 	"\x05queue\x18\v \x01(\rR\x05queue\x12!\n" +
 	"\fentity_queue\x18\f \x01(\rR\ventityQueue\x12-\n" +
-	"\aignored\x18\r \x03(\v2\x13.gesta.v1.EventTypeR\aignored\"T\n" +
+	"\aignored\x18\r \x03(\v2\x13.gesta.v1.EventTypeR\aignored\x12\x14\n" +
+	"\x05sends\x18\x0e \x03(\tR\x05sends\"T\n" +
 	"\vCommandType\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x1d\n" +
@@ -2245,15 +2392,30 @@ const file_gesta_v1_runtime_proto_rawDesc = "" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12+\n" +
 	"\x04send\x18\x02 \x01(\v2\x15.gesta.v1.SendCommandH\x00R\x04send\x12\x18\n" +
 	"\x06cancel\x18\x03 \x01(\bH\x00R\x06cancelB\x06\n" +
-	"\x04what\"\x9c\x02\n" +
+	"\x04what\"\xbb\x02\n" +
 	"\vSendCommand\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x18\n" +
 	"\acommand\x18\x03 \x01(\tR\acommand\x12+\n" +
 	"\apayload\x18\x04 \x01(\v2\x11.gesta.v1.PayloadR\apayload\x12\"\n" +
 	"\rat_unix_nanos\x18\x05 \x01(\x06R\vatUnixNanos\x12?\n" +
-	"\bmetadata\x18\x06 \x03(\v2#.gesta.v1.SendCommand.MetadataEntryR\bmetadata\x1a;\n" +
+	"\bmetadata\x18\x06 \x03(\v2#.gesta.v1.SendCommand.MetadataEntryR\bmetadata\x12\x1d\n" +
+	"\n" +
+	"on_failure\x18\a \x01(\tR\tonFailure\x1a;\n" +
 	"\rMetadataEntry\x12\x10\n" +
+	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xc4\x02\n" +
+	"\rActionFailure\x12\x1b\n" +
+	"\taction_id\x18\x01 \x01(\tR\bactionId\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04kind\x18\x03 \x01(\tR\x04kind\x12\x10\n" +
+	"\x03key\x18\x04 \x01(\tR\x03key\x12\x18\n" +
+	"\acommand\x18\x05 \x01(\tR\acommand\x12\x18\n" +
+	"\aoutcome\x18\x06 \x01(\tR\aoutcome\x12\x12\n" +
+	"\x04code\x18\a \x01(\tR\x04code\x12\x18\n" +
+	"\amessage\x18\b \x01(\tR\amessage\x12>\n" +
+	"\adetails\x18\t \x03(\v2$.gesta.v1.ActionFailure.DetailsEntryR\adetails\x1a:\n" +
+	"\fDetailsEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value:\x028\x01\"\xb1\x01\n" +
 	"\tRejection\x12\x12\n" +
@@ -2304,7 +2466,7 @@ func file_gesta_v1_runtime_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_v1_runtime_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 27)
+var file_gesta_v1_runtime_proto_msgTypes = make([]protoimpl.MessageInfo, 29)
 var file_gesta_v1_runtime_proto_goTypes = []any{
 	(TaskBase)(0),               // 0: gesta.v1.TaskBase
 	(*HandlerFrame)(nil),        // 1: gesta.v1.HandlerFrame
@@ -2324,71 +2486,74 @@ var file_gesta_v1_runtime_proto_goTypes = []any{
 	(*Acceptance)(nil),          // 15: gesta.v1.Acceptance
 	(*Action)(nil),              // 16: gesta.v1.Action
 	(*SendCommand)(nil),         // 17: gesta.v1.SendCommand
-	(*Rejection)(nil),           // 18: gesta.v1.Rejection
-	(*Retry)(nil),               // 19: gesta.v1.Retry
-	(*Failure)(nil),             // 20: gesta.v1.Failure
-	(*Fault)(nil),               // 21: gesta.v1.Fault
-	(*Evict)(nil),               // 22: gesta.v1.Evict
-	(*Drain)(nil),               // 23: gesta.v1.Drain
-	(*Goodbye)(nil),             // 24: gesta.v1.Goodbye
-	nil,                         // 25: gesta.v1.Command.MetadataEntry
-	nil,                         // 26: gesta.v1.SendCommand.MetadataEntry
-	nil,                         // 27: gesta.v1.Rejection.DetailsEntry
-	(*durationpb.Duration)(nil), // 28: google.protobuf.Duration
-	(*EntityState)(nil),         // 29: gesta.v1.EntityState
-	(*RecordedEvent)(nil),       // 30: gesta.v1.RecordedEvent
-	(*Payload)(nil),             // 31: gesta.v1.Payload
-	(*Event)(nil),               // 32: gesta.v1.Event
+	(*ActionFailure)(nil),       // 18: gesta.v1.ActionFailure
+	(*Rejection)(nil),           // 19: gesta.v1.Rejection
+	(*Retry)(nil),               // 20: gesta.v1.Retry
+	(*Failure)(nil),             // 21: gesta.v1.Failure
+	(*Fault)(nil),               // 22: gesta.v1.Fault
+	(*Evict)(nil),               // 23: gesta.v1.Evict
+	(*Drain)(nil),               // 24: gesta.v1.Drain
+	(*Goodbye)(nil),             // 25: gesta.v1.Goodbye
+	nil,                         // 26: gesta.v1.Command.MetadataEntry
+	nil,                         // 27: gesta.v1.SendCommand.MetadataEntry
+	nil,                         // 28: gesta.v1.ActionFailure.DetailsEntry
+	nil,                         // 29: gesta.v1.Rejection.DetailsEntry
+	(*durationpb.Duration)(nil), // 30: google.protobuf.Duration
+	(*EntityState)(nil),         // 31: gesta.v1.EntityState
+	(*RecordedEvent)(nil),       // 32: gesta.v1.RecordedEvent
+	(*Payload)(nil),             // 33: gesta.v1.Payload
+	(*Event)(nil),               // 34: gesta.v1.Event
 }
 var file_gesta_v1_runtime_proto_depIdxs = []int32{
 	3,  // 0: gesta.v1.HandlerFrame.hello:type_name -> gesta.v1.Hello
 	13, // 1: gesta.v1.HandlerFrame.results:type_name -> gesta.v1.Result
-	23, // 2: gesta.v1.HandlerFrame.drain:type_name -> gesta.v1.Drain
-	24, // 3: gesta.v1.HandlerFrame.goodbye:type_name -> gesta.v1.Goodbye
+	24, // 2: gesta.v1.HandlerFrame.drain:type_name -> gesta.v1.Drain
+	25, // 3: gesta.v1.HandlerFrame.goodbye:type_name -> gesta.v1.Goodbye
 	9,  // 4: gesta.v1.ServerFrame.welcome:type_name -> gesta.v1.Welcome
-	22, // 5: gesta.v1.ServerFrame.evicts:type_name -> gesta.v1.Evict
+	23, // 5: gesta.v1.ServerFrame.evicts:type_name -> gesta.v1.Evict
 	11, // 6: gesta.v1.ServerFrame.tasks:type_name -> gesta.v1.Task
-	21, // 7: gesta.v1.ServerFrame.faults:type_name -> gesta.v1.Fault
-	23, // 8: gesta.v1.ServerFrame.drain:type_name -> gesta.v1.Drain
+	22, // 7: gesta.v1.ServerFrame.faults:type_name -> gesta.v1.Fault
+	24, // 8: gesta.v1.ServerFrame.drain:type_name -> gesta.v1.Drain
 	4,  // 9: gesta.v1.Hello.kinds:type_name -> gesta.v1.EntityKind
 	5,  // 10: gesta.v1.EntityKind.commands:type_name -> gesta.v1.CommandType
 	6,  // 11: gesta.v1.EntityKind.events:type_name -> gesta.v1.EventType
 	7,  // 12: gesta.v1.EntityKind.state:type_name -> gesta.v1.StateType
 	8,  // 13: gesta.v1.EntityKind.snapshots:type_name -> gesta.v1.SnapshotPolicy
-	28, // 14: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
-	28, // 15: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
+	30, // 14: gesta.v1.EntityKind.idle:type_name -> google.protobuf.Duration
+	30, // 15: gesta.v1.EntityKind.timeout:type_name -> google.protobuf.Duration
 	6,  // 16: gesta.v1.EntityKind.ignored:type_name -> gesta.v1.EventType
 	10, // 17: gesta.v1.Welcome.limits:type_name -> gesta.v1.HandlerLimits
 	0,  // 18: gesta.v1.Task.base:type_name -> gesta.v1.TaskBase
-	29, // 19: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
-	30, // 20: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
+	31, // 19: gesta.v1.Task.carried:type_name -> gesta.v1.EntityState
+	32, // 20: gesta.v1.Task.events:type_name -> gesta.v1.RecordedEvent
 	12, // 21: gesta.v1.Task.commands:type_name -> gesta.v1.Command
-	31, // 22: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
-	25, // 23: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
+	33, // 22: gesta.v1.Command.payload:type_name -> gesta.v1.Payload
+	26, // 23: gesta.v1.Command.metadata:type_name -> gesta.v1.Command.MetadataEntry
 	14, // 24: gesta.v1.Result.decisions:type_name -> gesta.v1.Decision
-	29, // 25: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
-	20, // 26: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
+	31, // 25: gesta.v1.Result.state:type_name -> gesta.v1.EntityState
+	21, // 26: gesta.v1.Result.failure:type_name -> gesta.v1.Failure
 	15, // 27: gesta.v1.Decision.acceptance:type_name -> gesta.v1.Acceptance
-	18, // 28: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
-	19, // 29: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
-	20, // 30: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
-	32, // 31: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
-	31, // 32: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
-	29, // 33: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
+	19, // 28: gesta.v1.Decision.rejection:type_name -> gesta.v1.Rejection
+	20, // 29: gesta.v1.Decision.retry:type_name -> gesta.v1.Retry
+	21, // 30: gesta.v1.Decision.failure:type_name -> gesta.v1.Failure
+	34, // 31: gesta.v1.Acceptance.events:type_name -> gesta.v1.Event
+	33, // 32: gesta.v1.Acceptance.reply:type_name -> gesta.v1.Payload
+	31, // 33: gesta.v1.Acceptance.state:type_name -> gesta.v1.EntityState
 	16, // 34: gesta.v1.Acceptance.actions:type_name -> gesta.v1.Action
-	29, // 35: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
+	31, // 35: gesta.v1.Acceptance.earlier_states:type_name -> gesta.v1.EntityState
 	17, // 36: gesta.v1.Action.send:type_name -> gesta.v1.SendCommand
-	31, // 37: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
-	26, // 38: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
-	27, // 39: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
-	28, // 40: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
-	1,  // 41: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
-	2,  // 42: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
-	42, // [42:43] is the sub-list for method output_type
-	41, // [41:42] is the sub-list for method input_type
-	41, // [41:41] is the sub-list for extension type_name
-	41, // [41:41] is the sub-list for extension extendee
-	0,  // [0:41] is the sub-list for field type_name
+	33, // 37: gesta.v1.SendCommand.payload:type_name -> gesta.v1.Payload
+	27, // 38: gesta.v1.SendCommand.metadata:type_name -> gesta.v1.SendCommand.MetadataEntry
+	28, // 39: gesta.v1.ActionFailure.details:type_name -> gesta.v1.ActionFailure.DetailsEntry
+	29, // 40: gesta.v1.Rejection.details:type_name -> gesta.v1.Rejection.DetailsEntry
+	30, // 41: gesta.v1.Retry.after:type_name -> google.protobuf.Duration
+	1,  // 42: gesta.v1.Runtime.Attach:input_type -> gesta.v1.HandlerFrame
+	2,  // 43: gesta.v1.Runtime.Attach:output_type -> gesta.v1.ServerFrame
+	43, // [43:44] is the sub-list for method output_type
+	42, // [42:43] is the sub-list for method input_type
+	42, // [42:42] is the sub-list for extension type_name
+	42, // [42:42] is the sub-list for extension extendee
+	0,  // [0:42] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_runtime_proto_init() }
@@ -2418,7 +2583,7 @@ func file_gesta_v1_runtime_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_runtime_proto_rawDesc), len(file_gesta_v1_runtime_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   27,
+			NumMessages:   29,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

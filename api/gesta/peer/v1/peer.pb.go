@@ -733,7 +733,9 @@ type ForwardCall struct {
 	// The state after each event of the first stream except the last, or empty.
 	EarlierStates []*CarriedState `protobuf:"bytes,12,rep,name=earlier_states,json=earlierStates,proto3" json:"earlier_states,omitempty"`
 	// A receipt to store with the commit. If append is empty, the commit consists of the receipt alone.
-	Receipt       *Receipt `protobuf:"bytes,13,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	Receipt *Receipt `protobuf:"bytes,13,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	// Appends that store actions. They follow the streams of append, which may be empty, and precede the receipt.
+	Actions       []*ActionAppend `protobuf:"bytes,14,rep,name=actions,proto3" json:"actions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -859,6 +861,84 @@ func (x *ForwardCall) GetReceipt() *Receipt {
 	return nil
 }
 
+func (x *ForwardCall) GetActions() []*ActionAppend {
+	if x != nil {
+		return x.Actions
+	}
+	return nil
+}
+
+// ActionAppend is an append to one stream of the system topics that hold outgoing commands and timers.
+type ActionAppend struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	Topic []byte                 `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	Key   []byte                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	// Encoded gesta.v1.Event messages, in canonical encoding.
+	Events [][]byte `protobuf:"bytes,3,rep,name=events,proto3" json:"events,omitempty"`
+	// If it is absent, the stream may have any revision.
+	ExpectedRevision *uint64 `protobuf:"varint,4,opt,name=expected_revision,json=expectedRevision,proto3,oneof" json:"expected_revision,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *ActionAppend) Reset() {
+	*x = ActionAppend{}
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ActionAppend) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ActionAppend) ProtoMessage() {}
+
+func (x *ActionAppend) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ActionAppend.ProtoReflect.Descriptor instead.
+func (*ActionAppend) Descriptor() ([]byte, []int) {
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *ActionAppend) GetTopic() []byte {
+	if x != nil {
+		return x.Topic
+	}
+	return nil
+}
+
+func (x *ActionAppend) GetKey() []byte {
+	if x != nil {
+		return x.Key
+	}
+	return nil
+}
+
+func (x *ActionAppend) GetEvents() [][]byte {
+	if x != nil {
+		return x.Events
+	}
+	return nil
+}
+
+func (x *ActionAppend) GetExpectedRevision() uint64 {
+	if x != nil && x.ExpectedRevision != nil {
+		return *x.ExpectedRevision
+	}
+	return 0
+}
+
 // Receipt is a conditional append of one event to the system topic that records the outcomes of delivered commands.
 type Receipt struct {
 	state            protoimpl.MessageState `protogen:"open.v1"`
@@ -874,7 +954,7 @@ type Receipt struct {
 
 func (x *Receipt) Reset() {
 	*x = Receipt{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -886,7 +966,7 @@ func (x *Receipt) String() string {
 func (*Receipt) ProtoMessage() {}
 
 func (x *Receipt) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[11]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -899,7 +979,7 @@ func (x *Receipt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Receipt.ProtoReflect.Descriptor instead.
 func (*Receipt) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{11}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *Receipt) GetKey() string {
@@ -945,14 +1025,16 @@ type CommandLosses struct {
 	// Opaque data that the receiving API passes to the handler with the command.
 	Aside []byte `protobuf:"bytes,1001,opt,name=aside,proto3" json:"aside,omitempty"` // released name; plain-words:ignore
 	// The receipt to store with the command's events.
-	Receipt       *Receipt `protobuf:"bytes,1002,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	Receipt *Receipt `protobuf:"bytes,1002,opt,name=receipt,proto3" json:"receipt,omitempty"`
+	// The number of consecutive actions that led to the command.
+	Hops          uint32 `protobuf:"varint,1003,opt,name=hops,proto3" json:"hops,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *CommandLosses) Reset() {
 	*x = CommandLosses{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -964,7 +1046,7 @@ func (x *CommandLosses) String() string {
 func (*CommandLosses) ProtoMessage() {}
 
 func (x *CommandLosses) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[12]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -977,7 +1059,7 @@ func (x *CommandLosses) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CommandLosses.ProtoReflect.Descriptor instead.
 func (*CommandLosses) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{12}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CommandLosses) GetLosses() uint32 {
@@ -1001,6 +1083,13 @@ func (x *CommandLosses) GetReceipt() *Receipt {
 	return nil
 }
 
+func (x *CommandLosses) GetHops() uint32 {
+	if x != nil {
+		return x.Hops
+	}
+	return 0
+}
+
 // Payload is application data with its content type.
 type Payload struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -1013,7 +1102,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1025,7 +1114,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[13]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1038,7 +1127,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{13}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Payload) GetContentType() string {
@@ -1073,7 +1162,7 @@ type CarriedState struct {
 
 func (x *CarriedState) Reset() {
 	*x = CarriedState{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1085,7 +1174,7 @@ func (x *CarriedState) String() string {
 func (*CarriedState) ProtoMessage() {}
 
 func (x *CarriedState) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[14]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1098,7 +1187,7 @@ func (x *CarriedState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CarriedState.ProtoReflect.Descriptor instead.
 func (*CarriedState) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{14}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *CarriedState) GetVersion() uint32 {
@@ -1127,7 +1216,7 @@ type ForwardResponse struct {
 
 func (x *ForwardResponse) Reset() {
 	*x = ForwardResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1139,7 +1228,7 @@ func (x *ForwardResponse) String() string {
 func (*ForwardResponse) ProtoMessage() {}
 
 func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[15]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1152,7 +1241,7 @@ func (x *ForwardResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardResponse.ProtoReflect.Descriptor instead.
 func (*ForwardResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{15}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *ForwardResponse) GetReplies() []*ForwardReply {
@@ -1185,7 +1274,7 @@ type ForwardReply struct {
 
 func (x *ForwardReply) Reset() {
 	*x = ForwardReply{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1197,7 +1286,7 @@ func (x *ForwardReply) String() string {
 func (*ForwardReply) ProtoMessage() {}
 
 func (x *ForwardReply) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[16]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1210,7 +1299,7 @@ func (x *ForwardReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ForwardReply.ProtoReflect.Descriptor instead.
 func (*ForwardReply) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{16}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ForwardReply) GetId() uint64 {
@@ -1294,7 +1383,7 @@ type Outcome struct {
 
 func (x *Outcome) Reset() {
 	*x = Outcome{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1306,7 +1395,7 @@ func (x *Outcome) String() string {
 func (*Outcome) ProtoMessage() {}
 
 func (x *Outcome) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[17]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1319,7 +1408,7 @@ func (x *Outcome) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Outcome.ProtoReflect.Descriptor instead.
 func (*Outcome) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{17}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Outcome) GetStreams() []*Written {
@@ -1370,7 +1459,7 @@ type Written struct {
 
 func (x *Written) Reset() {
 	*x = Written{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1382,7 +1471,7 @@ func (x *Written) String() string {
 func (*Written) ProtoMessage() {}
 
 func (x *Written) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[18]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1395,7 +1484,7 @@ func (x *Written) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Written.ProtoReflect.Descriptor instead.
 func (*Written) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{18}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *Written) GetFirstRevision() uint64 {
@@ -1438,7 +1527,7 @@ type Place struct {
 
 func (x *Place) Reset() {
 	*x = Place{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1450,7 +1539,7 @@ func (x *Place) String() string {
 func (*Place) ProtoMessage() {}
 
 func (x *Place) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[19]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1463,7 +1552,7 @@ func (x *Place) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Place.ProtoReflect.Descriptor instead.
 func (*Place) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{19}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Place) GetShard() uint32 {
@@ -1499,7 +1588,7 @@ type Failure struct {
 
 func (x *Failure) Reset() {
 	*x = Failure{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1511,7 +1600,7 @@ func (x *Failure) String() string {
 func (*Failure) ProtoMessage() {}
 
 func (x *Failure) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[20]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1524,7 +1613,7 @@ func (x *Failure) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Failure.ProtoReflect.Descriptor instead.
 func (*Failure) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{20}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Failure) GetCode() string {
@@ -1587,7 +1676,7 @@ type ReadRequest struct {
 
 func (x *ReadRequest) Reset() {
 	*x = ReadRequest{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1599,7 +1688,7 @@ func (x *ReadRequest) String() string {
 func (*ReadRequest) ProtoMessage() {}
 
 func (x *ReadRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[21]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1612,7 +1701,7 @@ func (x *ReadRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadRequest.ProtoReflect.Descriptor instead.
 func (*ReadRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{21}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReadRequest) GetShard() uint32 {
@@ -1781,7 +1870,7 @@ type ReadResponse struct {
 
 func (x *ReadResponse) Reset() {
 	*x = ReadResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1793,7 +1882,7 @@ func (x *ReadResponse) String() string {
 func (*ReadResponse) ProtoMessage() {}
 
 func (x *ReadResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[22]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1806,7 +1895,7 @@ func (x *ReadResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReadResponse.ProtoReflect.Descriptor instead.
 func (*ReadResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{22}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReadResponse) GetEvents() [][]byte {
@@ -1873,7 +1962,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1885,7 +1974,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[23]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1898,7 +1987,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{23}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FetchRequest) GetGroup() uint32 {
@@ -1944,7 +2033,7 @@ type FetchResponse struct {
 
 func (x *FetchResponse) Reset() {
 	*x = FetchResponse{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1956,7 +2045,7 @@ func (x *FetchResponse) String() string {
 func (*FetchResponse) ProtoMessage() {}
 
 func (x *FetchResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[24]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1969,7 +2058,7 @@ func (x *FetchResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchResponse.ProtoReflect.Descriptor instead.
 func (*FetchResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{24}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *FetchResponse) GetSize() uint64 {
@@ -2029,7 +2118,7 @@ type ShardQuestion struct {
 
 func (x *ShardQuestion) Reset() {
 	*x = ShardQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2041,7 +2130,7 @@ func (x *ShardQuestion) String() string {
 func (*ShardQuestion) ProtoMessage() {}
 
 func (x *ShardQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[25]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2054,7 +2143,7 @@ func (x *ShardQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardQuestion.ProtoReflect.Descriptor instead.
 func (*ShardQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{25}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ShardQuestion) GetShard() uint32 {
@@ -2144,7 +2233,7 @@ type ShardAnswer struct {
 
 func (x *ShardAnswer) Reset() {
 	*x = ShardAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2156,7 +2245,7 @@ func (x *ShardAnswer) String() string {
 func (*ShardAnswer) ProtoMessage() {}
 
 func (x *ShardAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[26]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2169,7 +2258,7 @@ func (x *ShardAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardAnswer.ProtoReflect.Descriptor instead.
 func (*ShardAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{26}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ShardAnswer) GetHeads() []*StreamHead {
@@ -2213,7 +2302,7 @@ type StreamHead struct {
 
 func (x *StreamHead) Reset() {
 	*x = StreamHead{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2225,7 +2314,7 @@ func (x *StreamHead) String() string {
 func (*StreamHead) ProtoMessage() {}
 
 func (x *StreamHead) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[27]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2238,7 +2327,7 @@ func (x *StreamHead) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use StreamHead.ProtoReflect.Descriptor instead.
 func (*StreamHead) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{27}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *StreamHead) GetKey() []byte {
@@ -2296,7 +2385,7 @@ type LoadQuestion struct {
 
 func (x *LoadQuestion) Reset() {
 	*x = LoadQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2308,7 +2397,7 @@ func (x *LoadQuestion) String() string {
 func (*LoadQuestion) ProtoMessage() {}
 
 func (x *LoadQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[28]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2321,7 +2410,7 @@ func (x *LoadQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadQuestion.ProtoReflect.Descriptor instead.
 func (*LoadQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{28}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *LoadQuestion) GetShard() uint32 {
@@ -2419,7 +2508,7 @@ type LoadAnswer struct {
 
 func (x *LoadAnswer) Reset() {
 	*x = LoadAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2431,7 +2520,7 @@ func (x *LoadAnswer) String() string {
 func (*LoadAnswer) ProtoMessage() {}
 
 func (x *LoadAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[29]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2444,7 +2533,7 @@ func (x *LoadAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LoadAnswer.ProtoReflect.Descriptor instead.
 func (*LoadAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{29}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *LoadAnswer) GetHead() *StreamHead {
@@ -2515,7 +2604,7 @@ type LookQuestion struct {
 
 func (x *LookQuestion) Reset() {
 	*x = LookQuestion{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2527,7 +2616,7 @@ func (x *LookQuestion) String() string {
 func (*LookQuestion) ProtoMessage() {}
 
 func (x *LookQuestion) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[30]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2540,7 +2629,7 @@ func (x *LookQuestion) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookQuestion.ProtoReflect.Descriptor instead.
 func (*LookQuestion) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{30}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *LookQuestion) GetShard() uint32 {
@@ -2570,7 +2659,7 @@ type Look struct {
 
 func (x *Look) Reset() {
 	*x = Look{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2582,7 +2671,7 @@ func (x *Look) String() string {
 func (*Look) ProtoMessage() {}
 
 func (x *Look) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[31]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2595,7 +2684,7 @@ func (x *Look) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Look.ProtoReflect.Descriptor instead.
 func (*Look) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{31}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Look) GetTopic() []byte {
@@ -2629,7 +2718,7 @@ type LookAnswer struct {
 
 func (x *LookAnswer) Reset() {
 	*x = LookAnswer{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2641,7 +2730,7 @@ func (x *LookAnswer) String() string {
 func (*LookAnswer) ProtoMessage() {}
 
 func (x *LookAnswer) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[32]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2654,7 +2743,7 @@ func (x *LookAnswer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use LookAnswer.ProtoReflect.Descriptor instead.
 func (*LookAnswer) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{32}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *LookAnswer) GetLooked() []*Looked {
@@ -2675,7 +2764,7 @@ type Looked struct {
 
 func (x *Looked) Reset() {
 	*x = Looked{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2687,7 +2776,7 @@ func (x *Looked) String() string {
 func (*Looked) ProtoMessage() {}
 
 func (x *Looked) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[33]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2700,7 +2789,7 @@ func (x *Looked) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Looked.ProtoReflect.Descriptor instead.
 func (*Looked) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{33}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Looked) GetRevision() uint64 {
@@ -2731,7 +2820,7 @@ type KnownCommand struct {
 
 func (x *KnownCommand) Reset() {
 	*x = KnownCommand{}
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2743,7 +2832,7 @@ func (x *KnownCommand) String() string {
 func (*KnownCommand) ProtoMessage() {}
 
 func (x *KnownCommand) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_peer_v1_peer_proto_msgTypes[34]
+	mi := &file_gesta_peer_v1_peer_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2756,7 +2845,7 @@ func (x *KnownCommand) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KnownCommand.ProtoReflect.Descriptor instead.
 func (*KnownCommand) Descriptor() ([]byte, []int) {
-	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{34}
+	return file_gesta_peer_v1_peer_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *KnownCommand) GetPlace() uint32 {
@@ -2820,7 +2909,7 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	"\fCallResponse\x12\x12\n" +
 	"\x04body\x18\x01 \x01(\fR\x04body\"B\n" +
 	"\x0eForwardRequest\x120\n" +
-	"\x05calls\x18\x01 \x03(\v2\x1a.gesta.peer.v1.ForwardCallR\x05calls\"\xc9\x03\n" +
+	"\x05calls\x18\x01 \x03(\v2\x1a.gesta.peer.v1.ForwardCallR\x05calls\"\x80\x04\n" +
 	"\vForwardCall\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\x04R\x02id\x12\x14\n" +
 	"\x05shard\x18\x02 \x01(\rR\x05shard\x12\x16\n" +
@@ -2835,18 +2924,26 @@ const file_gesta_peer_v1_peer_proto_rawDesc = "" +
 	" \x01(\fR\acommand\x12\x19\n" +
 	"\bnew_life\x18\v \x03(\fR\anewLife\x12B\n" +
 	"\x0eearlier_states\x18\f \x03(\v2\x1b.gesta.peer.v1.CarriedStateR\rearlierStates\x120\n" +
-	"\areceipt\x18\r \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\"\x8b\x01\n" +
+	"\areceipt\x18\r \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\x125\n" +
+	"\aactions\x18\x0e \x03(\v2\x1b.gesta.peer.v1.ActionAppendR\aactions\"\x96\x01\n" +
+	"\fActionAppend\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\fR\x05topic\x12\x10\n" +
+	"\x03key\x18\x02 \x01(\fR\x03key\x12\x16\n" +
+	"\x06events\x18\x03 \x03(\fR\x06events\x120\n" +
+	"\x11expected_revision\x18\x04 \x01(\x04H\x00R\x10expectedRevision\x88\x01\x01B\x14\n" +
+	"\x12_expected_revision\"\x8b\x01\n" +
 	"\aReceipt\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12+\n" +
 	"\x11expected_revision\x18\x02 \x01(\x04R\x10expectedRevision\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\tR\x02id\x12\x12\n" +
 	"\x04data\x18\x04 \x01(\fR\x04data\x12\x1d\n" +
 	"\n" +
-	"not_before\x18\x05 \x01(\x03R\tnotBefore\"r\n" +
+	"not_before\x18\x05 \x01(\x03R\tnotBefore\"\x87\x01\n" +
 	"\rCommandLosses\x12\x17\n" +
 	"\x06losses\x18\xe8\a \x01(\rR\x06losses\x12\x15\n" +
 	"\x05aside\x18\xe9\a \x01(\fR\x05aside\x121\n" +
-	"\areceipt\x18\xea\a \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\"T\n" +
+	"\areceipt\x18\xea\a \x01(\v2\x16.gesta.peer.v1.ReceiptR\areceipt\x12\x13\n" +
+	"\x04hops\x18\xeb\a \x01(\rR\x04hops\"T\n" +
 	"\aPayload\x12!\n" +
 	"\fcontent_type\x18\x01 \x01(\tR\vcontentType\x12\x12\n" +
 	"\x04type\x18\x02 \x01(\tR\x04type\x12\x12\n" +
@@ -3026,7 +3123,7 @@ func file_gesta_peer_v1_peer_proto_rawDescGZIP() []byte {
 }
 
 var file_gesta_peer_v1_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 2)
-var file_gesta_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 36)
+var file_gesta_peer_v1_peer_proto_msgTypes = make([]protoimpl.MessageInfo, 37)
 var file_gesta_peer_v1_peer_proto_goTypes = []any{
 	(StreamClass)(0),         // 0: gesta.peer.v1.StreamClass
 	(ReadScope)(0),           // 1: gesta.peer.v1.ReadScope
@@ -3041,31 +3138,32 @@ var file_gesta_peer_v1_peer_proto_goTypes = []any{
 	(*CallResponse)(nil),     // 10: gesta.peer.v1.CallResponse
 	(*ForwardRequest)(nil),   // 11: gesta.peer.v1.ForwardRequest
 	(*ForwardCall)(nil),      // 12: gesta.peer.v1.ForwardCall
-	(*Receipt)(nil),          // 13: gesta.peer.v1.Receipt
-	(*CommandLosses)(nil),    // 14: gesta.peer.v1.CommandLosses
-	(*Payload)(nil),          // 15: gesta.peer.v1.Payload
-	(*CarriedState)(nil),     // 16: gesta.peer.v1.CarriedState
-	(*ForwardResponse)(nil),  // 17: gesta.peer.v1.ForwardResponse
-	(*ForwardReply)(nil),     // 18: gesta.peer.v1.ForwardReply
-	(*Outcome)(nil),          // 19: gesta.peer.v1.Outcome
-	(*Written)(nil),          // 20: gesta.peer.v1.Written
-	(*Place)(nil),            // 21: gesta.peer.v1.Place
-	(*Failure)(nil),          // 22: gesta.peer.v1.Failure
-	(*ReadRequest)(nil),      // 23: gesta.peer.v1.ReadRequest
-	(*ReadResponse)(nil),     // 24: gesta.peer.v1.ReadResponse
-	(*FetchRequest)(nil),     // 25: gesta.peer.v1.FetchRequest
-	(*FetchResponse)(nil),    // 26: gesta.peer.v1.FetchResponse
-	(*ShardQuestion)(nil),    // 27: gesta.peer.v1.ShardQuestion
-	(*ShardAnswer)(nil),      // 28: gesta.peer.v1.ShardAnswer
-	(*StreamHead)(nil),       // 29: gesta.peer.v1.StreamHead
-	(*LoadQuestion)(nil),     // 30: gesta.peer.v1.LoadQuestion
-	(*LoadAnswer)(nil),       // 31: gesta.peer.v1.LoadAnswer
-	(*LookQuestion)(nil),     // 32: gesta.peer.v1.LookQuestion
-	(*Look)(nil),             // 33: gesta.peer.v1.Look
-	(*LookAnswer)(nil),       // 34: gesta.peer.v1.LookAnswer
-	(*Looked)(nil),           // 35: gesta.peer.v1.Looked
-	(*KnownCommand)(nil),     // 36: gesta.peer.v1.KnownCommand
-	nil,                      // 37: gesta.peer.v1.Failure.DetailsEntry
+	(*ActionAppend)(nil),     // 13: gesta.peer.v1.ActionAppend
+	(*Receipt)(nil),          // 14: gesta.peer.v1.Receipt
+	(*CommandLosses)(nil),    // 15: gesta.peer.v1.CommandLosses
+	(*Payload)(nil),          // 16: gesta.peer.v1.Payload
+	(*CarriedState)(nil),     // 17: gesta.peer.v1.CarriedState
+	(*ForwardResponse)(nil),  // 18: gesta.peer.v1.ForwardResponse
+	(*ForwardReply)(nil),     // 19: gesta.peer.v1.ForwardReply
+	(*Outcome)(nil),          // 20: gesta.peer.v1.Outcome
+	(*Written)(nil),          // 21: gesta.peer.v1.Written
+	(*Place)(nil),            // 22: gesta.peer.v1.Place
+	(*Failure)(nil),          // 23: gesta.peer.v1.Failure
+	(*ReadRequest)(nil),      // 24: gesta.peer.v1.ReadRequest
+	(*ReadResponse)(nil),     // 25: gesta.peer.v1.ReadResponse
+	(*FetchRequest)(nil),     // 26: gesta.peer.v1.FetchRequest
+	(*FetchResponse)(nil),    // 27: gesta.peer.v1.FetchResponse
+	(*ShardQuestion)(nil),    // 28: gesta.peer.v1.ShardQuestion
+	(*ShardAnswer)(nil),      // 29: gesta.peer.v1.ShardAnswer
+	(*StreamHead)(nil),       // 30: gesta.peer.v1.StreamHead
+	(*LoadQuestion)(nil),     // 31: gesta.peer.v1.LoadQuestion
+	(*LoadAnswer)(nil),       // 32: gesta.peer.v1.LoadAnswer
+	(*LookQuestion)(nil),     // 33: gesta.peer.v1.LookQuestion
+	(*Look)(nil),             // 34: gesta.peer.v1.Look
+	(*LookAnswer)(nil),       // 35: gesta.peer.v1.LookAnswer
+	(*Looked)(nil),           // 36: gesta.peer.v1.Looked
+	(*KnownCommand)(nil),     // 37: gesta.peer.v1.KnownCommand
+	nil,                      // 38: gesta.peer.v1.Failure.DetailsEntry
 }
 var file_gesta_peer_v1_peer_proto_depIdxs = []int32{
 	0,  // 0: gesta.peer.v1.ExchangeRequest.stream_class:type_name -> gesta.peer.v1.StreamClass
@@ -3074,45 +3172,46 @@ var file_gesta_peer_v1_peer_proto_depIdxs = []int32{
 	6,  // 3: gesta.peer.v1.ExchangeRequest.health:type_name -> gesta.peer.v1.Health
 	8,  // 4: gesta.peer.v1.ExchangeResponse.pong:type_name -> gesta.peer.v1.Pong
 	12, // 5: gesta.peer.v1.ForwardRequest.calls:type_name -> gesta.peer.v1.ForwardCall
-	15, // 6: gesta.peer.v1.ForwardCall.reply:type_name -> gesta.peer.v1.Payload
-	16, // 7: gesta.peer.v1.ForwardCall.state:type_name -> gesta.peer.v1.CarriedState
-	16, // 8: gesta.peer.v1.ForwardCall.earlier_states:type_name -> gesta.peer.v1.CarriedState
-	13, // 9: gesta.peer.v1.ForwardCall.receipt:type_name -> gesta.peer.v1.Receipt
-	13, // 10: gesta.peer.v1.CommandLosses.receipt:type_name -> gesta.peer.v1.Receipt
-	15, // 11: gesta.peer.v1.CarriedState.payload:type_name -> gesta.peer.v1.Payload
-	18, // 12: gesta.peer.v1.ForwardResponse.replies:type_name -> gesta.peer.v1.ForwardReply
-	19, // 13: gesta.peer.v1.ForwardReply.outcome:type_name -> gesta.peer.v1.Outcome
-	22, // 14: gesta.peer.v1.ForwardReply.failure:type_name -> gesta.peer.v1.Failure
-	20, // 15: gesta.peer.v1.Outcome.streams:type_name -> gesta.peer.v1.Written
-	21, // 16: gesta.peer.v1.Outcome.place:type_name -> gesta.peer.v1.Place
-	15, // 17: gesta.peer.v1.Outcome.reply:type_name -> gesta.peer.v1.Payload
-	37, // 18: gesta.peer.v1.Failure.details:type_name -> gesta.peer.v1.Failure.DetailsEntry
-	1,  // 19: gesta.peer.v1.ReadRequest.scope:type_name -> gesta.peer.v1.ReadScope
-	21, // 20: gesta.peer.v1.ReadResponse.place:type_name -> gesta.peer.v1.Place
-	29, // 21: gesta.peer.v1.ShardAnswer.heads:type_name -> gesta.peer.v1.StreamHead
-	21, // 22: gesta.peer.v1.ShardAnswer.place:type_name -> gesta.peer.v1.Place
-	29, // 23: gesta.peer.v1.LoadAnswer.head:type_name -> gesta.peer.v1.StreamHead
-	16, // 24: gesta.peer.v1.LoadAnswer.carried:type_name -> gesta.peer.v1.CarriedState
-	21, // 25: gesta.peer.v1.LoadAnswer.place:type_name -> gesta.peer.v1.Place
-	33, // 26: gesta.peer.v1.LookQuestion.looks:type_name -> gesta.peer.v1.Look
-	35, // 27: gesta.peer.v1.LookAnswer.looked:type_name -> gesta.peer.v1.Looked
-	36, // 28: gesta.peer.v1.Looked.known:type_name -> gesta.peer.v1.KnownCommand
-	19, // 29: gesta.peer.v1.KnownCommand.outcome:type_name -> gesta.peer.v1.Outcome
-	3,  // 30: gesta.peer.v1.Peer.Exchange:input_type -> gesta.peer.v1.ExchangeRequest
-	9,  // 31: gesta.peer.v1.Peer.Call:input_type -> gesta.peer.v1.CallRequest
-	11, // 32: gesta.peer.v1.Peer.Forward:input_type -> gesta.peer.v1.ForwardRequest
-	23, // 33: gesta.peer.v1.Peer.Read:input_type -> gesta.peer.v1.ReadRequest
-	25, // 34: gesta.peer.v1.Peer.Fetch:input_type -> gesta.peer.v1.FetchRequest
-	7,  // 35: gesta.peer.v1.Peer.Exchange:output_type -> gesta.peer.v1.ExchangeResponse
-	10, // 36: gesta.peer.v1.Peer.Call:output_type -> gesta.peer.v1.CallResponse
-	17, // 37: gesta.peer.v1.Peer.Forward:output_type -> gesta.peer.v1.ForwardResponse
-	24, // 38: gesta.peer.v1.Peer.Read:output_type -> gesta.peer.v1.ReadResponse
-	26, // 39: gesta.peer.v1.Peer.Fetch:output_type -> gesta.peer.v1.FetchResponse
-	35, // [35:40] is the sub-list for method output_type
-	30, // [30:35] is the sub-list for method input_type
-	30, // [30:30] is the sub-list for extension type_name
-	30, // [30:30] is the sub-list for extension extendee
-	0,  // [0:30] is the sub-list for field type_name
+	16, // 6: gesta.peer.v1.ForwardCall.reply:type_name -> gesta.peer.v1.Payload
+	17, // 7: gesta.peer.v1.ForwardCall.state:type_name -> gesta.peer.v1.CarriedState
+	17, // 8: gesta.peer.v1.ForwardCall.earlier_states:type_name -> gesta.peer.v1.CarriedState
+	14, // 9: gesta.peer.v1.ForwardCall.receipt:type_name -> gesta.peer.v1.Receipt
+	13, // 10: gesta.peer.v1.ForwardCall.actions:type_name -> gesta.peer.v1.ActionAppend
+	14, // 11: gesta.peer.v1.CommandLosses.receipt:type_name -> gesta.peer.v1.Receipt
+	16, // 12: gesta.peer.v1.CarriedState.payload:type_name -> gesta.peer.v1.Payload
+	19, // 13: gesta.peer.v1.ForwardResponse.replies:type_name -> gesta.peer.v1.ForwardReply
+	20, // 14: gesta.peer.v1.ForwardReply.outcome:type_name -> gesta.peer.v1.Outcome
+	23, // 15: gesta.peer.v1.ForwardReply.failure:type_name -> gesta.peer.v1.Failure
+	21, // 16: gesta.peer.v1.Outcome.streams:type_name -> gesta.peer.v1.Written
+	22, // 17: gesta.peer.v1.Outcome.place:type_name -> gesta.peer.v1.Place
+	16, // 18: gesta.peer.v1.Outcome.reply:type_name -> gesta.peer.v1.Payload
+	38, // 19: gesta.peer.v1.Failure.details:type_name -> gesta.peer.v1.Failure.DetailsEntry
+	1,  // 20: gesta.peer.v1.ReadRequest.scope:type_name -> gesta.peer.v1.ReadScope
+	22, // 21: gesta.peer.v1.ReadResponse.place:type_name -> gesta.peer.v1.Place
+	30, // 22: gesta.peer.v1.ShardAnswer.heads:type_name -> gesta.peer.v1.StreamHead
+	22, // 23: gesta.peer.v1.ShardAnswer.place:type_name -> gesta.peer.v1.Place
+	30, // 24: gesta.peer.v1.LoadAnswer.head:type_name -> gesta.peer.v1.StreamHead
+	17, // 25: gesta.peer.v1.LoadAnswer.carried:type_name -> gesta.peer.v1.CarriedState
+	22, // 26: gesta.peer.v1.LoadAnswer.place:type_name -> gesta.peer.v1.Place
+	34, // 27: gesta.peer.v1.LookQuestion.looks:type_name -> gesta.peer.v1.Look
+	36, // 28: gesta.peer.v1.LookAnswer.looked:type_name -> gesta.peer.v1.Looked
+	37, // 29: gesta.peer.v1.Looked.known:type_name -> gesta.peer.v1.KnownCommand
+	20, // 30: gesta.peer.v1.KnownCommand.outcome:type_name -> gesta.peer.v1.Outcome
+	3,  // 31: gesta.peer.v1.Peer.Exchange:input_type -> gesta.peer.v1.ExchangeRequest
+	9,  // 32: gesta.peer.v1.Peer.Call:input_type -> gesta.peer.v1.CallRequest
+	11, // 33: gesta.peer.v1.Peer.Forward:input_type -> gesta.peer.v1.ForwardRequest
+	24, // 34: gesta.peer.v1.Peer.Read:input_type -> gesta.peer.v1.ReadRequest
+	26, // 35: gesta.peer.v1.Peer.Fetch:input_type -> gesta.peer.v1.FetchRequest
+	7,  // 36: gesta.peer.v1.Peer.Exchange:output_type -> gesta.peer.v1.ExchangeResponse
+	10, // 37: gesta.peer.v1.Peer.Call:output_type -> gesta.peer.v1.CallResponse
+	18, // 38: gesta.peer.v1.Peer.Forward:output_type -> gesta.peer.v1.ForwardResponse
+	25, // 39: gesta.peer.v1.Peer.Read:output_type -> gesta.peer.v1.ReadResponse
+	27, // 40: gesta.peer.v1.Peer.Fetch:output_type -> gesta.peer.v1.FetchResponse
+	36, // [36:41] is the sub-list for method output_type
+	31, // [31:36] is the sub-list for method input_type
+	31, // [31:31] is the sub-list for extension type_name
+	31, // [31:31] is the sub-list for extension extendee
+	0,  // [0:31] is the sub-list for field type_name
 }
 
 func init() { file_gesta_peer_v1_peer_proto_init() }
@@ -3120,7 +3219,8 @@ func file_gesta_peer_v1_peer_proto_init() {
 	if File_gesta_peer_v1_peer_proto != nil {
 		return
 	}
-	file_gesta_peer_v1_peer_proto_msgTypes[16].OneofWrappers = []any{
+	file_gesta_peer_v1_peer_proto_msgTypes[11].OneofWrappers = []any{}
+	file_gesta_peer_v1_peer_proto_msgTypes[17].OneofWrappers = []any{
 		(*ForwardReply_Outcome)(nil),
 		(*ForwardReply_Failure)(nil),
 		(*ForwardReply_Answer)(nil),
@@ -3131,7 +3231,7 @@ func file_gesta_peer_v1_peer_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_peer_v1_peer_proto_rawDesc), len(file_gesta_peer_v1_peer_proto_rawDesc)),
 			NumEnums:      2,
-			NumMessages:   36,
+			NumMessages:   37,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

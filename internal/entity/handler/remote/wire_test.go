@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -16,7 +17,12 @@ import (
 
 func results() *gestav1.HandlerFrame {
 	accepted := &gestav1.Acceptance{
-		Events: []*gestav1.Event{{Type: "T"}, {Type: "U"}}, Delete: true, Actions: []*gestav1.Action{{Name: "x"}},
+		Events: []*gestav1.Event{{Type: "T"}, {Type: "U"}}, Delete: true, Actions: []*gestav1.Action{
+			{Name: "x", What: &gestav1.Action_Cancel{Cancel: true}},
+			{What: &gestav1.Action_Send{Send: &gestav1.SendCommand{
+				Kind: "k", Key: "a", Command: "C", Payload: &gestav1.Payload{Data: []byte("2")}, AtUnixNanos: 5, Metadata: map[string]string{"m": "v"}, OnFailure: "F",
+			}}},
+		},
 		Reply: &gestav1.Payload{ContentType: "application/json", Data: []byte("1")},
 		State: &gestav1.EntityState{Type: "S", Version: 3, Data: []byte("s")},
 	}
@@ -52,7 +58,10 @@ func TestResultsAreRead(t *testing.T) {
 	want := []*entity.Result{
 		{TaskID: 1, Kept: true, Revision: 4, Decisions: []entity.Decision{
 			{
-				Verdict: entity.Accepted, Events: [][]byte{first, second}, Delete: true, Actions: 1,
+				Verdict: entity.Accepted, Events: [][]byte{first, second}, Delete: true,
+				ActionList: []handling.Action{{Name: "x", Cancel: true}, {Send: &handling.SendCommand{
+					Kind: "k", Key: "a", Command: "C", Payload: event.Payload{Data: []byte("2")}, At: 5, Metadata: map[string]string{"m": "v"}, OnFailure: "F",
+				}}},
 				Reply: &event.Payload{ContentType: "application/json", Data: []byte("1")},
 				State: &event.State{Version: 3, Payload: event.Payload{Type: "S", Data: []byte("s")}},
 			},
