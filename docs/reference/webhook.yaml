@@ -87,7 +87,7 @@ components:
         state: {$ref: '#/components/schemas/State'}
     Decision:
       type: object
-      description: An acceptance has any of events, reply, state and delete. Any other decision has one of reject, retry and failure.
+      description: An acceptance has any of events, actions, reply, state and delete. Any other decision has one of reject, retry and failure.
       properties:
         events: {type: array, items: {$ref: '#/components/schemas/Event'}}
         reply: {$ref: '#/components/schemas/Reply'}
@@ -96,6 +96,11 @@ components:
           type: array
           items: {$ref: '#/components/schemas/State'}
           description: 'The state after each event except the last, if every_state is set.'
+        actions:
+          type: array
+          maxItems: 100
+          items: {$ref: '#/components/schemas/Action'}
+          description: 'Commands to send, and timers to set or cancel. They require at least one event, or delete.'
         delete: {type: boolean, description: 'If true, Gesta deletes the entity by writing a tombstone after the events.'}
         reject: {$ref: '#/components/schemas/Rejection'}
         retry: {$ref: '#/components/schemas/Retry'}
@@ -110,6 +115,26 @@ components:
         schema_version: {type: integer}
         metadata: {type: object, additionalProperties: {type: string}}
         tags: {type: array, items: {type: string}}
+    Action:
+      type: object
+      description: An action has either send or cancel. An action with a name or a time is a timer.
+      properties:
+        name: {type: string, description: 'The name by which a later action can replace or cancel the timer: up to 256 bytes.'}
+        send: {$ref: '#/components/schemas/Send'}
+        cancel: {type: boolean, description: 'If true, Gesta cancels the timer with this name, if there is one.'}
+    Send:
+      allOf: [{$ref: '#/components/schemas/Data'}]
+      type: object
+      description: A command for an entity, with up to 64 KiB of data.
+      required: [command]
+      properties:
+        kind: {type: string, description: 'The kind of the target, which must be listed in sends. Without kind and key, the target is the deciding entity.'}
+        key: {type: string}
+        command: {type: string}
+        type: {type: string, description: 'The type name of the command data.'}
+        at: {type: string, format: date-time, description: 'When to send the command. By default, it is sent immediately.'}
+        metadata: {type: object, additionalProperties: {type: string}}
+        on_failure: {type: string, description: 'The command that the deciding entity receives if this one is rejected or abandoned, or if its target has been deleted.'}
     Reply:
       allOf: [{$ref: '#/components/schemas/Data'}]
       type: object

@@ -61,10 +61,13 @@ func retentionDetails(k *client.TopicRetention, now time.Time) (pairs []string) 
 				what = "superseded events"
 			}
 			held := fmt.Sprintf("deletion of %s blocked by %s %s since %s", what, h.Kind, h.Name, timeText(h.Since))
-			if h.Until.IsZero() {
-				held += ", which retains all events"
-			} else {
+			switch {
+			case !h.Until.IsZero():
 				held += ", until " + timeText(h.Until)
+			case h.Kind == "subscription": // only those that deliver actions have no time limit
+				held += ", until its pending actions are delivered or abandoned"
+			default:
+				held += ", which retains all events"
 			}
 			pairs = append(pairs, "", held)
 		}

@@ -27,6 +27,8 @@ type Call struct {
 	// revision, nothing is written and the call fails with an error for which event.IsReceiptConflict is true. An
 	// outcome without events does not store it.
 	Receipt *event.Receipt
+	// Hops is the number of consecutive actions that led to the command, or 0 if it was not sent by an action.
+	Hops int
 	// Expected is the revision that the entity must have, if Expects is set.
 	Expected uint64
 	Expects  bool
@@ -42,6 +44,8 @@ type Call struct {
 	Crashes int
 	// Received is the arrival time, and Deadline is when the caller stops waiting.
 	Received, Deadline time.Time
+	// Shift is how far the clock of handlers and timers has been advanced for testing. It does not affect timeouts.
+	Shift time.Duration
 	// Done is called once, on the dispatcher's goroutine, after Outcome and Err are set. It must not block.
 	Done func(*Call)
 	// User is for the caller's own use.
@@ -55,6 +59,9 @@ type Call struct {
 
 // Cancel marks the call as abandoned by its caller, so that it is not started. A call in progress continues.
 func (c *Call) Cancel() { c.canceled.Store(true) }
+
+// presentedTime returns the arrival time on the clock of handlers and timers.
+func (c *Call) presentedTime() time.Time { return c.Received.Add(c.Shift) }
 
 // deadlineNanos returns the deadline in Unix nanoseconds, or 0 if there is none.
 func (c *Call) deadlineNanos() int64 {

@@ -91,8 +91,8 @@ func (t *commandTable) pruneQueue(e *entity) bool {
 // entity.
 func (t *commandTable) endCommitted(e *entity, cmd *command) {
 	e.durable = cmd.write.call.Outcome.Position
-	if cmd.call.Receipt != nil {
-		e.durable.Offset = cmd.write.call.Outcome.Streams[0].LastOffset // the commit ends with the receipt
+	if len(cmd.write.commit.Streams) > 1 {
+		e.durable.Offset = cmd.write.call.Outcome.Streams[0].LastOffset // the commit ends with actions or a receipt
 	}
 	t.end(cmd, Outcome{Reply: cmd.reply, Revision: cmd.revision, Position: e.durable, State: cmd.state, Events: cmd.events}, nil)
 }

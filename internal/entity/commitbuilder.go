@@ -8,8 +8,8 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// commitBuilder validates the decisions that handlers accept, and turns them into commits: the events, the reply and a
-// snapshot if one is due.
+// commitBuilder validates the decisions that handlers accept, and turns them into commits: the events, the actions,
+// the reply and a snapshot if one is due.
 type commitBuilder struct {
 	*env
 	out    *output
@@ -22,7 +22,7 @@ type commitBuilder struct {
 // or deletes the entity, requests its commit. An invalid decision fails the command. It returns false if it discarded a
 // write that the handler has already applied to its session.
 func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision) bool {
-	if err := cb.checkDecision(d, cmd.call.ReturnState); err != nil {
+	if err := cb.checkDecision(b.conf, d, cmd.call.ReturnState); err != nil {
 		cb.rejectDecision(b, e, cmd, err)
 		return len(d.Events) == 0 && !d.Delete
 	}
@@ -37,13 +37,13 @@ func (cb *commitBuilder) accept(b *binding, e *entity, cmd *command, d *Decision
 	}
 	w := &write{cmd: cmd}
 	w.append[0].Topic, w.append[0].Key = e.kind.topic, e.keyBytes
+	w.append[0].Expect = event.Expect{Kind: event.Exact, Revision: e.revision}
 	w.commit.Streams = w.append[:]
 	if err := cb.prepare(b, e, cmd, d, w); err != nil {
 		cb.rejectDecision(b, e, cmd, err)
 		return false
 	}
 	n := len(w.append[0].Events)
-	w.append[0].Expect = event.Expect{Kind: event.Exact, Revision: e.revision}
 	if r := cmd.call.Receipt; r != nil {
 		w.commit.With(r.Commit())
 	}
@@ -73,10 +73,10 @@ func (cb *commitBuilder) rejectDecision(b *binding, e *entity, cmd *command, err
 	e.markDecided(cmd)
 }
 
-// prepare fills in commit w from decision d: the events, the command ID and reply for deduplication, and any snapshots.
-// It returns an error if an event is invalid or the commit is too large.
+// prepare fills in commit w from decision d: the events and actions, the command ID and reply for deduplication, and
+// any snapshots. It returns an error if an event or action is invalid or the commit is too large.
 func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decision, w *write) error {
-	stamp := event.Stamp{ID: cmd.id, Time: cmd.call.Received, Metadata: cmd.call.Metadata, Cause: cmd.id}
+	stamp := event.Stamp{ID: cmd.id, Time: cmd.call.presentedTime(), Metadata: cmd.call.Metadata, Cause: cmd.id}
 	if b.conf.Events != nil {
 		stamp.Declared = b.conf.readsEvent
 	}
@@ -85,6 +85,11 @@ func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decisio
 		return badDecision(err)
 	}
 	w.append[0].Events, w.commit.Bytes = events, size
+	if len(d.ActionList) > 0 {
+		if err := cb.addActions(b.conf, e, d, w); err != nil {
+			return badDecision(err)
+		}
+	}
 	if id := cmd.call.ID; id != "" {
 		w.commit.CommandID, w.commit.Request = append(w.id[:0], id...), &cmd.digest
 		w.commit.Reply = d.Reply
@@ -100,7 +105,7 @@ func (cb *commitBuilder) prepare(b *binding, e *entity, cmd *command, d *Decisio
 		return cb.errIncomplete()
 	}
 	if w.commit.Bytes > cb.cfg.Limits.CommitBytes {
-		return errs.New(errs.TooLarge, "the command's events, reply and snapshot total %d bytes, which exceeds commit_bytes (%d); make the handler return less data, or raise the limit", w.commit.Bytes, cb.cfg.Limits.CommitBytes).With("limit", "commit_bytes")
+		return errs.New(errs.TooLarge, "the command's events, actions, reply and snapshot total %d bytes, which exceeds commit_bytes (%d); make the handler return less data, or raise the limit", w.commit.Bytes, cb.cfg.Limits.CommitBytes).With("limit", "commit_bytes")
 	}
 	return nil
 }
@@ -176,9 +181,11 @@ func (cb *commitBuilder) dropInvalidState(e *entity, d *Decision) {
 }
 
 // checkDecision validates a decision against the limits. The state is checked only if the caller requested it.
-func (cb *commitBuilder) checkDecision(d *Decision, wantsState bool) error {
-	if d.Actions > 0 {
-		return errs.New(errs.Unsupported, "the handler's decision sets the field actions, which this version does not support; nothing was written; upgrade Gesta, or make the handler omit the field").With("field", "actions")
+func (cb *commitBuilder) checkDecision(conf *KindConfig, d *Decision, wantsState bool) error {
+	if len(d.ActionList) > 0 {
+		if err := conf.checkActionList(d); err != nil {
+			return badDecision(err)
+		}
 	}
 	if d.Reply != nil {
 		if err := event.CheckPayload("reply", d.Reply, "reply_bytes", cb.cfg.Limits.ReplyBytes); err != nil {

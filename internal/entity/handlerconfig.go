@@ -55,6 +55,8 @@ type KindConfig struct {
 	Events map[string]EventType
 	// Ignored lists the events that the handler skips. An empty list of versions covers all versions not in Events.
 	Ignored map[string][]uint32
+	// Sends lists the kinds that the handler's actions may address.
+	Sends []string
 	// State and Version identify the states that the handler writes, and States those that it reads.
 	State   string
 	Version uint32
@@ -176,6 +178,9 @@ func readKind(m *gestav1.EntityKind, field string) (*KindConfig, error) {
 		}
 	}
 	if err := k.readNames(m, field); err != nil {
+		return nil, err
+	}
+	if err := k.readSends(m.Sends, field+".sends"); err != nil {
 		return nil, err
 	}
 	return k, k.readBounds(m, field)

@@ -141,6 +141,6 @@ func (x *executor) handlerCommand(cmd *command, b *binding, payload *event.Paylo
 			cmd.id = x.cfg.IDPrefix + "-" + strconv.FormatUint(x.newID(), 36)
 		}
 	}
-	return &Command{ID: cmd.id, Name: call.Command, Payload: payload, Metadata: call.Metadata, ReturnState: call.ReturnState || b.stateless, Received: call.Received.UnixNano(),
+	return &Command{ID: cmd.id, Name: call.Command, Payload: payload, Metadata: call.Metadata, ReturnState: call.ReturnState || b.stateless, Received: call.presentedTime().UnixNano(),
 		Deadline: call.deadlineNanos(), Aside: call.RequestContext}
 }

@@ -195,7 +195,7 @@ func (a *appender) createTopics(ctx context.Context, c *Call) error {
 	ctx, cancel := context.WithDeadline(ctx, c.Deadline)
 	defer cancel()
 	for i := range c.Commit.Streams {
-		if c.Commit.Streams[i].IsReceipt() {
+		if event.IsSystem(c.Commit.Streams[i].Topic) {
 			continue
 		}
 		name := string(c.Commit.Streams[i].Topic)

@@ -5,10 +5,11 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// Attach registers a handler for the kinds in hello. The handler is detached when ctx ends or when the caller loses its
-// Serve permission.
+// Attach registers a handler for the kinds in hello. The handler is detached when ctx ends or when the caller loses a
+// permission that it needs.
 func (es *entityService) Attach(ctx context.Context, caller Caller, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
 	if es.dispatcher == nil {
 		return nil, nil, errNoEntities()
@@ -45,6 +46,14 @@ func (es *entityService) Attach(ctx context.Context, caller Caller, hello *gesta
 func (es *entityService) attach(ctx context.Context, hello *entity.Hello, h entity.Handler) (*entity.Attached, error) {
 	if err := es.router.checkService(ctx, hello); err != nil {
 		return nil, err
+	}
+	if kinds := hello.ActionKinds(); len(kinds) > 0 {
+		if es.enableActions == nil {
+			return nil, errs.New(errs.Unsupported, "this node does not support actions; remove sends from the handler's kinds").With("field", "sends")
+		}
+		if err := es.enableActions(ctx, kinds); err != nil {
+			return nil, err
+		}
 	}
 	return es.dispatcher.Attach(ctx, hello, h)
 }

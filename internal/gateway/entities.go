@@ -39,6 +39,9 @@ type EntityOptions struct {
 	Kept       func(kind string) entity.Compaction
 	Migrations func() entity.Migrations
 
+	// EnableActions prepares the cluster to deliver actions to the given kinds. If it is nil, actions are not supported.
+	EnableActions func(ctx context.Context, kinds []string) error
+
 	// IDs is the prefix of generated command IDs. No other process may ever use the same prefix.
 	IDs string
 }
@@ -55,6 +58,8 @@ type entityService struct {
 	limits     *limits.Limits
 	clock      clock.Clock
 	identity   Identity
+
+	enableActions func(ctx context.Context, kinds []string) error // may be nil
 }
 
 // DrainEntities asks handlers to detach once they have no command in flight. CloseEntities ends any that remain.

@@ -195,8 +195,8 @@ func (er *entityRouter) forwardCommand(node uint64, c *entity.Call) {
 		c.Crashes = max(c.Crashes, er.dispatcher.CrashCount(c))
 	}
 	body, err := proto.Marshal(requestOf(c))
-	if err == nil && (c.Crashes > 0 || len(c.RequestContext) > 0 || c.Receipt != nil) {
-		extras := &peerv1.CommandLosses{Losses: uint32(c.Crashes), Aside: c.RequestContext, Receipt: receiptMessage(c.Receipt)}
+	if err == nil && (c.Crashes > 0 || len(c.RequestContext) > 0 || c.Receipt != nil || c.Hops > 0) {
+		extras := &peerv1.CommandLosses{Losses: uint32(c.Crashes), Aside: c.RequestContext, Receipt: receiptMessage(c.Receipt), Hops: uint32(c.Hops)}
 		body, err = proto.MarshalOptions{}.MarshalAppend(body, extras)
 	}
 	if err != nil {
@@ -295,6 +295,7 @@ func (er *entityRouter) ExecuteForPeer(body []byte, deadline time.Time, done fun
 	}
 	c := callOf(q)
 	c.Crashes, c.RequestContext, c.Receipt = int(lost.GetLosses()), lost.GetAside(), receiptOf(lost.GetReceipt())
+	c.Hops = int(lost.GetHops())
 	c.Received, c.Deadline, c.Forwarded = er.clock.Now(), deadline, true
 	c.Done = func(c *entity.Call) {
 		response, err := proto.Marshal(replyOf(c))

@@ -109,6 +109,9 @@ func New(o Options) *Gateway {
 		dispatcher: g.entityRouter.dispatcher, router: &g.entityRouter, appender: &g.appender, log: o.Log,
 		admission: &g.admission, auth: o.Authorizer, limits: o.Limits, clock: o.Clock, identity: o.Identity,
 	}
+	if o.Entities != nil {
+		g.enableActions = o.Entities.EnableActions
+	}
 	g.registerAdminServers(&o)
 	return g
 }

@@ -65,7 +65,7 @@ const (
 	maxEarlyDrain = 30 * time.Second
 )
 
-// watchGrants detaches a handler when its caller loses permission to serve one of its kinds. The handler gets no new
+// watchGrants detaches a handler when its caller loses one of the grants of grantKinds. The handler gets no new
 // tasks, may finish those in flight, and receives the reason. Shortly before its credentials expire, it is asked to
 // reattach with new ones, so that no command has to wait. watchGrants returns when the handler has left, which cancels
 // ctx.
@@ -97,15 +97,31 @@ func (es *entityService) watchGrants(ctx context.Context, caller Caller, grants 
 	}
 }
 
-// grantKinds returns a Serve grant for each kind, or the error for the first kind that the caller may not serve.
+// grantKinds returns a Serve grant for each kind and an Execute grant for each other kind that it sends actions to, or
+// the error for the first permission that the caller lacks.
 func (es *entityService) grantKinds(caller Caller, kinds []entity.KindConfig) (grants []*authz.Grant, err error) {
-	for i := range kinds {
-		one, err := es.auth.Grant(caller, authz.Serve, []byte(kinds[i].Name))
+	grant := func(action Action, kind string) {
 		if err != nil {
-			releaseAll(grants)
-			return nil, err
+			return
 		}
-		grants = append(grants, one)
+		var one *authz.Grant
+		if one, err = es.auth.Grant(caller, action, []byte(kind)); err == nil {
+			grants = append(grants, one)
+		}
+	}
+	targets := map[string]bool{}
+	for i := range kinds {
+		grant(authz.Serve, kinds[i].Name)
+		for _, to := range kinds[i].Sends {
+			if to != kinds[i].Name && !targets[to] {
+				targets[to] = true
+				grant(authz.Execute, to)
+			}
+		}
+	}
+	if err != nil {
+		releaseAll(grants)
+		return nil, err
 	}
 	return grants, nil
 }

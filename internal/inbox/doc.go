@@ -11,6 +11,7 @@
 //   - A command is accepted at most once, whether or not it writes events. The handler may be asked more than once.
 //   - After Deliver has returned a refusal, no earlier attempt and no sender of an earlier term can get the command
 //     accepted. Only another call of Deliver in the same or a later term leads to a new decision.
+//   - A command that is marked as final has exactly one outcome: a recorded refusal is never decided again.
 //   - A command is not decided after a later command of its pair has been, unless it is marked as late.
 //   - If a restore rewinds a sender to before it parked a command, Deliver refuses that command again, or reports the
 //     success of its late delivery.

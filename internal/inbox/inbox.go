@@ -22,8 +22,8 @@ type Target struct{ Kind, Key string }
 type Store interface {
 	// Newest returns the revision and data of the newest receipt in a stream, or revision 0. It is linearizable.
 	Newest(ctx context.Context, to Target, key string) (revision uint64, data []byte, err error)
-	// Append writes a receipt on its own.
-	Append(ctx context.Context, to Target, r *event.Receipt) error
+	// Append writes a commit that ends with a receipt and has no events of the target.
+	Append(ctx context.Context, to Target, c *event.Commit) error
 }
 
 // Sequence orders the commands of one sender. It identifies the event that caused the command. The recorded time comes
@@ -57,6 +57,10 @@ type Command struct {
 	Late bool
 	// Parks is set if the sender keeps the refused commands that it moves past, in order to deliver them late.
 	Parks bool
+	// Final is set if the first refusal that is recorded ends the command. It excludes Late and Parks, and needs no Fence.
+	Final bool
+	// OnRefusal, if not nil, returns a commit to store atomically with the receipt of a refusal, or nil.
+	OnRefusal func(err error) *event.Commit
 	// Execute makes one attempt, and reports whether it stored the receipt together with the decision's events.
 	Execute func(ctx context.Context, r *event.Receipt) (stored bool, err error)
 	// Refuses reports whether an error of Execute is one after which the sender may give up on the command.
@@ -78,8 +82,8 @@ const Reason = "receipt"
 const maxConflicts = 8
 
 // Deliver executes a command unless its pair's receipt shows that it is complete. It returns nil if the command has been
-// accepted, or if the sender had already moved past it. Otherwise it returns the error of Execute, or an
-// errs.Unavailable error with Reason.
+// accepted, if the sender had already moved past it, or if it is final and another attempt has recorded its refusal.
+// Otherwise it returns the error of Execute, or an errs.Unavailable error with Reason.
 func Deliver(ctx context.Context, s Store, c *Command) error {
 	key := streamKey(c.Sender, c.To)
 	if c.Late {
@@ -110,7 +114,7 @@ func (c *Command) attempt(ctx context.Context, s Store, key string) error {
 		}
 	}
 	switch {
-	case order > 0, order == 0 && !last.Refused:
+	case c.completedBy(&last):
 		return nil
 	case order == 0 && last.Epoch == c.Fence.Epoch && last.Term > c.Fence.Term:
 		return Unavailable(errors.New("a newer leader has taken over the delivery"))
@@ -119,7 +123,13 @@ func (c *Command) attempt(ctx context.Context, s Store, key string) error {
 	if stored || event.IsReceiptConflict(outcome) || outcome != nil && !c.Refuses(outcome) {
 		return outcome
 	}
-	switch err := s.Append(ctx, c.To, c.receipt(key, revision, outcome != nil)); {
+	commit := c.receipt(key, revision, outcome != nil).Commit()
+	if outcome != nil && c.OnRefusal != nil {
+		if report := c.OnRefusal(outcome); report != nil {
+			commit = report.With(commit)
+		}
+	}
+	switch err := s.Append(ctx, c.To, commit); {
 	case err == nil:
 		return outcome
 	case event.IsReceiptConflict(err):
@@ -127,6 +137,18 @@ func (c *Command) attempt(ctx context.Context, s Store, key string) error {
 	default:
 		return Unavailable(err)
 	}
+}
+
+// completedBy reports whether a receipt of the command's stream shows that it needs no further attempt.
+func (c *Command) completedBy(r *receipt) bool {
+	order := r.Sequence.compare(c.Sequence)
+	return order > 0 || order == 0 && (c.Final || !r.Refused)
+}
+
+// Done reports whether the pair's receipt shows that a command is complete. Its errors are those of Unavailable.
+func Done(ctx context.Context, s Store, c *Command) (bool, error) {
+	last, _, err := newest(ctx, s, c.To, streamKey(c.Sender, c.To))
+	return err == nil && c.completedBy(&last), err
 }
 
 // ownKey returns the key of the stream for the late deliveries of one of the pair's commands.
@@ -154,7 +176,7 @@ func (c *Command) checkParked(ctx context.Context, s Store, last *receipt, order
 		return false, err
 	case order < 0 && revision == 0:
 		refused := Command{Sequence: last.Sequence, Fence: last.Fence}
-		if err = s.Append(ctx, c.To, refused.receipt(key, 0, true)); err != nil && !event.IsReceiptConflict(err) {
+		if err = s.Append(ctx, c.To, refused.receipt(key, 0, true).Commit()); err != nil && !event.IsReceiptConflict(err) {
 			err = Unavailable(err)
 		}
 		return false, err

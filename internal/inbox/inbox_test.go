@@ -19,7 +19,8 @@ func (s memoryStore) Newest(_ context.Context, _ Target, key string) (uint64, []
 	return 0, nil, nil
 }
 
-func (s memoryStore) Append(_ context.Context, _ Target, r *event.Receipt) error {
+func (s memoryStore) Append(_ context.Context, _ Target, c *event.Commit) error {
+	r := c.Receipt()
 	s[r.Key] = r
 	return nil
 }

@@ -29,8 +29,11 @@ const (
 	// FeatureMirrors adds mirrors, backups, command receipts, the expiry of one topic in shared segments, and the resource
 	// fields that requiredLevel lists. An older member would ignore or misread them.
 	FeatureMirrors = 6
+	// FeatureActions adds the actions of entities: commands to other entities, and timers. An older member would delete
+	// them before they are delivered.
+	FeatureActions = 7
 	// Feature is the highest level that this release supports.
-	Feature = FeatureMirrors
+	Feature = FeatureActions
 	// FeatureAutomatic is the highest level that a cluster adopts automatically. A higher level is adopted on the first
 	// use of one of its features, so that a downgrade remains possible until then.
 	FeatureAutomatic = FeatureLayouts
@@ -39,6 +42,8 @@ const (
 // requiredLevel returns the feature level that a command requires, and a description of the feature.
 func (c *command) requiredLevel() (level uint32, what string) {
 	switch {
+	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, deliversActions):
+		return FeatureActions, actionsFeature
 	case c.Declare != nil && c.Declare.Replicates():
 		return FeatureMirrors, "a mirror or a table pattern"
 	case c.Declare != nil && slices.ContainsFunc(c.Declare.Items, isBackup):

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -107,6 +108,9 @@ func (s *state) put(d *resource.Item, a *resource.Application) (resource.Effect,
 	}
 	if s.Topics[d.Name].Kafka != "" && d.Kind == resource.KindSource {
 		return resource.Effect{}, errs.New(errs.Exists, "the name %s is used by the source of a Kafka-backed topic; choose another name for this source", d.Name).With("field", "name")
+	}
+	if err := s.checkActionKind(d); err != nil {
+		return resource.Effect{}, err
 	}
 	shard, err := s.putSource(d, was.Shard, a)
 	if err != nil {
@@ -296,6 +300,9 @@ func errResourceNotFound(r ref) error {
 func (s *state) withdraw(w *withdrawal) error {
 	if _, known := s.Resources[w.Of]; !known {
 		return errResourceNotFound(w.Of)
+	}
+	if kind, is := action.KindOf(w.Of.Name); is {
+		return errs.New(errs.Invalid, "cannot delete subscription %s: it is built in, and delivers actions to kind %s; pause it instead", w.Of.Name, kind).With("field", "name")
 	}
 	if w.Expect != nil && *w.Expect != s.Change {
 		return errs.New(errs.Conflict, "resources were modified concurrently (version %d, expected %d); review them and retry", s.Change, *w.Expect).With("actual", fmt.Sprint(s.Change))

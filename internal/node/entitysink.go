@@ -46,6 +46,9 @@ func (n *Node) isStateOutdated(kind string, s *event.State) bool {
 // subscription always runs on the leader of the shard that it reads.
 func (n *Node) openEntitySink(id string, s *resource.Subscription, log subscription.Log) (subscription.Sink, error) {
 	lead, _ := log.(router.Lead)
+	if s.Topic == event.Outbox {
+		return n.outbox.Sink(lead.Shard), nil
+	}
 	return commands.Open(id, s, commands.Options{
 		Execute: func(ctx context.Context, c *entity.Call) (entity.Outcome, error) {
 			return n.gate.ExecuteOne(ctx, subscriptionCaller, c)

@@ -20,6 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/otlp"
+	"github.com/gesta-db/gesta/internal/outbox"
 	"github.com/gesta-db/gesta/internal/retention"
 	grpcserver "github.com/gesta-db/gesta/internal/server/grpc"
 	"github.com/gesta-db/gesta/internal/server/rpc"
@@ -54,6 +55,7 @@ type Node struct {
 	clients       *connLimiter // shared by all client-facing listeners
 	grpc          *grpcserver.Server
 	subscriptions *subscription.Subscriptions
+	outbox        *outbox.Outbox
 	sources       *source.Sources
 	retention     atomic.Pointer[retention.Server]
 	sourceServer  *source.Server      // set before requests are served
@@ -225,6 +227,8 @@ func (n *Node) openGate(o *options) {
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Kept:       n.compactionOf,
 			Migrations: func() entity.Migrations { return n.engine.schemas.Reading() },
+
+			EnableActions: n.enableActions,
 		},
 	})
 	gestav1.RegisterClusterServer(n.gate.Admin(), n.clusterAdmin())

@@ -61,12 +61,12 @@ func (s receiptStore) Newest(ctx context.Context, to inbox.Target, key string) (
 }
 
 // Append implements inbox.Store. It writes nothing if the kind has no topic, and therefore no shard.
-func (s receiptStore) Append(ctx context.Context, to inbox.Target, r *event.Receipt) error {
+func (s receiptStore) Append(ctx context.Context, to inbox.Target, c *event.Commit) error {
 	ctx, cancel := context.WithTimeout(ctx, gateway.DefaultTimeout)
 	defer cancel()
 	shard, err := s.shardOf(ctx, to)
 	if shard != nil {
-		_, err = shard.Append(ctx, r.Commit())
+		_, err = shard.Append(ctx, c)
 	}
 	return err
 }

@@ -150,7 +150,7 @@ func (n *Node) pendingReaders(ctx context.Context, shard uint32, log retention.L
 		return nil, err
 	}
 	for _, b := range backlogs {
-		r := retention.Waiting{Kind: resource.KindSubscription, Name: b.Subscription, Hold: b.Hold, Reads: b.Reads, Since: b.Since, Position: b.Position}
+		r := retention.Waiting{Kind: resource.KindSubscription, Name: b.Subscription, Hold: b.Hold, Actions: b.Actions, Reads: b.Reads, Since: b.Since, Position: b.Position}
 		for at, h := range b.Held {
 			r.Held = append(r.Held, retention.Held{Offset: h.Offset, Recorded: h.Recorded, Topic: at.Topic, Key: at.Key, Alone: at.Alone != 0})
 		}

@@ -46,9 +46,10 @@ const busyBytes = 1 << 20
 // startSubscriptions registers the subscription API, and runs the subscriptions on the shards that this node leads.
 func (n *Node) startSubscriptions(o *options) {
 	language := sync.OnceValue(filter.New)
+	n.outbox = n.newOutbox()
 	n.subscriptions = subscription.NewSubscriptions(subscription.Options{
 		Mine: n.ownsFiles, Leads: n.leadsShard, Secrets: o.secrets,
-		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().TopicShards, Factories: o.sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
+		Declared: n.engine.host.Meta().Declared, Topics: n.subscribedTopics, Factories: o.sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (subscription.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, Reading: n.reading,

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Scope is a subset of a subscription's topics with its own starting position. Topics that are added later must not
@@ -80,5 +81,8 @@ func disjoint(a, b string) bool {
 
 // matchesAny reports whether a topic name matches one of the patterns.
 func matchesAny(patterns []string, name string) bool {
+	if name == event.Outbox { // only the built-in subscriptions read it
+		return slices.Contains(patterns, name)
+	}
 	return slices.ContainsFunc(patterns, func(pattern string) bool { return authz.Matches(pattern, name) })
 }

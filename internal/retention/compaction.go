@@ -18,7 +18,7 @@ type compactor struct {
 	scanned      map[string]scanState // by topic
 	system       systemStreams
 	selected     shard.Selection          // superseded events that are not removed yet
-	selectedBy   map[string]shard.Portion // by user topic, the newest segment whose scan may have selected events
+	selectedBy   map[string]shard.Portion // by topic with readers, the newest segment whose scan may have selected events
 	since        time.Time                // when the first event was selected
 	urgent       bool                     // set if an operator requested immediate deletion
 	open         map[string]*openUsage    // by topic
@@ -106,6 +106,7 @@ func (c *compactor) rules(ctx context.Context) (map[string]*Rule, error) {
 	for _, topic := range event.SystemTopics {
 		all[topic] = &systemRule
 	}
+	all[event.Outbox] = &outboxRule
 	now := c.Clock.Now()
 	for topic := range c.Rules {
 		r := c.Rules[topic]
@@ -172,7 +173,7 @@ func (c *compactor) scan(ctx context.Context, e *shard.Portion, rules map[string
 	for topic, mode := range due {
 		c.urgent = c.urgent || rules[topic].ForcedAt.UnixNano() > e.Begins
 		c.scanned[topic] = scanState{e.Segment, *rules[topic], mode}
-		if !event.IsSystem([]byte(topic)) {
+		if hasReaders(topic) {
 			c.selectedBy[topic] = *e
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/shard"
 )
 
@@ -15,12 +14,12 @@ type laggingReaders struct {
 	now time.Time // a lower bound for the current time
 }
 
-// eachDue calls f for every user topic and segment that would be due for a scan if no reader blocked it, oldest segment
-// first.
+// eachDue calls f for every topic with readers and every segment that would be due for a scan if no reader blocked it,
+// oldest segment first.
 func (c *compactor) eachDue(rules map[string]*Rule, portions []shard.Portion, f func(topic string, e *shard.Portion)) error {
 	due := func(topic string, e *shard.Portion) bool {
 		rule := rules[topic]
-		return rule != nil && !event.IsSystem([]byte(topic)) && c.due(topic, rule, e, laggingReaders{}) != nil
+		return rule != nil && hasReaders(topic) && c.due(topic, rule, e, laggingReaders{}) != nil
 	}
 	for i := range portions {
 		e, some := &portions[i], false
@@ -128,7 +127,7 @@ func (r *laggingReaders) blocks(reader *Waiting, topic string, e *shard.Portion)
 
 // holdApplies reports whether a reader's hold still covers an event with the given recorded time.
 func (r *laggingReaders) holdApplies(reader *Waiting, recorded int64) bool {
-	return r.now.Sub(reader.holdStart(recorded)) < reader.Hold
+	return reader.Actions || r.now.Sub(reader.holdStart(recorded)) < reader.Hold
 }
 
 // findBlockers returns the readers that block compaction: for each topic, those that need its first unscanned segment.
@@ -145,9 +144,11 @@ func (c *compactor) findBlockers(rules map[string]*Rule, r *laggingReaders, port
 		for i := range r.all {
 			reader := &r.all[i]
 			if first, last, waits := r.blocks(reader, topic, e); waits {
-				all = append(all, Blocker{
-					Kind: reader.Kind, Name: reader.Name, Replaced: topic, Since: reader.holdStart(first), Until: reader.holdStart(last).Add(reader.Hold),
-				})
+				b := Blocker{Kind: reader.Kind, Name: reader.Name, Replaced: topic, Since: reader.holdStart(first)}
+				if !reader.Actions {
+					b.Until = reader.holdStart(last).Add(reader.Hold)
+				}
+				all = append(all, b)
 			}
 		}
 	})

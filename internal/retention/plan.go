@@ -13,7 +13,8 @@ import (
 // minAge is the minimum time for which every event is kept, regardless of policy.
 const minAge = time.Minute
 
-// segmentInfo describes a segment and each topic's usage of it. It omits system topics, which never block deletion.
+// segmentInfo describes a segment and each topic's usage of it. It omits system topics; see outbox.go for the one
+// that can block deletion.
 type segmentInfo struct {
 	shard.Portion
 	topics map[string]usage
@@ -203,6 +204,7 @@ func (p *logState) plan(readers []blocker) trimPlan {
 	for _, n := range c.released {
 		c.segments = min(c.segments, n)
 	}
+	p.keepPendingActions(&c, readers)
 	return c
 }
 

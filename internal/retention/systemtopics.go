@@ -9,7 +9,7 @@ import (
 
 // System topics are always compacted, regardless of any policy. A cursor stream keeps its last full snapshot and the
 // changes since then. Table definitions are all kept, because they describe older row events. Every other system stream
-// keeps only its newest event.
+// keeps only its newest event, except that the outbox has a policy of its own; see outbox.go.
 
 // systemRule is the policy of the system topics. systemMode is a sentinel that defers the choice to systemStreams.
 var (

@@ -15,6 +15,8 @@ type Waiting struct {
 	Kind, Name string
 	// Hold is the reader's retention hold: how long deletion waits for it.
 	Hold time.Duration
+	// Actions is set for a reader of the outbox. Deletion waits for it regardless of Hold.
+	Actions bool
 	// Since is when the reader started. For older events, the hold counts from this time.
 	Since time.Time
 	// Reads reports whether the reader consumes a topic.
@@ -104,7 +106,7 @@ func (f *trimmer) findBlockers(ctx context.Context, p *logState, c *trimPlan) (a
 		}
 	}
 	f.warnings.last = logged
-	return all, nil
+	return append(all, p.pendingActions(found)...), nil
 }
 
 // findFirstNeeded finds the oldest event of r's topic in the first n segments that the reader needs and whose hold has

@@ -16,7 +16,7 @@ func (r *Router) Locate(commit *event.Commit) (shard uint32, known bool, err err
 		s := &commit.Streams[i]
 		t, ok := r.o.Topics.Topic(s.Topic)
 		switch {
-		case !ok && i > 0 && s.IsReceipt(): // it goes to the shard of the other streams
+		case !ok && i > 0 && (s.IsReceipt() || s.HoldsActions()): // it goes to the shard of the other streams
 			continue
 		case !ok:
 			return 0, false, nil

@@ -153,11 +153,15 @@ func (c *Core) writeStream(b *builder, t *task, i int, h pendingHead, last bool)
 	return o
 }
 
-// writeCommand writes the record for a commit's command ID and, if there is one, its reply.
+// writeCommand writes the record for a commit's command ID and, if there is one, its reply. The record does not cover a
+// decision's actions, which follow its events, because compaction may delete them within the deduplication window.
 func (b *builder) writeCommand(commit *event.Commit) {
 	var room [1]uint32
 	cmd := event.Command{Topic: commit.Streams[0].Topic, Key: commit.Streams[0].Key, ID: commit.CommandID, Digest: commit.Digest(), Events: room[:0]}
 	for i := range commit.Streams {
+		if i > 0 && commit.Streams[i].HoldsActions() {
+			break
+		}
 		cmd.Events = append(cmd.Events, uint32(len(commit.Streams[i].Events)))
 	}
 	b.writeCommandAndReply(&cmd, commit.Reply)

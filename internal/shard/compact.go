@@ -217,12 +217,19 @@ func (r *entryRewriter) add(w *seglog.Records, data []byte) error {
 }
 
 // endCommit writes the remaining records of a commit. A command and its reply are dropped if any of its events is,
-// because its outcome can no longer be reproduced. A snapshot is dropped with the event at its revision.
+// because its outcome can no longer be reproduced. Actions are not part of that outcome. A snapshot is dropped with the
+// event at its revision.
 func (r *entryRewriter) endCommit(index uint64) (err error) {
 	defer func() { r.commit = r.commit[:0] }()
 	some, last := false, -1
 	for i := range r.commit {
-		some = some || r.commit[i].gone
+		if rec := &r.commit[i]; rec.gone && !some {
+			v, err := viewOf(rec.payload)
+			if err != nil {
+				return err
+			}
+			some = !(&event.Append{Topic: v.Topic}).HoldsActions()
+		}
 	}
 	for i := range r.commit {
 		rec := &r.commit[i]

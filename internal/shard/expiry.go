@@ -158,8 +158,11 @@ func (l *removalView) firstRetained(spec *event.ReadSpec) uint64 {
 }
 
 // missedUpTo returns an offset up to which retention has deleted events that a read from the given offset needs, or 0
-// if the read misses none.
+// if the read misses none. No read needs the deleted events of the outbox, because retention keeps pending actions.
 func (l *removalView) missedUpTo(spec *event.ReadSpec, offset uint64) (upTo uint64) {
+	if string(spec.Topic) == event.Outbox {
+		return 0
+	}
 	missed := func(loss event.Loss) (upTo uint64) {
 		if offset < l.Offset && loss.Offset >= offset && loss.Offset > loss.Expired {
 			upTo = l.Offset - 1

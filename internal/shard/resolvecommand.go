@@ -48,10 +48,14 @@ func (t *task) compare(found *storedCommand, sameScope bool) {
 		return
 	}
 	t.prior, t.priorTime, t.priorDigest, t.priorSame = &found.outcome, found.at, found.Digest, false
+	commit := t.call.Commit
 	if order == nil {
+		if commit.Request != nil { // only the command counts, since another decision on it may have other actions
+			t.priorSame = found.Digest == *commit.Request
+			found.outcome.Streams = append(found.outcome.Streams[:1], make([]event.StreamOutcome, len(commit.Streams)-1)...)
+		}
 		return
 	}
-	commit := t.call.Commit
 	if !slices.IsSorted(order) {
 		commit = commit.Reordered(order)
 		was := found.outcome.Streams

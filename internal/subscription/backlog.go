@@ -7,7 +7,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Backlog describes the events of a shard that one lane has not yet completed. Retention uses it to delay deletion.
@@ -15,6 +17,8 @@ type Backlog struct {
 	// Subscription is the subscription's name, and Hold is the duration of its retention hold.
 	Subscription string
 	Hold         time.Duration
+	// Actions is set for a subscription that delivers actions. Its retention hold never expires.
+	Actions bool
 	// Reads reports whether the lane reads the topic.
 	Reads func(topic string) bool
 	// Since is when the subscription was applied or restarted. For older events, the retention hold starts at this
@@ -75,6 +79,11 @@ func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upT
 		b := Backlog{
 			Subscription: s.name, Hold: time.Duration(s.spec.Hold), Reads: s.topics(lane), Since: s.declared, Position: c.Position.Offset, Held: map[HoldKey]Hold{},
 		}
+		if b.Actions = s.deliversActions(); b.Actions && b.Position < upTo {
+			if b.Position, err = beforeNextAction(ctx, log, &s, c.Position, upTo); err != nil {
+				return nil, err
+			}
+		}
 		if again := time.UnixMilli(c.Restart); again.After(b.Since) {
 			b.Since = again
 		}
@@ -88,6 +97,18 @@ func (m *Subscriptions) Backlogs(ctx context.Context, shard uint32, log Log, upT
 		}
 	}
 	return all, nil
+}
+
+// beforeNextAction returns the offset that precedes the subscription's first action after a position, or upTo if there is
+// none. A lane that is paused or stalled thus does not hold back the actions of other kinds.
+func beforeNextAction(ctx context.Context, log Log, s *subscription, at position.Position, upTo uint64) (uint64, error) {
+	offset, err := firstLocalOffset(ctx, log, event.ReadSpec{
+		Scope: event.ScopeTopic, Topic: []byte(event.Outbox), Types: toBytes(s.spec.Types), From: event.Point{Kind: event.AtPosition, Position: at},
+	})
+	if offset == 0 {
+		return upTo, err
+	}
+	return offset - 1, err
 }
 
 // laneCheckpoint returns a lane's checkpoint to a caller on the shard's leader. If the lane has none, it writes the

@@ -104,6 +104,9 @@ func (s *subscription) isTransactional() bool {
 	return s.spec.To.Rows() != nil || s.spec.To.Kafka != nil && s.spec.To.Kafka.Exact()
 }
 
+// deliversActions reports whether this is the built-in subscription that delivers actions to a kind.
+func (s *subscription) deliversActions() bool { return s.spec.Topic == event.Outbox }
+
 // refills reports whether a lost table is refilled automatically.
 func (s *subscription) refills() bool {
 	t := s.spec.To.Rows()
@@ -205,8 +208,8 @@ func (m *Subscriptions) newSource(s *subscription, lane Lane) (src Source, err e
 		src.Keep = func(v *eventwire.View) bool { return LaneOf(v.Key, s.spec.Lanes) == lane.Number%s.spec.Lanes }
 	}
 	s.applySchemas(&src, &spec)
-	// these two sinks accept only commands and known event types
-	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil
+	// These two sinks accept only commands and known event types. In the outbox, a tombstone releases an erased pair.
+	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil || s.deliversActions()
 	where := &condition{topics: src.reads, all: one, keep: src.Keep, migrator: src.migrator, removals: spec.Removals}
 	if s.spec.Where != "" {
 		if where.where, err = m.o.Compile(string(s.spec.Where)); err != nil {

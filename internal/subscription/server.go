@@ -12,6 +12,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -235,6 +236,9 @@ func (s *Server) replay(ctx context.Context, q *gestav1.ReplaySubscriptionReques
 
 // SkipEvent skips a failing event on the node whose lane it blocks.
 func (s *Server) SkipEvent(ctx context.Context, q *gestav1.SkipEventRequest) (*gestav1.SkipEventResponse, error) {
+	if _, is := action.KindOf(q.GetName()); is {
+		return nil, errs.New(errs.Invalid, "cannot skip an action: a delayed attempt could still deliver it; use `gesta actions abandon` instead").With("field", "name")
+	}
 	if (q.Lane != nil) == (q.GetTopic() != "" || q.GetRevision() > 0) {
 		return nil, errs.New(errs.Invalid, "specify either a stream and revision, or the lane with the failing event").With("field", "lane")
 	}

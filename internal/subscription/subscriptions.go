@@ -41,8 +41,8 @@ type Factory func(s *resource.Subscription) (Receiver, error)
 type Options struct {
 	// Declared returns the resources of a kind, the resource version, and a channel that is closed on the next change.
 	Declared func(kind string) (all []resource.Resource, change uint64, changed <-chan struct{})
-	// Topics returns the shards of each topic, and a channel that is closed when a topic is created or deleted. If it
-	// is nil, every topic is on every shard.
+	// Topics returns the shards of each topic, and a channel that is closed when a topic is created or deleted. It must
+	// list event.Outbox on all shards. If it is nil, every topic is on every shard.
 	Topics func() (all map[string][]uint32, changed <-chan struct{})
 	// Leads reports whether this node leads a shard, in which case Lead is running or about to be called for it. It may
 	// be nil.

@@ -62,7 +62,7 @@ func (s *Source) accepting(expiry uint64) event.ReadSpec {
 // readScope returns the scope of a lane's reads, and the topics whose events they must not miss.
 func (s *subscription) readScope(l Lane) event.ReadSpec {
 	patterns := s.spec.Patterns()
-	if len(patterns) == 1 && event.CheckTopic(patterns[0]) == nil && s.scopes == nil {
+	if s.deliversActions() || len(patterns) == 1 && event.CheckTopic(patterns[0]) == nil && s.scopes == nil {
 		return event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(patterns[0])}
 	}
 	needs := event.Needs{Topics: patterns}

@@ -57,6 +57,11 @@ func (c *commit) fill(w *forwardCall) {
 	m := c.call.Commit
 	w.shard, w.commit, w.reply, w.restsOn, w.newLife = c.shard, m, m.Reply, m.ExpectedID, m.NewLife
 	w.state, w.states, w.receipt = m.State, m.EarlierStates, m.Receipt()
+	for i := range m.Streams {
+		if m.Streams[i].HoldsActions() {
+			w.actions = append(w.actions, m.Streams[i])
+		}
+	}
 	if m.Request != nil {
 		w.digest = m.Request[:]
 	}

@@ -1,10 +1,13 @@
 package transport
 
 import (
+	"bytes"
 	"math"
+	"slices"
 	"time"
 	"unsafe"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/wire"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
@@ -27,6 +30,7 @@ type forwardCall struct {
 	restsOn []byte         // required ID of the event at the first stream's expected revision
 	newLife [][]byte       // topics whose deleted streams the commit may recreate
 	receipt *event.Receipt // the commit's last stream, which an AppendRequest cannot express
+	actions []event.Append // the streams that hold actions, likewise
 
 	command []byte // non-nil if the call is an entity command instead of a commit
 	err     error  // set if this call, but not the frame, is malformed
@@ -57,6 +61,10 @@ func (w *forwardCall) fields(c *wire.Codec) {
 			c.Close()
 		}
 		receiptField(c, 13, &w.receipt)
+		for i := 0; c.Open(14, i < len(w.actions)); i++ {
+			actionFields(c, wire.Item(c, &w.actions, i))
+			c.Close()
+		}
 	}
 }
 
@@ -80,11 +88,12 @@ func encodeForwardRequest(batch []*outgoingCall, size int, now time.Time) rpc.En
 	return encoded(b)
 }
 
-// appendCommit encodes a commit as a gesta.v1.AppendRequest. Events are copied unchanged, and a receipt is omitted.
+// appendCommit encodes a commit as a gesta.v1.AppendRequest. Events are copied unchanged. Actions and a
+// receipt are omitted.
 func appendCommit(c *wire.Codec, commit *event.Commit) {
 	for i := range commit.Streams {
 		s := &commit.Streams[i]
-		if s.IsReceipt() {
+		if s.IsReceipt() || s.HoldsActions() {
 			continue
 		}
 		size := len(s.Topic) + len(s.Key)
@@ -148,18 +157,47 @@ func (w *forwardCall) decodeCommit(lim *limits.Limits, newID func() string) (*ev
 	if r := w.receipt; r != nil && (r.Key == "" || r.ID == "" || len(r.Key)+len(r.ID)+len(r.Data) > maxReceiptBytes) {
 		return nil, malformed("a receipt")
 	}
-	if w.receipt != nil && len(w.request) == 0 {
-		return w.receipt.Commit(), nil
+	if len(w.request) == 0 && (w.receipt != nil || len(w.actions) > 0) {
+		c := new(event.Commit)
+		return c, w.attachSystemStreams(c, lim)
 	}
 	c, err := event.DecodeAppendRequest(w.request, lim, newID)
+	if err == nil {
+		err = w.attachSystemStreams(c, lim)
+	}
 	if err != nil {
 		return nil, err
+	}
+	return c, w.attachExtras(c, lim)
+}
+
+// attachSystemStreams adds the call's actions and its receipt to a commit.
+func (w *forwardCall) attachSystemStreams(c *event.Commit, lim *limits.Limits) (err error) {
+	for i := range w.actions {
+		s := &w.actions[i]
+		same := func(o event.Append) bool { return bytes.Equal(o.Key, s.Key) && bytes.Equal(o.Topic, s.Topic) }
+		if i == maxActionStreams || !s.HoldsActions() || len(s.Key) == 0 || len(s.Events) == 0 || slices.ContainsFunc(w.actions[:i], same) {
+			return malformed("an action")
+		}
+		for j := range s.Events {
+			e := &s.Events[j]
+			if e.ID, e.Type, err = eventwire.ViewEvent(e.Bytes); err != nil || len(e.ID) == 0 || len(e.Type) == 0 {
+				return malformed("an action")
+			}
+			c.Bytes += len(e.Bytes)
+		}
+	}
+	if c.Streams = append(c.Streams, w.actions...); c.Bytes > lim.CommitBytes {
+		return errTooLarge("commit", c.Bytes, "commit_bytes", lim.CommitBytes)
 	}
 	if w.receipt != nil {
 		c.With(w.receipt.Commit())
 	}
-	return c, w.attachExtras(c, lim)
+	return nil
 }
+
+// maxActionStreams limits the streams with actions in a forwarded commit.
+const maxActionStreams = 1024
 
 // maxReceiptBytes limits the key, ID and data of a forwarded receipt together.
 const maxReceiptBytes = limits.KiB

@@ -127,6 +127,11 @@ func (in *forwardReceiver) submit(at *receivedCall, batch []*event.Call) {
 // newCall registers a forwarded commit and decodes it for the handler. The result does not alias the frame.
 func (in *forwardReceiver) newCall(w *forwardCall) *receivedCall {
 	a := &receivedCall{in: in, id: w.id, size: len(w.request) + callOverhead, shard: w.shard}
+	for i := range w.actions {
+		for _, e := range w.actions[i].Events {
+			a.size += len(e.Bytes)
+		}
+	}
 	in.track(a.size)
 	a.Done, a.User, a.Deadline = replyToCommit, a, in.deadline(w)
 	if in.t.draining.Err() != nil {

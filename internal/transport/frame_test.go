@@ -154,7 +154,7 @@ func TestMalformedCallsAreRejected(t *testing.T) {
 		"unknown in a reply":   {in(7, 9<<3, 1), errs.Invalid},
 		"unknown in a state":   {in(8, 9<<3, 1), errs.Invalid},
 		"unknown in its data":  {in(8, in(2, 9<<3, 1)...), errs.Invalid},
-		"of a newer release":   {in(14), errs.Unsupported},
+		"of a newer release":   {in(15), errs.Unsupported},
 		"a caller, and digest": {append(in(5, 'x'), in(6, make([]byte, 32)...)...), ""},
 	} {
 		call := append([]byte{1 << 3, 7}, c.b...)

@@ -14,7 +14,8 @@ import (
 	"github.com/gesta-db/gesta/internal/limits"
 )
 
-// TestReceiptsAreForwarded checks that a receipt arrives as the last stream of its commit, with or without events.
+// TestReceiptsAreForwarded checks that a receipt arrives as the last stream of its commit, with or without events and
+// actions.
 func TestReceiptsAreForwarded(t *testing.T) {
 	lim := limits.Default()
 	forward := func(sent *event.Commit) (*event.Commit, []byte, error) {
@@ -27,7 +28,13 @@ func TestReceiptsAreForwarded(t *testing.T) {
 		return got, c.Bytes(), err
 	}
 	r := event.Receipt{Key: "pair", Expected: 3, ID: "r", Data: []byte("{}")}
-	for _, sent := range []*event.Commit{r.Commit(), commitOf("1", exactly(5), 10).With(r.Commit())} {
+	action := func(topic string, expect event.Expect) *event.Commit {
+		return event.NewSystem(topic, "k", expect, &event.Event{ID: "a", Type: "t", Data: []byte("d"), Tags: []string{"due"}}, nil)
+	}
+	for _, sent := range []*event.Commit{
+		r.Commit(), commitOf("1", exactly(5), 10).With(r.Commit()), action(event.Outbox, event.Expect{}).With(r.Commit()),
+		commitOf("1", exactly(5), 10).With(action(event.Timers, exactly(0))).With(action(event.Outbox, event.Expect{})).With(r.Commit()),
+	} {
 		got, encoded, err := forward(sent)
 		if err != nil || !reflect.DeepEqual(got.Streams, sent.Streams) || got.Bytes != sent.Bytes {
 			t.Fatalf("got %+v, %v; want %+v", got, err, sent)
@@ -42,4 +49,6 @@ func TestReceiptsAreForwarded(t *testing.T) {
 		_, _, err := forward(bad.Commit())
 		wantCode(t, err, errs.Invalid)
 	}
+	_, _, err := forward(action(event.Outbox, event.Expect{}).With(action(event.Outbox, event.Expect{})))
+	wantCode(t, err, errs.Invalid)
 }

@@ -78,13 +78,37 @@ func receiptField(c *wire.Codec, number uint32, p **event.Receipt) {
 	c.Close()
 }
 
+// actionFields encodes or decodes the fields of an append that holds actions. Decoding sets only the Bytes of its events.
+func actionFields(c *wire.Codec, s *event.Append) {
+	exact := s.Expect.Kind == event.Exact || s.Expect.Kind == event.None
+	var events [][]byte
+	for i := range s.Events {
+		events = append(events, s.Events[i].Bytes)
+	}
+	for c.Fields("stream of actions") {
+		c.Data(1, &s.Topic)
+		c.Data(2, &s.Key)
+		c.List(3, &events)
+		wire.Optional(c, 4, &s.Expect.Revision, &exact)
+	}
+	if !c.Reading() {
+		return
+	}
+	if exact {
+		s.Expect.Kind = event.Exact
+	}
+	for _, e := range events {
+		s.Events = append(s.Events, event.Prepared{Bytes: e})
+	}
+}
+
 // peerDecodeOptions defines how unknown fields in peer messages are handled.
 var peerDecodeOptions = wire.Options{Unknown: func(message string, number, _ int) error {
 	switch message {
-	case "position", "payload", "state", "receipt":
+	case "position", "payload", "state", "receipt", "stream of actions":
 		return malformed("a " + message)
 	case "forwarded commit":
-		if number > 13 {
+		if number > 14 {
 			return errs.New(errs.Unsupported,
 				"forwarded commit has a field that this version does not support; nothing was written, upgrade this node")
 		}

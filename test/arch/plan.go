@@ -68,6 +68,8 @@ var plan = map[string]rule{
 	"internal/vfs/faultfs": {layer: layerFoundation},
 
 	"internal/event": {layer: layerModel},
+	// action defines the stored form of the commands and timers that decisions produce.
+	"internal/action": {layer: layerModel, imports: []string{"internal/event"}},
 	// authz makes access decisions, independently of rule storage and authentication.
 	"internal/authz": {layer: layerModel},
 	// admin defines the admin API calls, independently of their servers and callers.
@@ -92,7 +94,7 @@ var plan = map[string]rule{
 
 	"internal/replica": {layer: layerEngine, imports: []string{"internal/seglog"}},
 	"internal/shard":   {layer: layerEngine, imports: []string{"internal/replica", "internal/seglog", "internal/index", "internal/event"}},
-	"internal/meta":    {layer: layerEngine, imports: []string{"internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
+	"internal/meta":    {layer: layerEngine, imports: []string{"internal/action", "internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
 	"internal/cluster": {layer: layerEngine, imports: []string{"internal/shard", "internal/meta", "internal/replica", "internal/event"}},
 	// The router reaches the cluster and its replicas through small interfaces.
 	"internal/router":  {layer: layerEngine, imports: []string{"internal/event"}},
@@ -106,7 +108,7 @@ var plan = map[string]rule{
 	"internal/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/meta", "internal/replica"}},
 
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
-	"internal/entity": {layer: layerServices, imports: []string{"internal/event", "internal/schema"}},
+	"internal/entity": {layer: layerServices, imports: []string{"internal/action", "internal/event", "internal/schema"}},
 
 	// Resource definitions are independent of cluster state and of delivery.
 	"internal/resource": {layer: layerModel, imports: []string{"internal/authz", "internal/event"}},
@@ -123,9 +125,11 @@ var plan = map[string]rule{
 	"internal/authn":      {layer: layerServices, imports: []string{"internal/authz", "internal/admin", "internal/event", "internal/resource"}},
 
 	// subscription delivers events. Sinks build on it and have no access to the log.
-	"internal/subscription": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
+	"internal/subscription": {layer: layerServices, imports: []string{"internal/action", "internal/resource", "internal/event"}},
 	// inbox records the outcomes of commands that are delivered to entities.
 	"internal/inbox": {layer: layerServices, imports: []string{"internal/event"}},
+	// outbox delivers the actions of entities.
+	"internal/outbox": {layer: layerServices, imports: []string{"internal/action", "internal/entity", "internal/event", "internal/inbox", "internal/subscription"}},
 	// The built-in sink that delivers events to entities as commands. The node registers it.
 	"internal/subscription/commands": {layer: layerServices, imports: []string{
 		"internal/subscription", "internal/entity", "internal/event", "internal/filter", "internal/inbox", "internal/resource"}},
@@ -220,7 +224,7 @@ var plan = map[string]rule{
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
 	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/clusteradmin", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
-		"internal/apply", "internal/inbox", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+		"internal/apply", "internal/inbox", "internal/outbox", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/objects"}},
 	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
 	"internal/backup/restore": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/node", "internal/inspect", "internal/retention",

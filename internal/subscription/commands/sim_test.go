@@ -313,7 +313,8 @@ func (w *world) Newest(_ context.Context, _ inbox.Target, key string) (uint64, [
 	return r.revision, r.data, nil
 }
 
-func (w *world) Append(_ context.Context, _ inbox.Target, r *event.Receipt) error {
+func (w *world) Append(_ context.Context, _ inbox.Target, c *event.Commit) error {
+	r := c.Receipt()
 	_, err := w.write(func() (entity.Outcome, error) { return entity.Outcome{}, w.store(r) })
 	return err
 }

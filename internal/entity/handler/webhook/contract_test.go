@@ -30,7 +30,7 @@ func TestContract(t *testing.T) {
 	}
 	for name, v := range map[string]any{
 		"Data": payload{}, "Request": request{}, "State": state{}, "Recorded": recordedEvent{}, "Command": command{}, "Answer": responseBody{}, "Decision": decision{},
-		"Event": newEvent{}, "Reply": reply{}, "Rejection": rejection{}, "Retry": retryLater{},
+		"Event": newEvent{}, "Action": action{}, "Send": sendCommand{}, "Reply": reply{}, "Rejection": rejection{}, "Retry": retryLater{},
 	} {
 		var names []string
 		for f := range fieldsOf(reflect.TypeOf(v)) {

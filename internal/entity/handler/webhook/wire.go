@@ -77,6 +77,7 @@ type decision struct {
 	// EarlierStates has the state after each event but the last.
 	EarlierStates []state `json:"earlier_states"`
 
+	Actions []action    `json:"actions"`
 	Delete  bool        `json:"delete"`
 	Reject  *rejection  `json:"reject"`
 	Retry   *retryLater `json:"retry"`
@@ -209,6 +210,9 @@ func (d *decision) toDecision() entity.Decision {
 	out.EarlierStates = slices.Grow(out.EarlierStates, len(d.EarlierStates))
 	for i := range d.EarlierStates {
 		out.EarlierStates = append(out.EarlierStates, *d.EarlierStates[i].toState())
+	}
+	for i := range d.Actions {
+		out.ActionList = append(out.ActionList, d.Actions[i].toAction())
 	}
 	for i := range d.Events {
 		e := &d.Events[i]

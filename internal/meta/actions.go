@@ -1,0 +1,68 @@
+package meta
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// actionsFeature describes FeatureActions in errors.
+const actionsFeature = "a handler that declares sends"
+
+// actionConcurrency is the number of actions that one shard delivers to one kind at a time.
+const actionConcurrency = 1024
+
+// EnableActions creates the built-in subscriptions that deliver actions to the given distinct kinds, unless they exist.
+// It returns errs.Unsupported if a member does not support actions, or if a kind is Kafka-backed.
+func (m *Meta) EnableActions(ctx context.Context, kinds []string) error {
+	a := resource.Application{Actor: "actions", Salt: strings.ToLower(rand.Text()[:8])}
+	for _, kind := range kinds {
+		name := action.SubscriptionName(kind)
+		if _, exists := m.Resource(resource.KindSubscription, name); exists {
+			continue
+		}
+		spec, err := json.Marshal(resource.Subscription{
+			Topic: event.Outbox, From: "start", Types: []string{kind}, Concurrency: actionConcurrency, To: &resource.To{Entity: &resource.Entity{Kind: kind}},
+		})
+		if err != nil {
+			return err
+		}
+		a.Items = append(a.Items, resource.Item{Kind: resource.KindSubscription, Name: name, Spec: spec})
+	}
+	if len(a.Items) == 0 {
+		return nil
+	}
+	if _, _, err := m.Plan(a); err != nil { // a refusal must not raise the feature level
+		return err
+	}
+	if err := m.Require(ctx, FeatureActions, actionsFeature); err != nil {
+		return err
+	}
+	_, _, err := m.Declare(ctx, a)
+	return err
+}
+
+// deliversActions reports whether an item is the built-in subscription of a kind.
+func deliversActions(item resource.Item) bool {
+	_, is := action.KindOf(item.Name)
+	return is
+}
+
+// checkActionKind rejects an item that would make a kind both Kafka-backed and a sender or target of actions. The
+// commits of such a kind can hold neither actions nor receipts. If the item is a topic, it must already be applied.
+func (s *state) checkActionKind(d *resource.Item) error {
+	kind, uses := action.KindOf(d.Name)
+	if d.Kind == resource.KindTopic {
+		_, uses = s.Resources[ref{resource.KindSubscription, action.SubscriptionName(kind)}]
+	}
+	if !uses || s.Topics[kind].Kafka == "" {
+		return nil
+	}
+	return errs.New(errs.Unsupported, "kind %s cannot both be Kafka-backed and send or receive actions; use a subscription with to.entity instead of actions", kind).With("topic", kind)
+}

@@ -1,0 +1,200 @@
+// Package outbox delivers the commands that entities send to each other; see package action for their stored form.
+//
+// Each target kind has a built-in subscription that reads the outbox of every shard, and provides the order within a
+// pair of sender and target, retries, parking and failover. This package is the sink of those subscriptions. It records
+// each outcome as a receipt; see package inbox.
+//
+// # Guarantees
+//
+//   - Each action has exactly one outcome: it is accepted or rejected, its target is gone, or an operator abandons it.
+//   - The actions of a pair get their outcomes in the order in which they were sent.
+//   - If an action names a command for its failure, that command is put in the outbox exactly if the outcome is not an
+//     acceptance, in the commit of the receipt.
+//
+// The tests check these guarantees for every interleaving of two leaders and an operator.
+package outbox
+
+import (
+	"cmp"
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/handling"
+	"github.com/gesta-db/gesta/api/jsondata"
+	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/inbox"
+)
+
+// Options holds the dependencies of an Outbox.
+type Options struct {
+	// Execute runs a command on the node that hosts its entity.
+	Execute func(ctx context.Context, c *entity.Call) (entity.Outcome, error)
+	// Receipts must store a receipt even if the target's kind has no topic yet.
+	Receipts inbox.Store
+	// Finished, if not nil, is called with the target's kind when an outcome has been recorded. The outcome is one of the
+	// constants in package handling. The call is missed if the response to the write is lost.
+	Finished func(kind, outcome string)
+	Logger   *slog.Logger
+}
+
+// Outbox delivers and abandons actions. It is safe for concurrent use.
+type Outbox struct{ o Options }
+
+// New returns an Outbox.
+func New(o Options) *Outbox { return &Outbox{o} }
+
+// Entry is an action in the outbox of a shard.
+type Entry struct {
+	action.Action
+	Shard uint32
+	// Stream is the key of the pair's stream.
+	Stream   string
+	Offset   uint64
+	Sequence inbox.Sequence
+}
+
+// Read returns the entry for an event of a shard's outbox. The result aliases the event.
+func Read(shard uint32, v *eventwire.View) (*Entry, error) {
+	a, err := action.Decode(v.Event)
+	if err != nil {
+		return nil, err
+	}
+	return &Entry{
+		Action: *a, Shard: shard, Stream: string(v.Key), Offset: v.Offset, Sequence: inbox.Sequence{Recorded: v.Recorded, Revision: v.Revision},
+	}, nil
+}
+
+// command returns the entry as a command for package inbox, without its functions. The sender includes the shard, because
+// a topic that is recreated on another shard starts a new sequence there.
+func (e *Entry) command() *inbox.Command {
+	return &inbox.Command{Sender: fmt.Appendf(nil, "outbox/%d/%s", e.Shard, e.Stream), To: inbox.Target(e.To), Sequence: e.Sequence, Final: true}
+}
+
+// Done reports whether the pair's receipt shows that an action has an outcome. An action whose receipt has been trimmed
+// is not reported as done.
+func (o *Outbox) Done(ctx context.Context, e *Entry) (bool, error) {
+	return inbox.Done(ctx, o.o.Receipts, e.command())
+}
+
+// Deliver sends an action's command unless the action has an outcome. It returns nil once an outcome is recorded, even if
+// that is a failure. The pair's earlier actions must have their outcomes.
+func (o *Outbox) Deliver(ctx context.Context, e *Entry) error {
+	_, err := o.finish(ctx, e, func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
+		// An attempt that has timed out may still refer to its call, so each has its own.
+		out, err := o.o.Execute(ctx, &entity.Call{
+			Kind: e.To.Kind, Key: e.To.Key, Command: e.Command, Payload: e.Payload, ID: e.ID, Metadata: e.Metadata, Hops: e.Hops, Receipt: r,
+		})
+		return err == nil && out.Events > 0 && !out.Repeated, err
+	})
+	return err
+}
+
+// errAbandoned is the failure of an abandoned action.
+var errAbandoned = errs.New(errs.Rejected, "an operator abandoned the action")
+
+// Abandon gives up on an action, so that no attempt in flight can deliver it. It returns false if the action already had
+// an outcome. The pair's earlier actions must have theirs.
+func (o *Outbox) Abandon(ctx context.Context, e *Entry) (abandoned bool, err error) {
+	return o.finish(ctx, e, func(context.Context, *event.Receipt) (bool, error) { return false, errAbandoned })
+}
+
+// finish records the result of execute as an action's outcome, unless the action has one or the result is not final. It
+// reports whether it recorded a failure.
+func (o *Outbox) finish(ctx context.Context, e *Entry, execute func(context.Context, *event.Receipt) (bool, error)) (failed bool, err error) {
+	store := &watchedStore{Store: o.o.Receipts}
+	c := e.command()
+	c.Execute = func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
+		store.recorded, err = execute(ctx, r)
+		return store.recorded, err
+	}
+	c.Refuses = func(err error) bool { return outcomeOf(err) != "" }
+	c.OnRefusal = e.failureReport
+	if err = inbox.Deliver(ctx, store, c); !store.recorded {
+		return false, err
+	}
+	outcome := outcomeOf(err)
+	if o.o.Finished != nil {
+		o.o.Finished(e.To.Kind, outcome)
+	}
+	if err != nil {
+		level := slog.LevelWarn
+		if e.OnFailure != "" { // the sender expects failures
+			level = slog.LevelDebug
+		}
+		o.o.Logger.Log(ctx, level, "action failed", "action", e.ID, "from", e.From.Kind, "to", e.To.Kind, "command", e.Command, "outcome", outcome, "code", codeOf(err))
+	}
+	return err != nil, nil
+}
+
+// watchedStore notes whether one delivery has recorded the outcome itself.
+type watchedStore struct {
+	inbox.Store
+	recorded bool
+}
+
+// Append implements inbox.Store.
+func (s *watchedStore) Append(ctx context.Context, to inbox.Target, c *event.Commit) error {
+	err := s.Store.Append(ctx, to, c)
+	s.recorded = err == nil
+	return err
+}
+
+// unknownCommand is the rejection code of a handler that lacks the command. Like a payload that the handler cannot read,
+// which is errs.Invalid, it calls for a fix rather than for compensation.
+const unknownCommand = "unknown_command"
+
+// outcomeOf returns the outcome for the result of a command, or "" if the command must be tried again.
+func outcomeOf(err error) string {
+	switch code := errs.CodeOf(err); {
+	case err == nil:
+		return handling.OutcomeAccepted
+	case err == error(errAbandoned):
+		return handling.OutcomeAbandoned
+	case code == errs.Gone:
+		return handling.OutcomeGone
+	case code == errs.Rejected && errs.As(err).Details["rejection_code"] != unknownCommand:
+		return handling.OutcomeRejected
+	}
+	return ""
+}
+
+// codeOf returns the rejection code of a final error, or else its outcome.
+func codeOf(err error) string { return cmp.Or(errs.As(err).Details["rejection_code"], outcomeOf(err)) }
+
+// failureReport returns the commit that reports a final error to the sender, or nil if the action does not request that.
+// It goes to the target's shard, as an action of the target.
+func (e *Entry) failureReport(err error) *event.Commit {
+	if e.OnFailure == "" {
+		return nil
+	}
+	f := handling.ActionFailure{
+		ActionID: e.ID, Name: e.Name, Kind: e.To.Kind, Key: e.To.Key, Command: e.Command, Outcome: outcomeOf(err), Code: codeOf(err), Message: errs.As(err).Message,
+	}
+	if f.Outcome == handling.OutcomeRejected {
+		f.Details = maps.Clone(errs.As(err).Details)
+		delete(f.Details, "rejection_code")
+	}
+	data, _ := json.Marshal(f) // cannot fail for strings
+	report := action.Action{
+		ID: action.NewID(e.To, 0, e.ID, 0), From: e.To, To: e.From, Command: e.OnFailure, Hops: e.Hops + 1, Metadata: slices.Clone(e.Metadata),
+		Payload: event.Payload{ContentType: jsondata.TypeJSON, Type: handling.ActionFailureType, Data: data},
+	}
+	for i := range report.Metadata {
+		if report.Metadata[i].Name == event.CausationID {
+			report.Metadata[i].Value = e.ID
+		}
+	}
+	// With an event ID of its own, an attempt that loses a race fails on the receipt rather than as a reused ID.
+	stored := report.OutboxEvent()
+	stored.ID = rand.Text()
+	return event.NewSystem(event.Outbox, action.OutboxKey(report.From, report.To), event.Expect{}, stored, nil)
+}

@@ -1,0 +1,55 @@
+package outbox
+
+import (
+	"context"
+
+	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Sink returns the sink for a lane that reads the outbox of a shard.
+func (o *Outbox) Sink(shard uint32) subscription.Sink { return sink{o, shard} }
+
+// sink delivers the actions of one shard.
+type sink struct {
+	outbox *Outbox
+	shard  uint32
+}
+
+// Deliver implements subscription.Sink.
+func (s sink) Deliver(ctx context.Context, events []subscription.Event) error {
+	for i := range events {
+		if string(events[i].View.Type) == event.Tombstone { // the sender has been erased
+			continue
+		}
+		e, err := Read(s.shard, &events[i].View)
+		if err == nil {
+			err = s.outbox.Deliver(ctx, e)
+		}
+		if err != nil {
+			return failure(err)
+		}
+	}
+	return nil
+}
+
+// Close does nothing.
+func (sink) Close() {}
+
+// failure classifies the error of an action that has no outcome yet. An outage is retried without limit. A fault of the
+// handler parks the pair once its retries are exhausted, and a loop parks it at once.
+func failure(err error) *subscription.Failure {
+	f, e := subscription.EntityFailure(err), errs.As(err)
+	switch reason := e.Details["reason"]; {
+	case e.Details["limit"] == entity.HopsLimit:
+		f.Fault, f.Code = subscription.FaultPark, entity.HopsLimit
+	case e.Code == errs.Invalid, e.Code == errs.TooLarge, e.Code == errs.Unsupported, reason == "handler_fault", reason == "handler_failed":
+		f.Fault = subscription.FaultEvent
+	case reason == "handler_timeout", reason == "circuit_breaker", reason == "unreadable": // other pairs show whose fault it is
+	case e.Code == errs.Unavailable:
+		f.Fault, f.Partial = subscription.FaultSink, true
+	}
+	return f
+}
