@@ -36,6 +36,7 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Topics_ResumeRetention_FullMethodName, needs: authz.Admin, topic: "name", http: "POST /v1/topics/{topic}/resume-retention"},
 	{rpc: gestav1.Topics_ListStreams_FullMethodName, needs: authz.Read, topic: "topic"},
 	{rpc: gestav1.Topics_Counts_FullMethodName, needs: authz.Read, topic: "topic", http: "GET /v1/topics/{topic}/counts"},
+	{rpc: gestav1.Topics_ListEventTypes_FullMethodName, needs: authz.Read, topic: "topic", http: "GET /v1/topics/{topic}/types"},
 	{rpc: gestav1.Erasures_DeleteStream_FullMethodName, needs: authz.Admin, topic: "topic", http: "POST /v1/topics/{topic}/delete-stream"},
 	{rpc: gestav1.Erasures_DeleteTopic_FullMethodName, needs: authz.Admin, topic: "topic", http: "POST /v1/topics/{topic}/delete"},
 	{rpc: gestav1.Erasures_Erase_FullMethodName, needs: authz.Admin, topic: "topic", http: "POST /v1/topics/{topic}/erasures"},
@@ -63,8 +64,10 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Resources_GetResourceSchema_FullMethodName, needs: authz.Find, http: "GET /v1/resources/schema"},
 	{rpc: gestav1.Resources_GetResource_FullMethodName, needs: authz.Admin, http: "GET /v1/resources/{kind}/{name}"},
 	{rpc: gestav1.Resources_DeleteResource_FullMethodName, needs: authz.Admin, http: "DELETE /v1/resources/{kind}/{name}"},
+	{rpc: gestav1.Resources_PlanResourceDeletion_FullMethodName, needs: authz.Admin, http: "GET /v1/resources/{kind}/{name}/deletion"},
 	{rpc: gestav1.Resources_ListResourceVersions_FullMethodName, needs: authz.Admin, http: "GET /v1/resources/{kind}/{name}/versions"},
 	{rpc: gestav1.Resources_RollbackResource_FullMethodName, needs: authz.Admin, http: "POST /v1/resources/{kind}/{name}/rollback"},
+	{rpc: gestav1.Flows_ListFlows_FullMethodName, needs: authz.Observe, http: "GET /v1/flows"},
 
 	{rpc: gestav1.Subscriptions_ListSubscriptions_FullMethodName, needs: authz.Observe, http: "GET /v1/subscriptions"},
 	{rpc: gestav1.Subscriptions_PauseSubscription_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SubscriptionTarget, http: "POST /v1/subscriptions/{name}/pause paused=true"},

@@ -3,7 +3,9 @@ package apply
 import (
 	"context"
 	"fmt"
+	"strings"
 
+	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -13,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/suggest"
+	"github.com/gesta-db/gesta/internal/yamltext"
 )
 
 // Store holds resources. The meta group implements it.
@@ -163,6 +166,13 @@ func (s *Server) ListResourceVersions(ctx context.Context, q *gestav1.ListResour
 		m := &gestav1.ResourceVersion{Change: v.Change, Time: timestamppb.New(v.Time), Actor: v.Actor, SpecJson: resource.Redact(r.Kind, v.Spec)}
 		if i > 0 {
 			m.Differences = differences(r.Kind, r.Versions[i-1].Spec, v.Spec)
+		}
+		if q.GetYaml() {
+			var text strings.Builder
+			if err := yamltext.WriteResource(&text, r.Kind, r.Name, m.SpecJson); err != nil {
+				return nil, err
+			}
+			m.Yaml = proto.String(text.String())
 		}
 		list.Versions = append(list.Versions, m)
 	}

@@ -68,6 +68,11 @@ func (s *Server) WhoAmI(ctx context.Context, _ *gestav1.WhoAmIRequest) (*gestav1
 	}
 	r.Subject, r.Groups, r.By, r.Until = identity.Subject, identity.Groups, identity.By, timestampOrNil(identity.Until)
 	r.Rules, r.Actions = p.RulesOf(identity), p.ActionsOf(identity)
+	for _, scope := range p.ScopesOf(identity) {
+		r.Permissions = append(r.Permissions, &gestav1.Permission{
+			Action: scope.Action.String(), Cluster: scope.Cluster, Topics: scope.Topics, Subscriptions: scope.Subscriptions, Sources: scope.Sources,
+		})
+	}
 	if identity.AuthErr != nil {
 		r.Problem = identity.AuthErr.Error()
 	}

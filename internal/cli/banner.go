@@ -38,9 +38,10 @@ Try these commands in another terminal, or press Ctrl-C to stop the server:
   %s append orders/42 OrderPlaced '{"total": 12}'%s
   %s read orders%s
 
+Console: %s/console/
 HTTP API reference: %s/docs
 
-`, grpc, web, visible(config.Data), called, flags, called, flags, web)
+`, grpc, web, visible(config.Data), called, flags, called, flags, web, web)
 }
 
 // dialableAddr replaces a wildcard host in a listen address with 127.0.0.1.

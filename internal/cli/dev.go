@@ -110,6 +110,7 @@ func (d *devSession) startAll() error {
 	if len(nodes) == 1 {
 		ready = "1 node is ready"
 	}
+	d.printf("Console: http://%s/console/", dialableAddr(nodes[0].HTTP))
 	d.printf("%s: type kill N, stop N, start N, status or quit", ready)
 	return nil
 }

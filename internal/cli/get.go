@@ -1,15 +1,13 @@
 package cli
 
 import (
-	"bytes"
 	"cmp"
 	"encoding/json"
 	"slices"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/yamltext"
 )
 
 type getCmd struct {
@@ -45,7 +43,7 @@ func (c *getCmd) Run(a *app) error {
 		if format.json() {
 			return a.printJSON(r)
 		}
-		return a.printResource(r)
+		return yamltext.WriteResource(a.Out, r.Kind, r.Name, r.Spec)
 	}
 	all, _, err := server.Resources(a.ctx, c.Kind)
 	if err != nil {
@@ -85,7 +83,7 @@ func (a *app) exportResources(all []client.Resource) error {
 				return err
 			}
 		}
-		if err := a.printResource(r); err != nil {
+		if err := yamltext.WriteResource(a.Out, r.Kind, r.Name, r.Spec); err != nil {
 			return err
 		}
 		if d, err := resource.FromSpec(r.Kind, r.Name, r.Spec); err == nil {
@@ -120,17 +118,4 @@ func colocationDepths(all []client.Resource) map[string]int {
 		}
 	}
 	return depths
-}
-
-// printResource prints a resource as YAML that gesta apply accepts.
-func (a *app) printResource(r client.Resource) error {
-	spec := json.NewDecoder(bytes.NewReader(r.Spec))
-	spec.UseNumber()
-	body, err := yamlFromJSON(spec)
-	if err != nil {
-		return err
-	}
-	head := []*yaml.Node{yamlString("kind"), yamlString(r.Kind), yamlString("name"), yamlString(r.Name)}
-	body.Content = append(head, body.Content...)
-	return writeYAML(a.Out, body)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/usertext"
+	"github.com/gesta-db/gesta/internal/yamltext"
 )
 
 // checkExport checks that the YAML of each resource in a file is printable, and is read back as the same resource.
@@ -25,8 +26,7 @@ func checkExport(t *testing.T, text []byte) {
 	}
 	for _, d := range all {
 		var out bytes.Buffer
-		a := &app{World: World{Out: &out}}
-		if err := a.printResource(client.Resource{Kind: d.Kind, Name: d.Name, Spec: d.Spec}); err != nil {
+		if err := yamltext.WriteResource(&out, d.Kind, d.Name, d.Spec); err != nil {
 			t.Fatal(err)
 		}
 		again, err := resource.Read(resource.File{Text: out.Bytes()})

@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/schema"
+	"github.com/gesta-db/gesta/internal/yamltext"
 )
 
 type schemasDraftCmd struct {
@@ -324,7 +325,7 @@ func (d *typeDraft) write(out io.Writer, name, topic, typ string, was declaredSc
 	if err != nil {
 		return err
 	}
-	return writeYAML(out, &document)
+	return yamltext.Write(out, &document)
 }
 
 // oneLine collapses whitespace and escapes control characters, so that text fits in a single-line comment.

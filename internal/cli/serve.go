@@ -15,6 +15,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/gesta-db/gesta/internal/console"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/redact"
 )
@@ -139,7 +140,7 @@ func (a *app) serve(config node.Config, log *slog.Logger, extra ...node.Option) 
 	signal.Ignore(syscall.SIGPIPE) // keep running if the log's reader goes away
 	dir := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
 	secrets := redact.Store{Dir: config.Secrets, Env: os.LookupEnv, Derived: a.derivedSecrets}
-	with := append(sinkOptions(secrets, dir), node.WithSecrets(secrets.Get), s3Option(secrets),
+	with := append(sinkOptions(secrets, dir), node.WithSecrets(secrets.Get), s3Option(secrets), node.WithConsole(console.Files()),
 		node.WithVersion(a.Version), node.WithLogger(log), node.WithSources(sourceConnectors(secrets)), backedTopicsOption(secrets))
 	with = append(with, extra...)
 	return node.Run(a.ctx, config, append(with, a.Node...)...)

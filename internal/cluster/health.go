@@ -50,12 +50,15 @@ type Load struct {
 	// Appends is the rate of successful appends per second. Processors is the number of CPUs kept busy.
 	Appends    float64 `json:"appends_per_second"`
 	Processors float64 `json:"processors"`
+	// AppendLatency is the mean duration of those appends, or 0 if there were none.
+	AppendLatency time.Duration `json:"append_nanos,omitempty"`
 }
 
 // Disk describes the volume of a node's data directory, in bytes.
 type Disk struct {
 	Free    uint64 `json:"free_bytes"`
-	MinFree uint64 `json:"floor_bytes"` // the free space below which the disk counts as nearly full
+	MinFree uint64 `json:"floor_bytes"`           // the free space below which the disk counts as nearly full
+	Total   uint64 `json:"total_bytes,omitempty"` // 0 if unknown
 }
 
 // ShardHealth is the state of one replica, as reported by its own node.

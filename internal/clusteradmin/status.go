@@ -107,6 +107,12 @@ func nodeOf(n cluster.Node, reports map[uint32]leaderReport) *gestav1.ClusterNod
 		DiskFreeBytes: h.Disk.Free, DiskFloorBytes: h.Disk.MinFree, MemoryBytes: h.Memory,
 		AppendsPerSecond: h.Load.Appends, Processors: h.Load.Processors, Feature: m.Feature,
 	}
+	if h.Load.AppendLatency > 0 {
+		out.AppendLatency = durationpb.New(h.Load.AppendLatency)
+	}
+	if h.Disk.Total > 0 {
+		out.DiskTotalBytes = &h.Disk.Total
+	}
 	if n.Self {
 		out.Heard, out.Connected = timestamppb.Now(), true
 	}

@@ -1,11 +1,16 @@
 package gateway
 
-import "github.com/gesta-db/gesta/internal/event"
+import (
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/event"
+)
 
 // Forms converts events between JSON and the Protobuf messages that their schemas describe.
 type Forms interface {
 	// AsJSON returns a recorded event with its Protobuf payload converted to JSON. Other events are returned unchanged.
 	AsJSON(recorded []byte) []byte
+	// Data converts a Protobuf payload to JSON for expressions. See eventwire.View.JSON.
+	Data(v *eventwire.View) []byte
 	// The Migrator upcasts events to their latest schema version.
 	event.Migrator
 	// Encode converts JSON payloads to Protobuf in place. The commit must not be shared yet.

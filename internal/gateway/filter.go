@@ -3,6 +3,7 @@ package gateway
 import (
 	"strconv"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
@@ -46,6 +47,14 @@ func (s *readService) ApplyFilter(spec *event.ReadSpec, f Filter) (err error) {
 	}
 	spec.Where = where
 	return nil
+}
+
+// Matches evaluates an expression from ApplyFilter on an event and its view, as a shard would.
+func (s *readService) Matches(where event.Predicate, recorded []byte, v *eventwire.View) (bool, error) {
+	if s.forms != nil {
+		v.JSON = s.forms.Data
+	}
+	return where.Match(recorded, v)
 }
 
 // filterValues converts the values of a filter field to bytes. It rejects empty values and more than limit of them.

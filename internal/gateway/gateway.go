@@ -52,6 +52,10 @@ type Identity struct {
 	ClusterID string
 	Version   string
 	Started   time.Time
+	// ClusterName is the cluster's display name. It may be empty.
+	ClusterName string
+	// CORSAnyOrigin is set if pages from any origin may call the node's HTTP API.
+	CORSAnyOrigin bool
 }
 
 // Gateway authorizes, validates and routes the requests of all protocol servers. It is safe for concurrent use.

@@ -23,9 +23,10 @@ const (
 	NodeSilent   = "silent" // no message received for several seconds
 )
 
-// Disk describes the volume of the data directory: its free space and the required minimum, in bytes.
+// Disk describes the volume of the data directory: its free space, the required minimum and its size, in bytes.
 type Disk struct {
 	Free, Floor uint64
+	Total       uint64 // 0 if unknown
 }
 
 // SetDisk records the result of the latest disk space check.
@@ -95,6 +96,12 @@ func (n nodeServer) Status(ctx context.Context, _ *gestav1.StatusRequest) (*gest
 	s := &gestav1.StatusResponse{
 		NodeId: g.identity.NodeID, ClusterId: g.identity.ClusterID, Version: g.identity.Version,
 		Ready: ready,
+	}
+	if name := g.identity.ClusterName; name != "" {
+		s.ClusterName = &name
+	}
+	if open := g.identity.CORSAnyOrigin; open {
+		s.CorsAnyOrigin = &open
 	}
 	if !g.auth.Sees(admin.CallerOf(ctx), authz.Observe, nil) {
 		return s, nil

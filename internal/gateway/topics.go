@@ -136,6 +136,9 @@ func (t topicsServer) ListTopics(ctx context.Context, q *gestav1.ListTopicsReque
 		m.Keep = t.retention(ctx, &one, false)
 		list.Topics = append(list.Topics, m)
 	}
+	if q.GetActivity() {
+		t.addActivity(ctx, list.Topics)
+	}
 	return list, nil
 }
 

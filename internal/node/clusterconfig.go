@@ -6,13 +6,16 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 // ClusterConfig holds the settings that determine how a node bootstraps or joins a cluster, and what it advertises.
 type ClusterConfig struct {
+	Name          string // display name of the cluster; may be empty
 	NodeID        string // if empty, generated when the data directory is created
 	PeerListen    string // HOST:PORT of the peer listener; if empty, the node is standalone
 	PeerAdvertise string // advertised peer address; defaults to peer_listen
@@ -33,8 +36,13 @@ type ClusterConfig struct {
 // maxFounders is the upper bound of the founders setting. It exceeds any practical cluster size.
 const maxFounders = 100
 
+// maxClusterName is the maximum number of characters in the cluster_name setting.
+const maxClusterName = 63
+
 func clusterFields() []Field {
 	return []Field{
+		text(Field{Name: "cluster_name", Kind: Text, Range: "up to 63 printable characters", Help: "display name of the cluster in the web console, such as production. Use the same name on every node. It is visible without authentication"},
+			func(c *Config) *string { return &c.Cluster.Name }),
 		text(Field{Name: "node_id", Kind: Text, Range: "up to 63 letters, digits, hyphens, underscores and dots", Help: "unique ID of this node in the cluster; generated randomly if unset. It cannot change after the node has joined a cluster"},
 			func(c *Config) *string { return &c.Cluster.NodeID }),
 		text(Field{Name: "peer_listen", Kind: Address, Help: "listen address for traffic between nodes. If unset, the node runs standalone. A non-loopback address requires either tls.cert, tls.key and tls.peer_ca, or --insecure",
@@ -81,6 +89,9 @@ func (c *Config) checkCluster() error {
 		if err := checkAddress(a.name, a.addr); err != nil {
 			return err
 		}
+	}
+	if !utf8.ValidString(k.Name) || utf8.RuneCountInString(k.Name) > maxClusterName || strings.ContainsFunc(k.Name, usertext.IsHidden) {
+		return invalidSetting("cluster_name", "is %.80q; it must have at most %d printable characters", k.Name, maxClusterName)
 	}
 	if k.Replication != 1 && k.Replication != 3 && k.Replication != 5 {
 		return invalidSetting("replication", "is %d; it must be 1, 3 or 5, because an even number of replicas adds no fault tolerance", k.Replication)

@@ -68,7 +68,7 @@ func (m *diskMonitor) poll() {
 		return
 	}
 	m.failed = false
-	d := gateway.Disk{Free: free, Floor: m.minFree}
+	d := gateway.Disk{Free: free, Floor: m.minFree, Total: vfs.Capacity(m.fs, m.dir)}
 	m.last.Store(&d)
 	m.gate.SetDisk(d)
 	switch {

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"net"
 	"net/http"
 	"net/url"
 	"runtime"
@@ -42,8 +43,20 @@ func (h HTTPConfig) settings() httpserver.Settings {
 func (n *Node) newHTTPServer() Server {
 	return httpserver.New(httpserver.Options{
 		Gateway: n.starting, Metrics: n.metrics.handler(), TLS: n.parts.WebTLS, Plain: n.parts.Plain, Logger: n.log, Version: n.versionInfo,
-		Settings: n.config.Web.settings(), Memory: n.parts.Memory, CheckHost: n.parts.CheckHost,
+		Settings: n.config.Web.settings(), Memory: n.parts.Memory, CheckHost: n.parts.CheckHost, Console: n.console,
 	})
+}
+
+// ConsoleURL returns the address of the web console for a browser on the node's own machine.
+func (n *Node) ConsoleURL() string {
+	u := url.URL{Scheme: "http", Host: n.HTTPAddr(), Path: "/console/"}
+	if n.config.TLSCert != "" {
+		u.Scheme = "https"
+	}
+	if ip := net.ParseIP(u.Hostname()); u.Hostname() == "" || ip != nil && ip.IsUnspecified() {
+		u.Host = net.JoinHostPort("127.0.0.1", u.Port())
+	}
+	return u.String()
 }
 
 // newHostCheck returns the DNS rebinding check of the client-facing HTTP listeners. It applies only in permissive mode,

@@ -19,6 +19,7 @@ type loadTracker struct {
 type sample struct {
 	at      time.Time
 	appends uint64
+	waited  time.Duration // total latency of the appends; only differences are used, so it may overflow
 	cpu     time.Duration // CPU time of the process, user plus system
 }
 
@@ -41,5 +42,10 @@ func (t *loadTracker) load() cluster.Load {
 	}
 	from, to := t.samples[0], t.samples[len(t.samples)-1]
 	took := to.at.Sub(from.at).Seconds()
-	return cluster.Load{Appends: float64(to.appends-from.appends) / took, Processors: (to.cpu - from.cpu).Seconds() / took}
+	appends := to.appends - from.appends
+	l := cluster.Load{Appends: float64(appends) / took, Processors: (to.cpu - from.cpu).Seconds() / took}
+	if appends > 0 {
+		l.AppendLatency = (to.waited - from.waited) / time.Duration(appends)
+	}
+	return l
 }

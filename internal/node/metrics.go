@@ -25,6 +25,7 @@ type metrics struct {
 
 	appends       map[errs.Code]prometheus.Counter
 	appendCount   atomic.Uint64 // number of successful appends
+	appendNanos   atomic.Int64  // their total duration
 	appendedOK    prometheus.Counter
 	appendEvents  prometheus.Counter
 	appendBytes   prometheus.Counter
@@ -153,6 +154,7 @@ func (m *metrics) appendDone(took time.Duration, events, bytes int, err error) {
 	}
 	m.appendedOK.Inc()
 	m.appendCount.Add(1)
+	m.appendNanos.Add(int64(took))
 	m.appendEvents.Add(float64(events))
 	m.appendBytes.Add(float64(bytes))
 }

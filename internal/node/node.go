@@ -3,7 +3,9 @@ package node
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -34,6 +36,7 @@ type Node struct {
 	config    Config
 	log       *slog.Logger
 	version   string
+	console   fs.FS // nil if the node serves no console
 	metrics   *metrics
 	parts     *Parts
 	dataDir   *dataDir
@@ -84,7 +87,7 @@ func Start(ctx context.Context, c Config, with ...Option) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		config: c, log: o.log, version: o.version, metrics: newMetrics(), failed: make(chan error, 1), starting: &readiness{},
+		config: c, log: o.log, version: o.version, console: o.console, metrics: newMetrics(), failed: make(chan error, 1), starting: &readiness{},
 	}
 	n.metrics.startGauges(o.version, func() bool { ready, _ := n.starting.Ready(); return ready })
 	if err := n.open(ctx, o); err != nil {
@@ -179,8 +182,12 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	for _, d := range o.extraServers {
 		n.log.Info("listening", "door", d.Name, "addr", n.listeners.addr(d.Name))
 	}
-	n.log.Info("ready", "grpc", n.Addr(), "http", n.HTTPAddr(), "data", c.Data, "node", n.dataDir.currentIdentity().NodeID,
-		"version", o.version, "took", time.Since(began).Round(time.Millisecond).String())
+	ready := []any{"grpc", n.Addr(), "http", n.HTTPAddr(), "data", c.Data, "node", n.dataDir.currentIdentity().NodeID,
+		"version", o.version, "took", time.Since(began).Round(time.Millisecond).String()}
+	if n.console != nil {
+		ready = append(ready, "console", n.ConsoleURL())
+	}
+	n.log.Info("ready", ready...)
 	return nil
 }
 
@@ -220,7 +227,10 @@ func (n *Node) openGate(o *options) {
 		Keep:       n.retentionOf,
 		Authorizer: authorizer{&n.authorizer}, Authenticator: n.authn,
 		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, Reserved: group.Reserved, ClusterReady: n.clusterReady, Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
-		Identity: gateway.Identity{NodeID: i.Node, ClusterID: i.Cluster, Version: o.version, Started: time.Now()},
+		Identity: gateway.Identity{
+			NodeID: i.Node, ClusterID: i.Cluster, ClusterName: n.config.Cluster.Name, Version: o.version, Started: time.Now(),
+			CORSAnyOrigin: slices.Contains(splitList(n.config.Web.CORSOrigins), "*"),
+		},
 		Entities: &gateway.EntityOptions{
 			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
 			Placement: n.engine.host, Nodes: n.engine.entityPeers(), Others: n.otherMembers,
@@ -263,7 +273,7 @@ func (n *Node) localHealth() cluster.Health {
 		h.Serving = append(h.Serving, cluster.Serving(s))
 	}
 	d := n.disk.disk()
-	h.Disk = cluster.Disk{Free: d.Free, MinFree: d.Floor}
+	h.Disk = cluster.Disk{Free: d.Free, MinFree: d.Floor, Total: d.Total}
 	return h
 }
 
@@ -311,7 +321,7 @@ func (n *Node) startBackground() {
 			case <-ctx.Done():
 				return
 			case at := <-tick.C:
-				n.load.record(sample{at, n.metrics.appendCount.Load(), cpuTime()})
+				n.load.record(sample{at, n.metrics.appendCount.Load(), time.Duration(n.metrics.appendNanos.Load()), cpuTime()})
 				n.disk.poll()
 				n.publishReadiness()
 				n.certificates.logExpiryWarnings(n.log)

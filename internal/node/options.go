@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"io/fs"
 	"log/slog"
 	"net/http"
 
@@ -58,7 +59,12 @@ type options struct {
 	certificates *certificates
 	// onListen is called once the node's addresses are bound, before the node logs anything.
 	onListen func(*Node)
+	// console holds the web console's files. If it is nil, the node serves no console.
+	console fs.FS
 }
+
+// WithConsole makes the node serve the web console's files at /console/.
+func WithConsole(files fs.FS) Option { return func(o *options) { o.console = files } }
 
 // WithSecrets makes the node restart a source, subscription or backup when one of its secrets changes. read returns a
 // secret's current value.

@@ -101,7 +101,20 @@ func (osFS) Stat(name string) (fs.FileInfo, error) { return os.Stat(name) }
 
 func (osFS) SyncDir(dir string) error { return retryOnFileLimit(func() error { return syncDir(dir) }) }
 
-func (osFS) Free(dir string) (uint64, error) { return free(dir) }
+func (osFS) Free(dir string) (uint64, error) {
+	available, _, err := space(dir)
+	return available, err
+}
+
+// Capacity returns the size in bytes of the volume that holds dir. It returns 0 if that is unknown, as it is for any
+// file system other than the operating system's.
+func Capacity(fsys FS, dir string) uint64 {
+	if _, ok := fsys.(osFS); !ok {
+		return 0
+	}
+	_, total, _ := space(dir)
+	return total
+}
 
 // Lock creates the file if necessary. The file remains after the lock is released, because removing it would let two
 // processes lock different files with the same name.

@@ -44,13 +44,14 @@ func syncDir(dir string) error {
 	return errors.Join(syncData(f), f.Close())
 }
 
-// free returns the space available to an unprivileged user, excluding the blocks reserved for root.
-func free(dir string) (uint64, error) {
+// space returns the bytes that are available to an unprivileged user, which excludes the blocks reserved for root, and
+// the size of the volume.
+func space(dir string) (available, total uint64, err error) {
 	var st unix.Statfs_t
 	if err := unix.Statfs(dir, &st); err != nil {
-		return 0, &os.PathError{Op: "statfs", Path: dir, Err: err}
+		return 0, 0, &os.PathError{Op: "statfs", Path: dir, Err: err}
 	}
-	return st.Bavail * uint64(st.Bsize), nil
+	return st.Bavail * uint64(st.Bsize), st.Blocks * uint64(st.Bsize), nil
 }
 
 // lock uses flock, which belongs to the open file. It is released however the process exits, and it also excludes other

@@ -104,16 +104,15 @@ func syncDir(dir string) error {
 	return err
 }
 
-func free(dir string) (uint64, error) {
+func space(dir string) (available, total uint64, err error) {
 	name, err := windows.UTF16PtrFromString(dir)
 	if err != nil {
-		return 0, &os.PathError{Op: "free", Path: dir, Err: err}
+		return 0, 0, &os.PathError{Op: "free", Path: dir, Err: err}
 	}
-	var available uint64
-	if err := windows.GetDiskFreeSpaceEx(name, &available, nil, nil); err != nil {
-		return 0, &os.PathError{Op: "free", Path: dir, Err: err}
+	if err := windows.GetDiskFreeSpaceEx(name, &available, &total, nil); err != nil {
+		return 0, 0, &os.PathError{Op: "free", Path: dir, Err: err}
 	}
-	return available, nil
+	return available, total, nil
 }
 
 // lock locks one byte of f. The lock is released when the process exits.

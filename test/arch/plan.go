@@ -39,6 +39,7 @@ var foundation = map[string]rule{
 	"internal/sensitive":  {layer: layerFoundation},
 	"internal/suggest":    {layer: layerFoundation},
 	"internal/usertext":   {layer: layerFoundation},
+	"internal/yamltext":   {layer: layerFoundation, imports: []string{"internal/usertext"}},
 	"internal/tabledef":   {layer: layerFoundation}, // describes captured tables, for sources and sinks
 	"internal/tlsmux":     {layer: layerFoundation}, // serves TLS and plaintext on one address
 }
@@ -162,6 +163,9 @@ var plan = map[string]rule{
 	"internal/server/grpc": {layer: layerServers, imports: []string{"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
 	"internal/server/http": {layer: layerServers, imports: []string{"internal/authz", "internal/admin", "internal/gateway", "internal/entity", "internal/event"}},
 
+	// console embeds the web console's files. The binary passes them to the node.
+	"internal/console": {layer: layerServers},
+
 	// rpc is the protocol-independent base of all gRPC servers.
 	"internal/server/rpc": {layer: layerServers, imports: []string{"internal/authz", "internal/gateway"}},
 
@@ -235,7 +239,7 @@ var plan = map[string]rule{
 	// localcluster runs the binary and uses only its public interfaces.
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
 	"internal/cli": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/backup/restore",
-		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "client", "client/conformance",
+		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/console", "client", "client/conformance",
 		"internal/authz", "internal/schema", "internal/schema/registry",
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/redact", "internal/compat/...",
 		"internal/objects", "internal/objects/s3"}},
@@ -316,7 +320,7 @@ var restrictedImports = map[string][]string{
 	"github.com/prometheus":         {"internal/node", "internal/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
-	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/compat/..."},
+	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/yamltext", "internal/compat/..."},
 	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},

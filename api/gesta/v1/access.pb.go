@@ -76,7 +76,9 @@ type WhoAmIResponse struct {
 	// True in enforced mode, false in permissive mode.
 	Closed bool `protobuf:"varint,7,opt,name=closed,proto3" json:"closed,omitempty"`
 	// Why the caller's credentials are invalid. Empty if there is no problem.
-	Problem       string `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`
+	Problem string `protobuf:"bytes,8,opt,name=problem,proto3" json:"problem,omitempty"`
+	// The scope of each action that the caller may perform now. In permissive mode, that is every action in every scope.
+	Permissions   []*Permission `protobuf:"bytes,9,rep,name=permissions,proto3" json:"permissions,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -167,6 +169,96 @@ func (x *WhoAmIResponse) GetProblem() string {
 	return ""
 }
 
+func (x *WhoAmIResponse) GetPermissions() []*Permission {
+	if x != nil {
+		return x.Permissions
+	}
+	return nil
+}
+
+// Permission is the scope in which a caller may perform an action. In a pattern, an asterisk matches any string.
+type Permission struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The action: read, append, execute, serve, consume, operate, observe or admin.
+	Action string `protobuf:"bytes,1,opt,name=action,proto3" json:"action,omitempty"`
+	// True if the action is allowed on the cluster itself. It applies to operate, observe and admin.
+	Cluster bool `protobuf:"varint,2,opt,name=cluster,proto3" json:"cluster,omitempty"`
+	// The names and patterns of topics and entity kinds, for read, append, execute and serve.
+	Topics []string `protobuf:"bytes,3,rep,name=topics,proto3" json:"topics,omitempty"`
+	// The names and patterns of subscriptions, for consume and operate. For operate, it includes the subscriptions that
+	// a rule covers through their topics.
+	Subscriptions []string `protobuf:"bytes,4,rep,name=subscriptions,proto3" json:"subscriptions,omitempty"`
+	// The names and patterns of sources, for operate. It includes the sources that a rule covers through their topics.
+	Sources       []string `protobuf:"bytes,5,rep,name=sources,proto3" json:"sources,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Permission) Reset() {
+	*x = Permission{}
+	mi := &file_gesta_v1_access_proto_msgTypes[2]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Permission) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Permission) ProtoMessage() {}
+
+func (x *Permission) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_access_proto_msgTypes[2]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Permission.ProtoReflect.Descriptor instead.
+func (*Permission) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{2}
+}
+
+func (x *Permission) GetAction() string {
+	if x != nil {
+		return x.Action
+	}
+	return ""
+}
+
+func (x *Permission) GetCluster() bool {
+	if x != nil {
+		return x.Cluster
+	}
+	return false
+}
+
+func (x *Permission) GetTopics() []string {
+	if x != nil {
+		return x.Topics
+	}
+	return nil
+}
+
+func (x *Permission) GetSubscriptions() []string {
+	if x != nil {
+		return x.Subscriptions
+	}
+	return nil
+}
+
+func (x *Permission) GetSources() []string {
+	if x != nil {
+		return x.Sources
+	}
+	return nil
+}
+
 type GetAccessRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// How far back to list denials. The default is one day.
@@ -177,7 +269,7 @@ type GetAccessRequest struct {
 
 func (x *GetAccessRequest) Reset() {
 	*x = GetAccessRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[2]
+	mi := &file_gesta_v1_access_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -189,7 +281,7 @@ func (x *GetAccessRequest) String() string {
 func (*GetAccessRequest) ProtoMessage() {}
 
 func (x *GetAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[2]
+	mi := &file_gesta_v1_access_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -202,7 +294,7 @@ func (x *GetAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAccessRequest.ProtoReflect.Descriptor instead.
 func (*GetAccessRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{2}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *GetAccessRequest) GetSince() *durationpb.Duration {
@@ -237,7 +329,7 @@ type GetAccessResponse struct {
 
 func (x *GetAccessResponse) Reset() {
 	*x = GetAccessResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[3]
+	mi := &file_gesta_v1_access_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -249,7 +341,7 @@ func (x *GetAccessResponse) String() string {
 func (*GetAccessResponse) ProtoMessage() {}
 
 func (x *GetAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[3]
+	mi := &file_gesta_v1_access_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -262,7 +354,7 @@ func (x *GetAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetAccessResponse.ProtoReflect.Descriptor instead.
 func (*GetAccessResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{3}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *GetAccessResponse) GetClosed() bool {
@@ -340,7 +432,7 @@ type AccessWarning struct {
 
 func (x *AccessWarning) Reset() {
 	*x = AccessWarning{}
-	mi := &file_gesta_v1_access_proto_msgTypes[4]
+	mi := &file_gesta_v1_access_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -352,7 +444,7 @@ func (x *AccessWarning) String() string {
 func (*AccessWarning) ProtoMessage() {}
 
 func (x *AccessWarning) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[4]
+	mi := &file_gesta_v1_access_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -365,7 +457,7 @@ func (x *AccessWarning) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessWarning.ProtoReflect.Descriptor instead.
 func (*AccessWarning) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{4}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *AccessWarning) GetRule() string {
@@ -428,7 +520,7 @@ type AccessRefusal struct {
 
 func (x *AccessRefusal) Reset() {
 	*x = AccessRefusal{}
-	mi := &file_gesta_v1_access_proto_msgTypes[5]
+	mi := &file_gesta_v1_access_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -440,7 +532,7 @@ func (x *AccessRefusal) String() string {
 func (*AccessRefusal) ProtoMessage() {}
 
 func (x *AccessRefusal) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[5]
+	mi := &file_gesta_v1_access_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -453,7 +545,7 @@ func (x *AccessRefusal) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessRefusal.ProtoReflect.Descriptor instead.
 func (*AccessRefusal) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{5}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *AccessRefusal) GetSubject() string {
@@ -527,7 +619,7 @@ type SubjectBlock struct {
 
 func (x *SubjectBlock) Reset() {
 	*x = SubjectBlock{}
-	mi := &file_gesta_v1_access_proto_msgTypes[6]
+	mi := &file_gesta_v1_access_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -539,7 +631,7 @@ func (x *SubjectBlock) String() string {
 func (*SubjectBlock) ProtoMessage() {}
 
 func (x *SubjectBlock) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[6]
+	mi := &file_gesta_v1_access_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -552,7 +644,7 @@ func (x *SubjectBlock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use SubjectBlock.ProtoReflect.Descriptor instead.
 func (*SubjectBlock) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *SubjectBlock) GetSubject() string {
@@ -588,7 +680,7 @@ type CloseAccessRequest struct {
 
 func (x *CloseAccessRequest) Reset() {
 	*x = CloseAccessRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[7]
+	mi := &file_gesta_v1_access_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -600,7 +692,7 @@ func (x *CloseAccessRequest) String() string {
 func (*CloseAccessRequest) ProtoMessage() {}
 
 func (x *CloseAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[7]
+	mi := &file_gesta_v1_access_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -613,7 +705,7 @@ func (x *CloseAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseAccessRequest.ProtoReflect.Descriptor instead.
 func (*CloseAccessRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CloseAccessRequest) GetForce() bool {
@@ -640,7 +732,7 @@ type CloseAccessResponse struct {
 
 func (x *CloseAccessResponse) Reset() {
 	*x = CloseAccessResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[8]
+	mi := &file_gesta_v1_access_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -652,7 +744,7 @@ func (x *CloseAccessResponse) String() string {
 func (*CloseAccessResponse) ProtoMessage() {}
 
 func (x *CloseAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[8]
+	mi := &file_gesta_v1_access_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -665,7 +757,7 @@ func (x *CloseAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CloseAccessResponse.ProtoReflect.Descriptor instead.
 func (*CloseAccessResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *CloseAccessResponse) GetSilentNodes() []string {
@@ -683,7 +775,7 @@ type OpenAccessRequest struct {
 
 func (x *OpenAccessRequest) Reset() {
 	*x = OpenAccessRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[9]
+	mi := &file_gesta_v1_access_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -695,7 +787,7 @@ func (x *OpenAccessRequest) String() string {
 func (*OpenAccessRequest) ProtoMessage() {}
 
 func (x *OpenAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[9]
+	mi := &file_gesta_v1_access_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -708,7 +800,7 @@ func (x *OpenAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenAccessRequest.ProtoReflect.Descriptor instead.
 func (*OpenAccessRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{10}
 }
 
 type OpenAccessResponse struct {
@@ -721,7 +813,7 @@ type OpenAccessResponse struct {
 
 func (x *OpenAccessResponse) Reset() {
 	*x = OpenAccessResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[10]
+	mi := &file_gesta_v1_access_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -733,7 +825,7 @@ func (x *OpenAccessResponse) String() string {
 func (*OpenAccessResponse) ProtoMessage() {}
 
 func (x *OpenAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[10]
+	mi := &file_gesta_v1_access_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -746,7 +838,7 @@ func (x *OpenAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use OpenAccessResponse.ProtoReflect.Descriptor instead.
 func (*OpenAccessResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{10}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *OpenAccessResponse) GetSilentNodes() []string {
@@ -772,7 +864,7 @@ type CheckAccessRequest struct {
 
 func (x *CheckAccessRequest) Reset() {
 	*x = CheckAccessRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[11]
+	mi := &file_gesta_v1_access_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -784,7 +876,7 @@ func (x *CheckAccessRequest) String() string {
 func (*CheckAccessRequest) ProtoMessage() {}
 
 func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[11]
+	mi := &file_gesta_v1_access_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -797,7 +889,7 @@ func (x *CheckAccessRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessRequest.ProtoReflect.Descriptor instead.
 func (*CheckAccessRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{11}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *CheckAccessRequest) GetSubject() string {
@@ -842,7 +934,7 @@ type CheckAccessResponse struct {
 
 func (x *CheckAccessResponse) Reset() {
 	*x = CheckAccessResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[12]
+	mi := &file_gesta_v1_access_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -854,7 +946,7 @@ func (x *CheckAccessResponse) String() string {
 func (*CheckAccessResponse) ProtoMessage() {}
 
 func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[12]
+	mi := &file_gesta_v1_access_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -867,7 +959,7 @@ func (x *CheckAccessResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CheckAccessResponse.ProtoReflect.Descriptor instead.
 func (*CheckAccessResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{12}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *CheckAccessResponse) GetAllowed() bool {
@@ -901,7 +993,7 @@ type BlockSubjectRequest struct {
 
 func (x *BlockSubjectRequest) Reset() {
 	*x = BlockSubjectRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[13]
+	mi := &file_gesta_v1_access_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -913,7 +1005,7 @@ func (x *BlockSubjectRequest) String() string {
 func (*BlockSubjectRequest) ProtoMessage() {}
 
 func (x *BlockSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[13]
+	mi := &file_gesta_v1_access_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -926,7 +1018,7 @@ func (x *BlockSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSubjectRequest.ProtoReflect.Descriptor instead.
 func (*BlockSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{13}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *BlockSubjectRequest) GetSubject() string {
@@ -946,7 +1038,7 @@ type BlockSubjectResponse struct {
 
 func (x *BlockSubjectResponse) Reset() {
 	*x = BlockSubjectResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[14]
+	mi := &file_gesta_v1_access_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -958,7 +1050,7 @@ func (x *BlockSubjectResponse) String() string {
 func (*BlockSubjectResponse) ProtoMessage() {}
 
 func (x *BlockSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[14]
+	mi := &file_gesta_v1_access_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -971,7 +1063,7 @@ func (x *BlockSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use BlockSubjectResponse.ProtoReflect.Descriptor instead.
 func (*BlockSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{14}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *BlockSubjectResponse) GetSilentNodes() []string {
@@ -991,7 +1083,7 @@ type UnblockSubjectRequest struct {
 
 func (x *UnblockSubjectRequest) Reset() {
 	*x = UnblockSubjectRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[15]
+	mi := &file_gesta_v1_access_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1003,7 +1095,7 @@ func (x *UnblockSubjectRequest) String() string {
 func (*UnblockSubjectRequest) ProtoMessage() {}
 
 func (x *UnblockSubjectRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[15]
+	mi := &file_gesta_v1_access_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1016,7 +1108,7 @@ func (x *UnblockSubjectRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockSubjectRequest.ProtoReflect.Descriptor instead.
 func (*UnblockSubjectRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{15}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *UnblockSubjectRequest) GetSubject() string {
@@ -1034,7 +1126,7 @@ type UnblockSubjectResponse struct {
 
 func (x *UnblockSubjectResponse) Reset() {
 	*x = UnblockSubjectResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[16]
+	mi := &file_gesta_v1_access_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1046,7 +1138,7 @@ func (x *UnblockSubjectResponse) String() string {
 func (*UnblockSubjectResponse) ProtoMessage() {}
 
 func (x *UnblockSubjectResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[16]
+	mi := &file_gesta_v1_access_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1059,7 +1151,7 @@ func (x *UnblockSubjectResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use UnblockSubjectResponse.ProtoReflect.Descriptor instead.
 func (*UnblockSubjectResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{16}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{17}
 }
 
 type ListTokensRequest struct {
@@ -1070,7 +1162,7 @@ type ListTokensRequest struct {
 
 func (x *ListTokensRequest) Reset() {
 	*x = ListTokensRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[17]
+	mi := &file_gesta_v1_access_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1082,7 +1174,7 @@ func (x *ListTokensRequest) String() string {
 func (*ListTokensRequest) ProtoMessage() {}
 
 func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[17]
+	mi := &file_gesta_v1_access_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1095,7 +1187,7 @@ func (x *ListTokensRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensRequest.ProtoReflect.Descriptor instead.
 func (*ListTokensRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{17}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{18}
 }
 
 type ListTokensResponse struct {
@@ -1108,7 +1200,7 @@ type ListTokensResponse struct {
 
 func (x *ListTokensResponse) Reset() {
 	*x = ListTokensResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[18]
+	mi := &file_gesta_v1_access_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1120,7 +1212,7 @@ func (x *ListTokensResponse) String() string {
 func (*ListTokensResponse) ProtoMessage() {}
 
 func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[18]
+	mi := &file_gesta_v1_access_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1133,7 +1225,7 @@ func (x *ListTokensResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTokensResponse.ProtoReflect.Descriptor instead.
 func (*ListTokensResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{18}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ListTokensResponse) GetTokens() []*AccessToken {
@@ -1164,7 +1256,7 @@ type AccessToken struct {
 
 func (x *AccessToken) Reset() {
 	*x = AccessToken{}
-	mi := &file_gesta_v1_access_proto_msgTypes[19]
+	mi := &file_gesta_v1_access_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1176,7 +1268,7 @@ func (x *AccessToken) String() string {
 func (*AccessToken) ProtoMessage() {}
 
 func (x *AccessToken) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[19]
+	mi := &file_gesta_v1_access_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1189,7 +1281,7 @@ func (x *AccessToken) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AccessToken.ProtoReflect.Descriptor instead.
 func (*AccessToken) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{19}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *AccessToken) GetName() string {
@@ -1246,7 +1338,7 @@ type CreateTokenRequest struct {
 
 func (x *CreateTokenRequest) Reset() {
 	*x = CreateTokenRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[20]
+	mi := &file_gesta_v1_access_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1258,7 +1350,7 @@ func (x *CreateTokenRequest) String() string {
 func (*CreateTokenRequest) ProtoMessage() {}
 
 func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[20]
+	mi := &file_gesta_v1_access_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1271,7 +1363,7 @@ func (x *CreateTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenRequest.ProtoReflect.Descriptor instead.
 func (*CreateTokenRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{20}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *CreateTokenRequest) GetName() string {
@@ -1302,7 +1394,7 @@ type CreateTokenResponse struct {
 
 func (x *CreateTokenResponse) Reset() {
 	*x = CreateTokenResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[21]
+	mi := &file_gesta_v1_access_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1314,7 +1406,7 @@ func (x *CreateTokenResponse) String() string {
 func (*CreateTokenResponse) ProtoMessage() {}
 
 func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[21]
+	mi := &file_gesta_v1_access_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1327,7 +1419,7 @@ func (x *CreateTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTokenResponse.ProtoReflect.Descriptor instead.
 func (*CreateTokenResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{21}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *CreateTokenResponse) GetSecret() string {
@@ -1361,7 +1453,7 @@ type RevokeTokenRequest struct {
 
 func (x *RevokeTokenRequest) Reset() {
 	*x = RevokeTokenRequest{}
-	mi := &file_gesta_v1_access_proto_msgTypes[22]
+	mi := &file_gesta_v1_access_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1373,7 +1465,7 @@ func (x *RevokeTokenRequest) String() string {
 func (*RevokeTokenRequest) ProtoMessage() {}
 
 func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[22]
+	mi := &file_gesta_v1_access_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1386,7 +1478,7 @@ func (x *RevokeTokenRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenRequest.ProtoReflect.Descriptor instead.
 func (*RevokeTokenRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{22}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RevokeTokenRequest) GetName() string {
@@ -1408,7 +1500,7 @@ type RevokeTokenResponse struct {
 
 func (x *RevokeTokenResponse) Reset() {
 	*x = RevokeTokenResponse{}
-	mi := &file_gesta_v1_access_proto_msgTypes[23]
+	mi := &file_gesta_v1_access_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1420,7 +1512,7 @@ func (x *RevokeTokenResponse) String() string {
 func (*RevokeTokenResponse) ProtoMessage() {}
 
 func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_access_proto_msgTypes[23]
+	mi := &file_gesta_v1_access_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1433,7 +1525,7 @@ func (x *RevokeTokenResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RevokeTokenResponse.ProtoReflect.Descriptor instead.
 func (*RevokeTokenResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_access_proto_rawDescGZIP(), []int{23}
+	return file_gesta_v1_access_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RevokeTokenResponse) GetSilentNodes() []string {
@@ -1455,7 +1547,7 @@ var File_gesta_v1_access_proto protoreflect.FileDescriptor
 const file_gesta_v1_access_proto_rawDesc = "" +
 	"\n" +
 	"\x15gesta/v1/access.proto\x12\bgesta.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\x0f\n" +
-	"\rWhoAmIRequest\"\xe6\x01\n" +
+	"\rWhoAmIRequest\"\x9e\x02\n" +
 	"\x0eWhoAmIResponse\x12\x18\n" +
 	"\asubject\x18\x01 \x01(\tR\asubject\x12\x16\n" +
 	"\x06groups\x18\x02 \x03(\tR\x06groups\x12\x0e\n" +
@@ -1464,7 +1556,15 @@ const file_gesta_v1_access_proto_rawDesc = "" +
 	"\x05rules\x18\x05 \x03(\tR\x05rules\x12\x18\n" +
 	"\aactions\x18\x06 \x03(\tR\aactions\x12\x16\n" +
 	"\x06closed\x18\a \x01(\bR\x06closed\x12\x18\n" +
-	"\aproblem\x18\b \x01(\tR\aproblem\"C\n" +
+	"\aproblem\x18\b \x01(\tR\aproblem\x126\n" +
+	"\vpermissions\x18\t \x03(\v2\x14.gesta.v1.PermissionR\vpermissions\"\x96\x01\n" +
+	"\n" +
+	"Permission\x12\x16\n" +
+	"\x06action\x18\x01 \x01(\tR\x06action\x12\x18\n" +
+	"\acluster\x18\x02 \x01(\bR\acluster\x12\x16\n" +
+	"\x06topics\x18\x03 \x03(\tR\x06topics\x12$\n" +
+	"\rsubscriptions\x18\x04 \x03(\tR\rsubscriptions\x12\x18\n" +
+	"\asources\x18\x05 \x03(\tR\asources\"C\n" +
 	"\x10GetAccessRequest\x12/\n" +
 	"\x05since\x18\x01 \x01(\v2\x19.google.protobuf.DurationR\x05since\"\xe1\x02\n" +
 	"\x11GetAccessResponse\x12\x16\n" +
@@ -1568,75 +1668,77 @@ func file_gesta_v1_access_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_access_proto_rawDescData
 }
 
-var file_gesta_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 24)
+var file_gesta_v1_access_proto_msgTypes = make([]protoimpl.MessageInfo, 25)
 var file_gesta_v1_access_proto_goTypes = []any{
 	(*WhoAmIRequest)(nil),          // 0: gesta.v1.WhoAmIRequest
 	(*WhoAmIResponse)(nil),         // 1: gesta.v1.WhoAmIResponse
-	(*GetAccessRequest)(nil),       // 2: gesta.v1.GetAccessRequest
-	(*GetAccessResponse)(nil),      // 3: gesta.v1.GetAccessResponse
-	(*AccessWarning)(nil),          // 4: gesta.v1.AccessWarning
-	(*AccessRefusal)(nil),          // 5: gesta.v1.AccessRefusal
-	(*SubjectBlock)(nil),           // 6: gesta.v1.SubjectBlock
-	(*CloseAccessRequest)(nil),     // 7: gesta.v1.CloseAccessRequest
-	(*CloseAccessResponse)(nil),    // 8: gesta.v1.CloseAccessResponse
-	(*OpenAccessRequest)(nil),      // 9: gesta.v1.OpenAccessRequest
-	(*OpenAccessResponse)(nil),     // 10: gesta.v1.OpenAccessResponse
-	(*CheckAccessRequest)(nil),     // 11: gesta.v1.CheckAccessRequest
-	(*CheckAccessResponse)(nil),    // 12: gesta.v1.CheckAccessResponse
-	(*BlockSubjectRequest)(nil),    // 13: gesta.v1.BlockSubjectRequest
-	(*BlockSubjectResponse)(nil),   // 14: gesta.v1.BlockSubjectResponse
-	(*UnblockSubjectRequest)(nil),  // 15: gesta.v1.UnblockSubjectRequest
-	(*UnblockSubjectResponse)(nil), // 16: gesta.v1.UnblockSubjectResponse
-	(*ListTokensRequest)(nil),      // 17: gesta.v1.ListTokensRequest
-	(*ListTokensResponse)(nil),     // 18: gesta.v1.ListTokensResponse
-	(*AccessToken)(nil),            // 19: gesta.v1.AccessToken
-	(*CreateTokenRequest)(nil),     // 20: gesta.v1.CreateTokenRequest
-	(*CreateTokenResponse)(nil),    // 21: gesta.v1.CreateTokenResponse
-	(*RevokeTokenRequest)(nil),     // 22: gesta.v1.RevokeTokenRequest
-	(*RevokeTokenResponse)(nil),    // 23: gesta.v1.RevokeTokenResponse
-	(*timestamppb.Timestamp)(nil),  // 24: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),    // 25: google.protobuf.Duration
+	(*Permission)(nil),             // 2: gesta.v1.Permission
+	(*GetAccessRequest)(nil),       // 3: gesta.v1.GetAccessRequest
+	(*GetAccessResponse)(nil),      // 4: gesta.v1.GetAccessResponse
+	(*AccessWarning)(nil),          // 5: gesta.v1.AccessWarning
+	(*AccessRefusal)(nil),          // 6: gesta.v1.AccessRefusal
+	(*SubjectBlock)(nil),           // 7: gesta.v1.SubjectBlock
+	(*CloseAccessRequest)(nil),     // 8: gesta.v1.CloseAccessRequest
+	(*CloseAccessResponse)(nil),    // 9: gesta.v1.CloseAccessResponse
+	(*OpenAccessRequest)(nil),      // 10: gesta.v1.OpenAccessRequest
+	(*OpenAccessResponse)(nil),     // 11: gesta.v1.OpenAccessResponse
+	(*CheckAccessRequest)(nil),     // 12: gesta.v1.CheckAccessRequest
+	(*CheckAccessResponse)(nil),    // 13: gesta.v1.CheckAccessResponse
+	(*BlockSubjectRequest)(nil),    // 14: gesta.v1.BlockSubjectRequest
+	(*BlockSubjectResponse)(nil),   // 15: gesta.v1.BlockSubjectResponse
+	(*UnblockSubjectRequest)(nil),  // 16: gesta.v1.UnblockSubjectRequest
+	(*UnblockSubjectResponse)(nil), // 17: gesta.v1.UnblockSubjectResponse
+	(*ListTokensRequest)(nil),      // 18: gesta.v1.ListTokensRequest
+	(*ListTokensResponse)(nil),     // 19: gesta.v1.ListTokensResponse
+	(*AccessToken)(nil),            // 20: gesta.v1.AccessToken
+	(*CreateTokenRequest)(nil),     // 21: gesta.v1.CreateTokenRequest
+	(*CreateTokenResponse)(nil),    // 22: gesta.v1.CreateTokenResponse
+	(*RevokeTokenRequest)(nil),     // 23: gesta.v1.RevokeTokenRequest
+	(*RevokeTokenResponse)(nil),    // 24: gesta.v1.RevokeTokenResponse
+	(*timestamppb.Timestamp)(nil),  // 25: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),    // 26: google.protobuf.Duration
 }
 var file_gesta_v1_access_proto_depIdxs = []int32{
-	24, // 0: gesta.v1.WhoAmIResponse.until:type_name -> google.protobuf.Timestamp
-	25, // 1: gesta.v1.GetAccessRequest.since:type_name -> google.protobuf.Duration
-	24, // 2: gesta.v1.GetAccessResponse.changed:type_name -> google.protobuf.Timestamp
-	5,  // 3: gesta.v1.GetAccessResponse.refusals:type_name -> gesta.v1.AccessRefusal
-	6,  // 4: gesta.v1.GetAccessResponse.blocks:type_name -> gesta.v1.SubjectBlock
-	4,  // 5: gesta.v1.GetAccessResponse.warnings:type_name -> gesta.v1.AccessWarning
-	24, // 6: gesta.v1.AccessRefusal.last:type_name -> google.protobuf.Timestamp
-	24, // 7: gesta.v1.SubjectBlock.time:type_name -> google.protobuf.Timestamp
-	25, // 8: gesta.v1.CloseAccessRequest.since:type_name -> google.protobuf.Duration
-	19, // 9: gesta.v1.ListTokensResponse.tokens:type_name -> gesta.v1.AccessToken
-	24, // 10: gesta.v1.AccessToken.created:type_name -> google.protobuf.Timestamp
-	24, // 11: gesta.v1.AccessToken.expires:type_name -> google.protobuf.Timestamp
-	25, // 12: gesta.v1.CreateTokenRequest.lifetime:type_name -> google.protobuf.Duration
-	19, // 13: gesta.v1.CreateTokenResponse.token:type_name -> gesta.v1.AccessToken
-	0,  // 14: gesta.v1.Access.WhoAmI:input_type -> gesta.v1.WhoAmIRequest
-	2,  // 15: gesta.v1.Access.GetAccess:input_type -> gesta.v1.GetAccessRequest
-	7,  // 16: gesta.v1.Access.CloseAccess:input_type -> gesta.v1.CloseAccessRequest
-	9,  // 17: gesta.v1.Access.OpenAccess:input_type -> gesta.v1.OpenAccessRequest
-	11, // 18: gesta.v1.Access.CheckAccess:input_type -> gesta.v1.CheckAccessRequest
-	13, // 19: gesta.v1.Access.BlockSubject:input_type -> gesta.v1.BlockSubjectRequest
-	15, // 20: gesta.v1.Access.UnblockSubject:input_type -> gesta.v1.UnblockSubjectRequest
-	17, // 21: gesta.v1.Access.ListTokens:input_type -> gesta.v1.ListTokensRequest
-	20, // 22: gesta.v1.Access.CreateToken:input_type -> gesta.v1.CreateTokenRequest
-	22, // 23: gesta.v1.Access.RevokeToken:input_type -> gesta.v1.RevokeTokenRequest
-	1,  // 24: gesta.v1.Access.WhoAmI:output_type -> gesta.v1.WhoAmIResponse
-	3,  // 25: gesta.v1.Access.GetAccess:output_type -> gesta.v1.GetAccessResponse
-	8,  // 26: gesta.v1.Access.CloseAccess:output_type -> gesta.v1.CloseAccessResponse
-	10, // 27: gesta.v1.Access.OpenAccess:output_type -> gesta.v1.OpenAccessResponse
-	12, // 28: gesta.v1.Access.CheckAccess:output_type -> gesta.v1.CheckAccessResponse
-	14, // 29: gesta.v1.Access.BlockSubject:output_type -> gesta.v1.BlockSubjectResponse
-	16, // 30: gesta.v1.Access.UnblockSubject:output_type -> gesta.v1.UnblockSubjectResponse
-	18, // 31: gesta.v1.Access.ListTokens:output_type -> gesta.v1.ListTokensResponse
-	21, // 32: gesta.v1.Access.CreateToken:output_type -> gesta.v1.CreateTokenResponse
-	23, // 33: gesta.v1.Access.RevokeToken:output_type -> gesta.v1.RevokeTokenResponse
-	24, // [24:34] is the sub-list for method output_type
-	14, // [14:24] is the sub-list for method input_type
-	14, // [14:14] is the sub-list for extension type_name
-	14, // [14:14] is the sub-list for extension extendee
-	0,  // [0:14] is the sub-list for field type_name
+	25, // 0: gesta.v1.WhoAmIResponse.until:type_name -> google.protobuf.Timestamp
+	2,  // 1: gesta.v1.WhoAmIResponse.permissions:type_name -> gesta.v1.Permission
+	26, // 2: gesta.v1.GetAccessRequest.since:type_name -> google.protobuf.Duration
+	25, // 3: gesta.v1.GetAccessResponse.changed:type_name -> google.protobuf.Timestamp
+	6,  // 4: gesta.v1.GetAccessResponse.refusals:type_name -> gesta.v1.AccessRefusal
+	7,  // 5: gesta.v1.GetAccessResponse.blocks:type_name -> gesta.v1.SubjectBlock
+	5,  // 6: gesta.v1.GetAccessResponse.warnings:type_name -> gesta.v1.AccessWarning
+	25, // 7: gesta.v1.AccessRefusal.last:type_name -> google.protobuf.Timestamp
+	25, // 8: gesta.v1.SubjectBlock.time:type_name -> google.protobuf.Timestamp
+	26, // 9: gesta.v1.CloseAccessRequest.since:type_name -> google.protobuf.Duration
+	20, // 10: gesta.v1.ListTokensResponse.tokens:type_name -> gesta.v1.AccessToken
+	25, // 11: gesta.v1.AccessToken.created:type_name -> google.protobuf.Timestamp
+	25, // 12: gesta.v1.AccessToken.expires:type_name -> google.protobuf.Timestamp
+	26, // 13: gesta.v1.CreateTokenRequest.lifetime:type_name -> google.protobuf.Duration
+	20, // 14: gesta.v1.CreateTokenResponse.token:type_name -> gesta.v1.AccessToken
+	0,  // 15: gesta.v1.Access.WhoAmI:input_type -> gesta.v1.WhoAmIRequest
+	3,  // 16: gesta.v1.Access.GetAccess:input_type -> gesta.v1.GetAccessRequest
+	8,  // 17: gesta.v1.Access.CloseAccess:input_type -> gesta.v1.CloseAccessRequest
+	10, // 18: gesta.v1.Access.OpenAccess:input_type -> gesta.v1.OpenAccessRequest
+	12, // 19: gesta.v1.Access.CheckAccess:input_type -> gesta.v1.CheckAccessRequest
+	14, // 20: gesta.v1.Access.BlockSubject:input_type -> gesta.v1.BlockSubjectRequest
+	16, // 21: gesta.v1.Access.UnblockSubject:input_type -> gesta.v1.UnblockSubjectRequest
+	18, // 22: gesta.v1.Access.ListTokens:input_type -> gesta.v1.ListTokensRequest
+	21, // 23: gesta.v1.Access.CreateToken:input_type -> gesta.v1.CreateTokenRequest
+	23, // 24: gesta.v1.Access.RevokeToken:input_type -> gesta.v1.RevokeTokenRequest
+	1,  // 25: gesta.v1.Access.WhoAmI:output_type -> gesta.v1.WhoAmIResponse
+	4,  // 26: gesta.v1.Access.GetAccess:output_type -> gesta.v1.GetAccessResponse
+	9,  // 27: gesta.v1.Access.CloseAccess:output_type -> gesta.v1.CloseAccessResponse
+	11, // 28: gesta.v1.Access.OpenAccess:output_type -> gesta.v1.OpenAccessResponse
+	13, // 29: gesta.v1.Access.CheckAccess:output_type -> gesta.v1.CheckAccessResponse
+	15, // 30: gesta.v1.Access.BlockSubject:output_type -> gesta.v1.BlockSubjectResponse
+	17, // 31: gesta.v1.Access.UnblockSubject:output_type -> gesta.v1.UnblockSubjectResponse
+	19, // 32: gesta.v1.Access.ListTokens:output_type -> gesta.v1.ListTokensResponse
+	22, // 33: gesta.v1.Access.CreateToken:output_type -> gesta.v1.CreateTokenResponse
+	24, // 34: gesta.v1.Access.RevokeToken:output_type -> gesta.v1.RevokeTokenResponse
+	25, // [25:35] is the sub-list for method output_type
+	15, // [15:25] is the sub-list for method input_type
+	15, // [15:15] is the sub-list for extension type_name
+	15, // [15:15] is the sub-list for extension extendee
+	0,  // [0:15] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_access_proto_init() }
@@ -1650,7 +1752,7 @@ func file_gesta_v1_access_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_access_proto_rawDesc), len(file_gesta_v1_access_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   24,
+			NumMessages:   25,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

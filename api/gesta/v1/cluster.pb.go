@@ -447,9 +447,14 @@ type ClusterNode struct {
 	// The replicas on this node.
 	Replicas []*ClusterReplica `protobuf:"bytes,18,rep,name=replicas,proto3" json:"replicas,omitempty"`
 	// The highest feature level that the node supports.
-	Feature       uint32 `protobuf:"varint,19,opt,name=feature,proto3" json:"feature,omitempty"`
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Feature uint32 `protobuf:"varint,19,opt,name=feature,proto3" json:"feature,omitempty"`
+	// The mean latency of the successful appends that the node received in the last few seconds. Unset if there were
+	// none.
+	AppendLatency *durationpb.Duration `protobuf:"bytes,22,opt,name=append_latency,json=appendLatency,proto3,oneof" json:"append_latency,omitempty"`
+	// The size of the node's data volume. Unset if it is unknown.
+	DiskTotalBytes *uint64 `protobuf:"varint,23,opt,name=disk_total_bytes,json=diskTotalBytes,proto3,oneof" json:"disk_total_bytes,omitempty"`
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *ClusterNode) Reset() {
@@ -625,6 +630,20 @@ func (x *ClusterNode) GetReplicas() []*ClusterReplica {
 func (x *ClusterNode) GetFeature() uint32 {
 	if x != nil {
 		return x.Feature
+	}
+	return 0
+}
+
+func (x *ClusterNode) GetAppendLatency() *durationpb.Duration {
+	if x != nil {
+		return x.AppendLatency
+	}
+	return nil
+}
+
+func (x *ClusterNode) GetDiskTotalBytes() uint64 {
+	if x != nil && x.DiskTotalBytes != nil {
+		return *x.DiskTotalBytes
 	}
 	return 0
 }
@@ -1579,7 +1598,7 @@ const file_gesta_v1_cluster_proto_rawDesc = "" +
 	"\x06voters\x18\x03 \x03(\tR\x06voters\x12\x1a\n" +
 	"\blearners\x18\x04 \x03(\tR\blearners\x12\x1c\n" +
 	"\ttolerates\x18\x05 \x01(\x11R\ttolerates\x12\x18\n" +
-	"\asettled\x18\x06 \x01(\bR\asettled\"\xb2\x06\n" +
+	"\asettled\x18\x06 \x01(\bR\asettled\"\xd0\a\n" +
 	"\vClusterNode\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x12\n" +
 	"\x04zone\x18\x02 \x01(\tR\x04zone\x12\x18\n" +
@@ -1605,7 +1624,11 @@ const file_gesta_v1_cluster_proto_rawDesc = "" +
 	"processors\x18\x15 \x01(\x01R\n" +
 	"processors\x124\n" +
 	"\breplicas\x18\x12 \x03(\v2\x18.gesta.v1.ClusterReplicaR\breplicas\x12\x18\n" +
-	"\afeature\x18\x13 \x01(\rR\afeature\"\xc6\x01\n" +
+	"\afeature\x18\x13 \x01(\rR\afeature\x12E\n" +
+	"\x0eappend_latency\x18\x16 \x01(\v2\x19.google.protobuf.DurationH\x00R\rappendLatency\x88\x01\x01\x12-\n" +
+	"\x10disk_total_bytes\x18\x17 \x01(\x04H\x01R\x0ediskTotalBytes\x88\x01\x01B\x11\n" +
+	"\x0f_append_latencyB\x13\n" +
+	"\x11_disk_total_bytes\"\xc6\x01\n" +
 	"\x0eClusterReplica\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x12\n" +
 	"\x04role\x18\x02 \x01(\tR\x04role\x12\x12\n" +
@@ -1725,35 +1748,36 @@ var file_gesta_v1_cluster_proto_depIdxs = []int32{
 	26, // 8: gesta.v1.ClusterNode.round_trip:type_name -> google.protobuf.Duration
 	26, // 9: gesta.v1.ClusterNode.clock_offset:type_name -> google.protobuf.Duration
 	7,  // 10: gesta.v1.ClusterNode.replicas:type_name -> gesta.v1.ClusterReplica
-	25, // 11: gesta.v1.Shard.created:type_name -> google.protobuf.Timestamp
-	16, // 12: gesta.v1.ListShardsResponse.shards:type_name -> gesta.v1.Shard
-	16, // 13: gesta.v1.AddShardResponse.shard:type_name -> gesta.v1.Shard
-	16, // 14: gesta.v1.ReplicateShardResponse.shard:type_name -> gesta.v1.Shard
-	0,  // 15: gesta.v1.Cluster.Status:input_type -> gesta.v1.ClusterStatusRequest
-	2,  // 16: gesta.v1.Cluster.GetNode:input_type -> gesta.v1.GetNodeRequest
-	8,  // 17: gesta.v1.Cluster.Add:input_type -> gesta.v1.ClusterAddRequest
-	10, // 18: gesta.v1.Cluster.Remove:input_type -> gesta.v1.ClusterRemoveRequest
-	12, // 19: gesta.v1.Cluster.Drain:input_type -> gesta.v1.ClusterDrainRequest
-	14, // 20: gesta.v1.Cluster.Transfer:input_type -> gesta.v1.ClusterTransferRequest
-	17, // 21: gesta.v1.Cluster.ListShards:input_type -> gesta.v1.ListShardsRequest
-	19, // 22: gesta.v1.Cluster.AddShard:input_type -> gesta.v1.AddShardRequest
-	21, // 23: gesta.v1.Cluster.MoveShard:input_type -> gesta.v1.MoveShardRequest
-	23, // 24: gesta.v1.Cluster.ReplicateShard:input_type -> gesta.v1.ReplicateShardRequest
-	1,  // 25: gesta.v1.Cluster.Status:output_type -> gesta.v1.ClusterStatusResponse
-	3,  // 26: gesta.v1.Cluster.GetNode:output_type -> gesta.v1.GetNodeResponse
-	9,  // 27: gesta.v1.Cluster.Add:output_type -> gesta.v1.ClusterAddResponse
-	11, // 28: gesta.v1.Cluster.Remove:output_type -> gesta.v1.ClusterRemoveResponse
-	13, // 29: gesta.v1.Cluster.Drain:output_type -> gesta.v1.ClusterDrainResponse
-	15, // 30: gesta.v1.Cluster.Transfer:output_type -> gesta.v1.ClusterTransferResponse
-	18, // 31: gesta.v1.Cluster.ListShards:output_type -> gesta.v1.ListShardsResponse
-	20, // 32: gesta.v1.Cluster.AddShard:output_type -> gesta.v1.AddShardResponse
-	22, // 33: gesta.v1.Cluster.MoveShard:output_type -> gesta.v1.MoveShardResponse
-	24, // 34: gesta.v1.Cluster.ReplicateShard:output_type -> gesta.v1.ReplicateShardResponse
-	25, // [25:35] is the sub-list for method output_type
-	15, // [15:25] is the sub-list for method input_type
-	15, // [15:15] is the sub-list for extension type_name
-	15, // [15:15] is the sub-list for extension extendee
-	0,  // [0:15] is the sub-list for field type_name
+	26, // 11: gesta.v1.ClusterNode.append_latency:type_name -> google.protobuf.Duration
+	25, // 12: gesta.v1.Shard.created:type_name -> google.protobuf.Timestamp
+	16, // 13: gesta.v1.ListShardsResponse.shards:type_name -> gesta.v1.Shard
+	16, // 14: gesta.v1.AddShardResponse.shard:type_name -> gesta.v1.Shard
+	16, // 15: gesta.v1.ReplicateShardResponse.shard:type_name -> gesta.v1.Shard
+	0,  // 16: gesta.v1.Cluster.Status:input_type -> gesta.v1.ClusterStatusRequest
+	2,  // 17: gesta.v1.Cluster.GetNode:input_type -> gesta.v1.GetNodeRequest
+	8,  // 18: gesta.v1.Cluster.Add:input_type -> gesta.v1.ClusterAddRequest
+	10, // 19: gesta.v1.Cluster.Remove:input_type -> gesta.v1.ClusterRemoveRequest
+	12, // 20: gesta.v1.Cluster.Drain:input_type -> gesta.v1.ClusterDrainRequest
+	14, // 21: gesta.v1.Cluster.Transfer:input_type -> gesta.v1.ClusterTransferRequest
+	17, // 22: gesta.v1.Cluster.ListShards:input_type -> gesta.v1.ListShardsRequest
+	19, // 23: gesta.v1.Cluster.AddShard:input_type -> gesta.v1.AddShardRequest
+	21, // 24: gesta.v1.Cluster.MoveShard:input_type -> gesta.v1.MoveShardRequest
+	23, // 25: gesta.v1.Cluster.ReplicateShard:input_type -> gesta.v1.ReplicateShardRequest
+	1,  // 26: gesta.v1.Cluster.Status:output_type -> gesta.v1.ClusterStatusResponse
+	3,  // 27: gesta.v1.Cluster.GetNode:output_type -> gesta.v1.GetNodeResponse
+	9,  // 28: gesta.v1.Cluster.Add:output_type -> gesta.v1.ClusterAddResponse
+	11, // 29: gesta.v1.Cluster.Remove:output_type -> gesta.v1.ClusterRemoveResponse
+	13, // 30: gesta.v1.Cluster.Drain:output_type -> gesta.v1.ClusterDrainResponse
+	15, // 31: gesta.v1.Cluster.Transfer:output_type -> gesta.v1.ClusterTransferResponse
+	18, // 32: gesta.v1.Cluster.ListShards:output_type -> gesta.v1.ListShardsResponse
+	20, // 33: gesta.v1.Cluster.AddShard:output_type -> gesta.v1.AddShardResponse
+	22, // 34: gesta.v1.Cluster.MoveShard:output_type -> gesta.v1.MoveShardResponse
+	24, // 35: gesta.v1.Cluster.ReplicateShard:output_type -> gesta.v1.ReplicateShardResponse
+	26, // [26:36] is the sub-list for method output_type
+	16, // [16:26] is the sub-list for method input_type
+	16, // [16:16] is the sub-list for extension type_name
+	16, // [16:16] is the sub-list for extension extendee
+	0,  // [0:16] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_cluster_proto_init() }
@@ -1761,6 +1785,7 @@ func file_gesta_v1_cluster_proto_init() {
 	if File_gesta_v1_cluster_proto != nil {
 		return
 	}
+	file_gesta_v1_cluster_proto_msgTypes[6].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

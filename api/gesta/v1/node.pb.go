@@ -79,7 +79,11 @@ type StatusResponse struct {
 	// The number of topics.
 	Topics uint32 `protobuf:"varint,10,opt,name=topics,proto3" json:"topics,omitempty"`
 	// The status of the node's shards.
-	Shards        []*ShardStatus `protobuf:"bytes,9,rep,name=shards,proto3" json:"shards,omitempty"`
+	Shards []*ShardStatus `protobuf:"bytes,9,rep,name=shards,proto3" json:"shards,omitempty"`
+	// The cluster's display name, from the node's cluster_name setting. Unset if it has none.
+	ClusterName *string `protobuf:"bytes,11,opt,name=cluster_name,json=clusterName,proto3,oneof" json:"cluster_name,omitempty"`
+	// True if the node's cors_origins setting lets pages from any origin call its HTTP API. Otherwise unset.
+	CorsAnyOrigin *bool `protobuf:"varint,12,opt,name=cors_any_origin,json=corsAnyOrigin,proto3,oneof" json:"cors_any_origin,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -182,6 +186,20 @@ func (x *StatusResponse) GetShards() []*ShardStatus {
 		return x.Shards
 	}
 	return nil
+}
+
+func (x *StatusResponse) GetClusterName() string {
+	if x != nil && x.ClusterName != nil {
+		return *x.ClusterName
+	}
+	return ""
+}
+
+func (x *StatusResponse) GetCorsAnyOrigin() bool {
+	if x != nil && x.CorsAnyOrigin != nil {
+		return *x.CorsAnyOrigin
+	}
+	return false
 }
 
 // ShardStatus is the status of a shard as seen by this node.
@@ -343,7 +361,7 @@ var File_gesta_v1_node_proto protoreflect.FileDescriptor
 const file_gesta_v1_node_proto_rawDesc = "" +
 	"\n" +
 	"\x13gesta/v1/node.proto\x12\bgesta.v1\x1a\x1egoogle/protobuf/duration.proto\"\x0f\n" +
-	"\rStatusRequest\"\xde\x02\n" +
+	"\rStatusRequest\"\xd8\x03\n" +
 	"\x0eStatusResponse\x12\x17\n" +
 	"\anode_id\x18\x01 \x01(\tR\x06nodeId\x12\x1d\n" +
 	"\n" +
@@ -356,7 +374,11 @@ const file_gesta_v1_node_proto_rawDesc = "" +
 	"\x10disk_floor_bytes\x18\b \x01(\x04R\x0ediskFloorBytes\x12\x16\n" +
 	"\x06topics\x18\n" +
 	" \x01(\rR\x06topics\x12-\n" +
-	"\x06shards\x18\t \x03(\v2\x15.gesta.v1.ShardStatusR\x06shards\"\x8c\x03\n" +
+	"\x06shards\x18\t \x03(\v2\x15.gesta.v1.ShardStatusR\x06shards\x12&\n" +
+	"\fcluster_name\x18\v \x01(\tH\x00R\vclusterName\x88\x01\x01\x12+\n" +
+	"\x0fcors_any_origin\x18\f \x01(\bH\x01R\rcorsAnyOrigin\x88\x01\x01B\x0f\n" +
+	"\r_cluster_nameB\x12\n" +
+	"\x10_cors_any_origin\"\x8c\x03\n" +
 	"\vShardStatus\x12\x14\n" +
 	"\x05shard\x18\x01 \x01(\rR\x05shard\x12\x18\n" +
 	"\ahistory\x18\x02 \x01(\x06R\ahistory\x12\x12\n" +
@@ -415,6 +437,7 @@ func file_gesta_v1_node_proto_init() {
 	if File_gesta_v1_node_proto != nil {
 		return
 	}
+	file_gesta_v1_node_proto_msgTypes[1].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -681,7 +681,9 @@ type ListResourceVersionsRequest struct {
 	// The resource kind.
 	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
 	// The name of the resource.
-	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	Name string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	// Also return each version as YAML.
+	Yaml          bool `protobuf:"varint,3,opt,name=yaml,proto3" json:"yaml,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -728,6 +730,13 @@ func (x *ListResourceVersionsRequest) GetName() string {
 		return x.Name
 	}
 	return ""
+}
+
+func (x *ListResourceVersionsRequest) GetYaml() bool {
+	if x != nil {
+		return x.Yaml
+	}
+	return false
 }
 
 type ListResourceVersionsResponse struct {
@@ -787,7 +796,9 @@ type ResourceVersion struct {
 	// The specification as JSON, without default values.
 	SpecJson []byte `protobuf:"bytes,4,opt,name=spec_json,json=specJson,proto3" json:"spec_json,omitempty"`
 	// The differences from the previous version.
-	Differences   []*ResourceDifference `protobuf:"bytes,5,rep,name=differences,proto3" json:"differences,omitempty"`
+	Differences []*ResourceDifference `protobuf:"bytes,5,rep,name=differences,proto3" json:"differences,omitempty"`
+	// The resource as a YAML document that ApplyResources accepts. Unset unless the request asks for it.
+	Yaml          *string `protobuf:"bytes,6,opt,name=yaml,proto3,oneof" json:"yaml,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -855,6 +866,13 @@ func (x *ResourceVersion) GetDifferences() []*ResourceDifference {
 		return x.Differences
 	}
 	return nil
+}
+
+func (x *ResourceVersion) GetYaml() string {
+	if x != nil && x.Yaml != nil {
+		return *x.Yaml
+	}
+	return ""
 }
 
 type RollbackResourceRequest struct {
@@ -1101,6 +1119,123 @@ func (*DeleteResourceResponse) Descriptor() ([]byte, []int) {
 	return file_gesta_v1_resources_proto_rawDescGZIP(), []int{16}
 }
 
+type PlanResourceDeletionRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The resource kind.
+	Kind string `protobuf:"bytes,1,opt,name=kind,proto3" json:"kind,omitempty"`
+	// The name of the resource.
+	Name          string `protobuf:"bytes,2,opt,name=name,proto3" json:"name,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlanResourceDeletionRequest) Reset() {
+	*x = PlanResourceDeletionRequest{}
+	mi := &file_gesta_v1_resources_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlanResourceDeletionRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlanResourceDeletionRequest) ProtoMessage() {}
+
+func (x *PlanResourceDeletionRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_resources_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlanResourceDeletionRequest.ProtoReflect.Descriptor instead.
+func (*PlanResourceDeletionRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_resources_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *PlanResourceDeletionRequest) GetKind() string {
+	if x != nil {
+		return x.Kind
+	}
+	return ""
+}
+
+func (x *PlanResourceDeletionRequest) GetName() string {
+	if x != nil {
+		return x.Name
+	}
+	return ""
+}
+
+type PlanResourceDeletionResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The consequences of the deletion, one sentence each.
+	Notes []string `protobuf:"bytes,1,rep,name=notes,proto3" json:"notes,omitempty"`
+	// The reasons why a deletion without `force` would fail. A source's upstream is not contacted.
+	Obstacles []string `protobuf:"bytes,2,rep,name=obstacles,proto3" json:"obstacles,omitempty"`
+	// The latest version across all resources. Pass it as `expect` to detect concurrent changes.
+	Change        uint64 `protobuf:"varint,3,opt,name=change,proto3" json:"change,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *PlanResourceDeletionResponse) Reset() {
+	*x = PlanResourceDeletionResponse{}
+	mi := &file_gesta_v1_resources_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *PlanResourceDeletionResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PlanResourceDeletionResponse) ProtoMessage() {}
+
+func (x *PlanResourceDeletionResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_resources_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PlanResourceDeletionResponse.ProtoReflect.Descriptor instead.
+func (*PlanResourceDeletionResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_resources_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *PlanResourceDeletionResponse) GetNotes() []string {
+	if x != nil {
+		return x.Notes
+	}
+	return nil
+}
+
+func (x *PlanResourceDeletionResponse) GetObstacles() []string {
+	if x != nil {
+		return x.Obstacles
+	}
+	return nil
+}
+
+func (x *PlanResourceDeletionResponse) GetChange() uint64 {
+	if x != nil {
+		return x.Change
+	}
+	return 0
+}
+
 type GetResourceSchemaRequest struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// The resource kind. Empty returns a combined schema for files that contain several kinds.
@@ -1111,7 +1246,7 @@ type GetResourceSchemaRequest struct {
 
 func (x *GetResourceSchemaRequest) Reset() {
 	*x = GetResourceSchemaRequest{}
-	mi := &file_gesta_v1_resources_proto_msgTypes[17]
+	mi := &file_gesta_v1_resources_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1123,7 +1258,7 @@ func (x *GetResourceSchemaRequest) String() string {
 func (*GetResourceSchemaRequest) ProtoMessage() {}
 
 func (x *GetResourceSchemaRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_resources_proto_msgTypes[17]
+	mi := &file_gesta_v1_resources_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1136,7 +1271,7 @@ func (x *GetResourceSchemaRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResourceSchemaRequest.ProtoReflect.Descriptor instead.
 func (*GetResourceSchemaRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_resources_proto_rawDescGZIP(), []int{17}
+	return file_gesta_v1_resources_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *GetResourceSchemaRequest) GetKind() string {
@@ -1156,7 +1291,7 @@ type GetResourceSchemaResponse struct {
 
 func (x *GetResourceSchemaResponse) Reset() {
 	*x = GetResourceSchemaResponse{}
-	mi := &file_gesta_v1_resources_proto_msgTypes[18]
+	mi := &file_gesta_v1_resources_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1168,7 +1303,7 @@ func (x *GetResourceSchemaResponse) String() string {
 func (*GetResourceSchemaResponse) ProtoMessage() {}
 
 func (x *GetResourceSchemaResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_resources_proto_msgTypes[18]
+	mi := &file_gesta_v1_resources_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1181,7 +1316,7 @@ func (x *GetResourceSchemaResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetResourceSchemaResponse.ProtoReflect.Descriptor instead.
 func (*GetResourceSchemaResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_resources_proto_rawDescGZIP(), []int{18}
+	return file_gesta_v1_resources_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *GetResourceSchemaResponse) GetSchemaJson() []byte {
@@ -1240,18 +1375,21 @@ const file_gesta_v1_resources_proto_rawDesc = "" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\"E\n" +
 	"\x13GetResourceResponse\x12.\n" +
-	"\bresource\x18\x01 \x01(\v2\x12.gesta.v1.ResourceR\bresource\"E\n" +
+	"\bresource\x18\x01 \x01(\v2\x12.gesta.v1.ResourceR\bresource\"Y\n" +
 	"\x1bListResourceVersionsRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
-	"\x04name\x18\x02 \x01(\tR\x04name\"U\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\x12\x12\n" +
+	"\x04yaml\x18\x03 \x01(\bR\x04yaml\"U\n" +
 	"\x1cListResourceVersionsResponse\x125\n" +
-	"\bversions\x18\x01 \x03(\v2\x19.gesta.v1.ResourceVersionR\bversions\"\xcc\x01\n" +
+	"\bversions\x18\x01 \x03(\v2\x19.gesta.v1.ResourceVersionR\bversions\"\xee\x01\n" +
 	"\x0fResourceVersion\x12\x16\n" +
 	"\x06change\x18\x01 \x01(\x04R\x06change\x12.\n" +
 	"\x04time\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04time\x12\x14\n" +
 	"\x05actor\x18\x03 \x01(\tR\x05actor\x12\x1b\n" +
 	"\tspec_json\x18\x04 \x01(\fR\bspecJson\x12>\n" +
-	"\vdifferences\x18\x05 \x03(\v2\x1c.gesta.v1.ResourceDifferenceR\vdifferences\"\x9a\x01\n" +
+	"\vdifferences\x18\x05 \x03(\v2\x1c.gesta.v1.ResourceDifferenceR\vdifferences\x12\x17\n" +
+	"\x04yaml\x18\x06 \x01(\tH\x00R\x04yaml\x88\x01\x01B\a\n" +
+	"\x05_yaml\"\x9a\x01\n" +
 	"\x17RollbackResourceRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
 	"\x04name\x18\x02 \x01(\tR\x04name\x12\x16\n" +
@@ -1268,19 +1406,27 @@ const file_gesta_v1_resources_proto_rawDesc = "" +
 	"\x06expect\x18\x03 \x01(\x04H\x00R\x06expect\x88\x01\x01\x12\x14\n" +
 	"\x05force\x18\x04 \x01(\bR\x05forceB\t\n" +
 	"\a_expect\"\x18\n" +
-	"\x16DeleteResourceResponse\".\n" +
+	"\x16DeleteResourceResponse\"E\n" +
+	"\x1bPlanResourceDeletionRequest\x12\x12\n" +
+	"\x04kind\x18\x01 \x01(\tR\x04kind\x12\x12\n" +
+	"\x04name\x18\x02 \x01(\tR\x04name\"j\n" +
+	"\x1cPlanResourceDeletionResponse\x12\x14\n" +
+	"\x05notes\x18\x01 \x03(\tR\x05notes\x12\x1c\n" +
+	"\tobstacles\x18\x02 \x03(\tR\tobstacles\x12\x16\n" +
+	"\x06change\x18\x03 \x01(\x04R\x06change\".\n" +
 	"\x18GetResourceSchemaRequest\x12\x12\n" +
 	"\x04kind\x18\x01 \x01(\tR\x04kind\"<\n" +
 	"\x19GetResourceSchemaResponse\x12\x1f\n" +
 	"\vschema_json\x18\x01 \x01(\fR\n" +
-	"schemaJson2\xf3\x04\n" +
+	"schemaJson2\xda\x05\n" +
 	"\tResources\x12S\n" +
 	"\x0eApplyResources\x12\x1f.gesta.v1.ApplyResourcesRequest\x1a .gesta.v1.ApplyResourcesResponse\x12P\n" +
 	"\rListResources\x12\x1e.gesta.v1.ListResourcesRequest\x1a\x1f.gesta.v1.ListResourcesResponse\x12J\n" +
 	"\vGetResource\x12\x1c.gesta.v1.GetResourceRequest\x1a\x1d.gesta.v1.GetResourceResponse\x12e\n" +
 	"\x14ListResourceVersions\x12%.gesta.v1.ListResourceVersionsRequest\x1a&.gesta.v1.ListResourceVersionsResponse\x12Y\n" +
 	"\x10RollbackResource\x12!.gesta.v1.RollbackResourceRequest\x1a\".gesta.v1.RollbackResourceResponse\x12S\n" +
-	"\x0eDeleteResource\x12\x1f.gesta.v1.DeleteResourceRequest\x1a .gesta.v1.DeleteResourceResponse\x12\\\n" +
+	"\x0eDeleteResource\x12\x1f.gesta.v1.DeleteResourceRequest\x1a .gesta.v1.DeleteResourceResponse\x12e\n" +
+	"\x14PlanResourceDeletion\x12%.gesta.v1.PlanResourceDeletionRequest\x1a&.gesta.v1.PlanResourceDeletionResponse\x12\\\n" +
 	"\x11GetResourceSchema\x12\".gesta.v1.GetResourceSchemaRequest\x1a#.gesta.v1.GetResourceSchemaResponseBX\n" +
 	"\x14io.github.gestadb.v1B\x0eResourcesProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
 
@@ -1296,7 +1442,7 @@ func file_gesta_v1_resources_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_resources_proto_rawDescData
 }
 
-var file_gesta_v1_resources_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_gesta_v1_resources_proto_msgTypes = make([]protoimpl.MessageInfo, 21)
 var file_gesta_v1_resources_proto_goTypes = []any{
 	(*Resource)(nil),                     // 0: gesta.v1.Resource
 	(*ResourceFile)(nil),                 // 1: gesta.v1.ResourceFile
@@ -1315,12 +1461,14 @@ var file_gesta_v1_resources_proto_goTypes = []any{
 	(*RollbackResourceResponse)(nil),     // 14: gesta.v1.RollbackResourceResponse
 	(*DeleteResourceRequest)(nil),        // 15: gesta.v1.DeleteResourceRequest
 	(*DeleteResourceResponse)(nil),       // 16: gesta.v1.DeleteResourceResponse
-	(*GetResourceSchemaRequest)(nil),     // 17: gesta.v1.GetResourceSchemaRequest
-	(*GetResourceSchemaResponse)(nil),    // 18: gesta.v1.GetResourceSchemaResponse
-	(*timestamppb.Timestamp)(nil),        // 19: google.protobuf.Timestamp
+	(*PlanResourceDeletionRequest)(nil),  // 17: gesta.v1.PlanResourceDeletionRequest
+	(*PlanResourceDeletionResponse)(nil), // 18: gesta.v1.PlanResourceDeletionResponse
+	(*GetResourceSchemaRequest)(nil),     // 19: gesta.v1.GetResourceSchemaRequest
+	(*GetResourceSchemaResponse)(nil),    // 20: gesta.v1.GetResourceSchemaResponse
+	(*timestamppb.Timestamp)(nil),        // 21: google.protobuf.Timestamp
 }
 var file_gesta_v1_resources_proto_depIdxs = []int32{
-	19, // 0: gesta.v1.Resource.time:type_name -> google.protobuf.Timestamp
+	21, // 0: gesta.v1.Resource.time:type_name -> google.protobuf.Timestamp
 	1,  // 1: gesta.v1.ApplyResourcesRequest.files:type_name -> gesta.v1.ResourceFile
 	1,  // 2: gesta.v1.ApplyResourcesRequest.attachments:type_name -> gesta.v1.ResourceFile
 	4,  // 3: gesta.v1.ApplyResourcesResponse.effects:type_name -> gesta.v1.ResourceEffect
@@ -1328,7 +1476,7 @@ var file_gesta_v1_resources_proto_depIdxs = []int32{
 	0,  // 5: gesta.v1.ListResourcesResponse.resources:type_name -> gesta.v1.Resource
 	0,  // 6: gesta.v1.GetResourceResponse.resource:type_name -> gesta.v1.Resource
 	12, // 7: gesta.v1.ListResourceVersionsResponse.versions:type_name -> gesta.v1.ResourceVersion
-	19, // 8: gesta.v1.ResourceVersion.time:type_name -> google.protobuf.Timestamp
+	21, // 8: gesta.v1.ResourceVersion.time:type_name -> google.protobuf.Timestamp
 	5,  // 9: gesta.v1.ResourceVersion.differences:type_name -> gesta.v1.ResourceDifference
 	4,  // 10: gesta.v1.RollbackResourceResponse.effect:type_name -> gesta.v1.ResourceEffect
 	2,  // 11: gesta.v1.Resources.ApplyResources:input_type -> gesta.v1.ApplyResourcesRequest
@@ -1337,16 +1485,18 @@ var file_gesta_v1_resources_proto_depIdxs = []int32{
 	10, // 14: gesta.v1.Resources.ListResourceVersions:input_type -> gesta.v1.ListResourceVersionsRequest
 	13, // 15: gesta.v1.Resources.RollbackResource:input_type -> gesta.v1.RollbackResourceRequest
 	15, // 16: gesta.v1.Resources.DeleteResource:input_type -> gesta.v1.DeleteResourceRequest
-	17, // 17: gesta.v1.Resources.GetResourceSchema:input_type -> gesta.v1.GetResourceSchemaRequest
-	3,  // 18: gesta.v1.Resources.ApplyResources:output_type -> gesta.v1.ApplyResourcesResponse
-	7,  // 19: gesta.v1.Resources.ListResources:output_type -> gesta.v1.ListResourcesResponse
-	9,  // 20: gesta.v1.Resources.GetResource:output_type -> gesta.v1.GetResourceResponse
-	11, // 21: gesta.v1.Resources.ListResourceVersions:output_type -> gesta.v1.ListResourceVersionsResponse
-	14, // 22: gesta.v1.Resources.RollbackResource:output_type -> gesta.v1.RollbackResourceResponse
-	16, // 23: gesta.v1.Resources.DeleteResource:output_type -> gesta.v1.DeleteResourceResponse
-	18, // 24: gesta.v1.Resources.GetResourceSchema:output_type -> gesta.v1.GetResourceSchemaResponse
-	18, // [18:25] is the sub-list for method output_type
-	11, // [11:18] is the sub-list for method input_type
+	17, // 17: gesta.v1.Resources.PlanResourceDeletion:input_type -> gesta.v1.PlanResourceDeletionRequest
+	19, // 18: gesta.v1.Resources.GetResourceSchema:input_type -> gesta.v1.GetResourceSchemaRequest
+	3,  // 19: gesta.v1.Resources.ApplyResources:output_type -> gesta.v1.ApplyResourcesResponse
+	7,  // 20: gesta.v1.Resources.ListResources:output_type -> gesta.v1.ListResourcesResponse
+	9,  // 21: gesta.v1.Resources.GetResource:output_type -> gesta.v1.GetResourceResponse
+	11, // 22: gesta.v1.Resources.ListResourceVersions:output_type -> gesta.v1.ListResourceVersionsResponse
+	14, // 23: gesta.v1.Resources.RollbackResource:output_type -> gesta.v1.RollbackResourceResponse
+	16, // 24: gesta.v1.Resources.DeleteResource:output_type -> gesta.v1.DeleteResourceResponse
+	18, // 25: gesta.v1.Resources.PlanResourceDeletion:output_type -> gesta.v1.PlanResourceDeletionResponse
+	20, // 26: gesta.v1.Resources.GetResourceSchema:output_type -> gesta.v1.GetResourceSchemaResponse
+	19, // [19:27] is the sub-list for method output_type
+	11, // [11:19] is the sub-list for method input_type
 	11, // [11:11] is the sub-list for extension type_name
 	11, // [11:11] is the sub-list for extension extendee
 	0,  // [0:11] is the sub-list for field type_name
@@ -1359,6 +1509,7 @@ func file_gesta_v1_resources_proto_init() {
 	}
 	file_gesta_v1_resources_proto_msgTypes[2].OneofWrappers = []any{}
 	file_gesta_v1_resources_proto_msgTypes[5].OneofWrappers = []any{}
+	file_gesta_v1_resources_proto_msgTypes[12].OneofWrappers = []any{}
 	file_gesta_v1_resources_proto_msgTypes[13].OneofWrappers = []any{}
 	file_gesta_v1_resources_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}
@@ -1367,7 +1518,7 @@ func file_gesta_v1_resources_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_resources_proto_rawDesc), len(file_gesta_v1_resources_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   21,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

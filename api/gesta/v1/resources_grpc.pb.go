@@ -25,6 +25,7 @@ const (
 	Resources_ListResourceVersions_FullMethodName = "/gesta.v1.Resources/ListResourceVersions"
 	Resources_RollbackResource_FullMethodName     = "/gesta.v1.Resources/RollbackResource"
 	Resources_DeleteResource_FullMethodName       = "/gesta.v1.Resources/DeleteResource"
+	Resources_PlanResourceDeletion_FullMethodName = "/gesta.v1.Resources/PlanResourceDeletion"
 	Resources_GetResourceSchema_FullMethodName    = "/gesta.v1.Resources/GetResourceSchema"
 )
 
@@ -48,6 +49,8 @@ type ResourcesClient interface {
 	// DeleteResource deletes a resource and its checkpoints. A topic must be empty. For a source, the objects that it
 	// created upstream are dropped first.
 	DeleteResource(ctx context.Context, in *DeleteResourceRequest, opts ...grpc.CallOption) (*DeleteResourceResponse, error)
+	// PlanResourceDeletion reports what DeleteResource would do, without changing anything.
+	PlanResourceDeletion(ctx context.Context, in *PlanResourceDeletionRequest, opts ...grpc.CallOption) (*PlanResourceDeletionResponse, error)
 	// GetResourceSchema returns the JSON Schema of a resource kind, for use in editors.
 	GetResourceSchema(ctx context.Context, in *GetResourceSchemaRequest, opts ...grpc.CallOption) (*GetResourceSchemaResponse, error)
 }
@@ -120,6 +123,16 @@ func (c *resourcesClient) DeleteResource(ctx context.Context, in *DeleteResource
 	return out, nil
 }
 
+func (c *resourcesClient) PlanResourceDeletion(ctx context.Context, in *PlanResourceDeletionRequest, opts ...grpc.CallOption) (*PlanResourceDeletionResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(PlanResourceDeletionResponse)
+	err := c.cc.Invoke(ctx, Resources_PlanResourceDeletion_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *resourcesClient) GetResourceSchema(ctx context.Context, in *GetResourceSchemaRequest, opts ...grpc.CallOption) (*GetResourceSchemaResponse, error) {
 	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
 	out := new(GetResourceSchemaResponse)
@@ -150,6 +163,8 @@ type ResourcesServer interface {
 	// DeleteResource deletes a resource and its checkpoints. A topic must be empty. For a source, the objects that it
 	// created upstream are dropped first.
 	DeleteResource(context.Context, *DeleteResourceRequest) (*DeleteResourceResponse, error)
+	// PlanResourceDeletion reports what DeleteResource would do, without changing anything.
+	PlanResourceDeletion(context.Context, *PlanResourceDeletionRequest) (*PlanResourceDeletionResponse, error)
 	// GetResourceSchema returns the JSON Schema of a resource kind, for use in editors.
 	GetResourceSchema(context.Context, *GetResourceSchemaRequest) (*GetResourceSchemaResponse, error)
 	mustEmbedUnimplementedResourcesServer()
@@ -179,6 +194,9 @@ func (UnimplementedResourcesServer) RollbackResource(context.Context, *RollbackR
 }
 func (UnimplementedResourcesServer) DeleteResource(context.Context, *DeleteResourceRequest) (*DeleteResourceResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method DeleteResource not implemented")
+}
+func (UnimplementedResourcesServer) PlanResourceDeletion(context.Context, *PlanResourceDeletionRequest) (*PlanResourceDeletionResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method PlanResourceDeletion not implemented")
 }
 func (UnimplementedResourcesServer) GetResourceSchema(context.Context, *GetResourceSchemaRequest) (*GetResourceSchemaResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method GetResourceSchema not implemented")
@@ -312,6 +330,24 @@ func _Resources_DeleteResource_Handler(srv interface{}, ctx context.Context, dec
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Resources_PlanResourceDeletion_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PlanResourceDeletionRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(ResourcesServer).PlanResourceDeletion(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Resources_PlanResourceDeletion_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(ResourcesServer).PlanResourceDeletion(ctx, req.(*PlanResourceDeletionRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _Resources_GetResourceSchema_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(GetResourceSchemaRequest)
 	if err := dec(in); err != nil {
@@ -360,6 +396,10 @@ var Resources_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "DeleteResource",
 			Handler:    _Resources_DeleteResource_Handler,
+		},
+		{
+			MethodName: "PlanResourceDeletion",
+			Handler:    _Resources_PlanResourceDeletion_Handler,
 		},
 		{
 			MethodName: "GetResourceSchema",

@@ -39,7 +39,9 @@ type Topic struct {
 	// The backing Kafka topic. Unset unless the topic is Kafka-backed. Sources.ListSources reports the ingestion lag.
 	Kafka *string `protobuf:"bytes,6,opt,name=kafka,proto3,oneof" json:"kafka,omitempty"`
 	// The retention policy and its status. Unset if events are retained forever.
-	Keep          *TopicKeep `protobuf:"bytes,7,opt,name=keep,proto3" json:"keep,omitempty"`
+	Keep *TopicKeep `protobuf:"bytes,7,opt,name=keep,proto3" json:"keep,omitempty"`
+	// The topic's recent appends. Unset unless ListTopicsRequest.activity is set and the topic's shards respond in time.
+	Activity      *TopicActivity `protobuf:"bytes,8,opt,name=activity,proto3,oneof" json:"activity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -123,6 +125,68 @@ func (x *Topic) GetKeep() *TopicKeep {
 	return nil
 }
 
+func (x *Topic) GetActivity() *TopicActivity {
+	if x != nil {
+		return x.Activity
+	}
+	return nil
+}
+
+// TopicActivity describes the events that a topic received in the last five minutes.
+type TopicActivity struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The number of events per second, averaged over the last 10 seconds.
+	EventsPerSecond float64 `protobuf:"fixed64,1,opt,name=events_per_second,json=eventsPerSecond,proto3" json:"events_per_second,omitempty"`
+	// The number of events in each period of 10 seconds, oldest first.
+	Counts        []uint64 `protobuf:"varint,2,rep,packed,name=counts,proto3" json:"counts,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *TopicActivity) Reset() {
+	*x = TopicActivity{}
+	mi := &file_gesta_v1_topics_proto_msgTypes[1]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *TopicActivity) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*TopicActivity) ProtoMessage() {}
+
+func (x *TopicActivity) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_topics_proto_msgTypes[1]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use TopicActivity.ProtoReflect.Descriptor instead.
+func (*TopicActivity) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{1}
+}
+
+func (x *TopicActivity) GetEventsPerSecond() float64 {
+	if x != nil {
+		return x.EventsPerSecond
+	}
+	return 0
+}
+
+func (x *TopicActivity) GetCounts() []uint64 {
+	if x != nil {
+		return x.Counts
+	}
+	return nil
+}
+
 // TopicKeep is a topic's retention policy and its status.
 type TopicKeep struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
@@ -140,7 +204,7 @@ type TopicKeep struct {
 
 func (x *TopicKeep) Reset() {
 	*x = TopicKeep{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[1]
+	mi := &file_gesta_v1_topics_proto_msgTypes[2]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -152,7 +216,7 @@ func (x *TopicKeep) String() string {
 func (*TopicKeep) ProtoMessage() {}
 
 func (x *TopicKeep) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[1]
+	mi := &file_gesta_v1_topics_proto_msgTypes[2]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -165,7 +229,7 @@ func (x *TopicKeep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TopicKeep.ProtoReflect.Descriptor instead.
 func (*TopicKeep) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{1}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{2}
 }
 
 func (x *TopicKeep) GetRuleJson() []byte {
@@ -206,7 +270,7 @@ type ResumeRetentionRequest struct {
 
 func (x *ResumeRetentionRequest) Reset() {
 	*x = ResumeRetentionRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[2]
+	mi := &file_gesta_v1_topics_proto_msgTypes[3]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -218,7 +282,7 @@ func (x *ResumeRetentionRequest) String() string {
 func (*ResumeRetentionRequest) ProtoMessage() {}
 
 func (x *ResumeRetentionRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[2]
+	mi := &file_gesta_v1_topics_proto_msgTypes[3]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -231,7 +295,7 @@ func (x *ResumeRetentionRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRetentionRequest.ProtoReflect.Descriptor instead.
 func (*ResumeRetentionRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{2}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{3}
 }
 
 func (x *ResumeRetentionRequest) GetName() string {
@@ -251,7 +315,7 @@ type ResumeRetentionResponse struct {
 
 func (x *ResumeRetentionResponse) Reset() {
 	*x = ResumeRetentionResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[3]
+	mi := &file_gesta_v1_topics_proto_msgTypes[4]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -263,7 +327,7 @@ func (x *ResumeRetentionResponse) String() string {
 func (*ResumeRetentionResponse) ProtoMessage() {}
 
 func (x *ResumeRetentionResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[3]
+	mi := &file_gesta_v1_topics_proto_msgTypes[4]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -276,7 +340,7 @@ func (x *ResumeRetentionResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ResumeRetentionResponse.ProtoReflect.Descriptor instead.
 func (*ResumeRetentionResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{3}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{4}
 }
 
 func (x *ResumeRetentionResponse) GetTopics() []string {
@@ -315,7 +379,7 @@ type ShardKeep struct {
 
 func (x *ShardKeep) Reset() {
 	*x = ShardKeep{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[4]
+	mi := &file_gesta_v1_topics_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -327,7 +391,7 @@ func (x *ShardKeep) String() string {
 func (*ShardKeep) ProtoMessage() {}
 
 func (x *ShardKeep) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[4]
+	mi := &file_gesta_v1_topics_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -340,7 +404,7 @@ func (x *ShardKeep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ShardKeep.ProtoReflect.Descriptor instead.
 func (*ShardKeep) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{4}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ShardKeep) GetShard() uint32 {
@@ -426,7 +490,7 @@ type KeepHolder struct {
 
 func (x *KeepHolder) Reset() {
 	*x = KeepHolder{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[5]
+	mi := &file_gesta_v1_topics_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -438,7 +502,7 @@ func (x *KeepHolder) String() string {
 func (*KeepHolder) ProtoMessage() {}
 
 func (x *KeepHolder) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[5]
+	mi := &file_gesta_v1_topics_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -451,7 +515,7 @@ func (x *KeepHolder) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeepHolder.ProtoReflect.Descriptor instead.
 func (*KeepHolder) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{5}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{6}
 }
 
 func (x *KeepHolder) GetKind() string {
@@ -508,7 +572,7 @@ type CreateTopicRequest struct {
 
 func (x *CreateTopicRequest) Reset() {
 	*x = CreateTopicRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[6]
+	mi := &file_gesta_v1_topics_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -520,7 +584,7 @@ func (x *CreateTopicRequest) String() string {
 func (*CreateTopicRequest) ProtoMessage() {}
 
 func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[6]
+	mi := &file_gesta_v1_topics_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -533,7 +597,7 @@ func (x *CreateTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicRequest.ProtoReflect.Descriptor instead.
 func (*CreateTopicRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{6}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *CreateTopicRequest) GetName() string {
@@ -574,7 +638,7 @@ type CreateTopicResponse struct {
 
 func (x *CreateTopicResponse) Reset() {
 	*x = CreateTopicResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[7]
+	mi := &file_gesta_v1_topics_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -586,7 +650,7 @@ func (x *CreateTopicResponse) String() string {
 func (*CreateTopicResponse) ProtoMessage() {}
 
 func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[7]
+	mi := &file_gesta_v1_topics_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -599,7 +663,7 @@ func (x *CreateTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CreateTopicResponse.ProtoReflect.Descriptor instead.
 func (*CreateTopicResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{7}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *CreateTopicResponse) GetTopic() *Topic {
@@ -617,14 +681,16 @@ type ListTopicsRequest struct {
 	// Return only names after this one.
 	After string `protobuf:"bytes,2,opt,name=after,proto3" json:"after,omitempty"`
 	// The page size. The default is 1,000, and the maximum is 10,000.
-	Limit         uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	Limit uint32 `protobuf:"varint,3,opt,name=limit,proto3" json:"limit,omitempty"`
+	// Also return each topic's recent activity.
+	Activity      bool `protobuf:"varint,4,opt,name=activity,proto3" json:"activity,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *ListTopicsRequest) Reset() {
 	*x = ListTopicsRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[8]
+	mi := &file_gesta_v1_topics_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -636,7 +702,7 @@ func (x *ListTopicsRequest) String() string {
 func (*ListTopicsRequest) ProtoMessage() {}
 
 func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[8]
+	mi := &file_gesta_v1_topics_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -649,7 +715,7 @@ func (x *ListTopicsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsRequest.ProtoReflect.Descriptor instead.
 func (*ListTopicsRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{8}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *ListTopicsRequest) GetPrefix() string {
@@ -673,6 +739,13 @@ func (x *ListTopicsRequest) GetLimit() uint32 {
 	return 0
 }
 
+func (x *ListTopicsRequest) GetActivity() bool {
+	if x != nil {
+		return x.Activity
+	}
+	return false
+}
+
 type ListTopicsResponse struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	// A page of topics.
@@ -685,7 +758,7 @@ type ListTopicsResponse struct {
 
 func (x *ListTopicsResponse) Reset() {
 	*x = ListTopicsResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[9]
+	mi := &file_gesta_v1_topics_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -697,7 +770,7 @@ func (x *ListTopicsResponse) String() string {
 func (*ListTopicsResponse) ProtoMessage() {}
 
 func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[9]
+	mi := &file_gesta_v1_topics_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -710,7 +783,7 @@ func (x *ListTopicsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListTopicsResponse.ProtoReflect.Descriptor instead.
 func (*ListTopicsResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{9}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *ListTopicsResponse) GetTopics() []*Topic {
@@ -737,7 +810,7 @@ type GetTopicRequest struct {
 
 func (x *GetTopicRequest) Reset() {
 	*x = GetTopicRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[10]
+	mi := &file_gesta_v1_topics_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -749,7 +822,7 @@ func (x *GetTopicRequest) String() string {
 func (*GetTopicRequest) ProtoMessage() {}
 
 func (x *GetTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[10]
+	mi := &file_gesta_v1_topics_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -762,7 +835,7 @@ func (x *GetTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTopicRequest.ProtoReflect.Descriptor instead.
 func (*GetTopicRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{10}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *GetTopicRequest) GetName() string {
@@ -782,7 +855,7 @@ type GetTopicResponse struct {
 
 func (x *GetTopicResponse) Reset() {
 	*x = GetTopicResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[11]
+	mi := &file_gesta_v1_topics_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -794,7 +867,7 @@ func (x *GetTopicResponse) String() string {
 func (*GetTopicResponse) ProtoMessage() {}
 
 func (x *GetTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[11]
+	mi := &file_gesta_v1_topics_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -807,7 +880,7 @@ func (x *GetTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GetTopicResponse.ProtoReflect.Descriptor instead.
 func (*GetTopicResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{11}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *GetTopicResponse) GetTopic() *Topic {
@@ -827,7 +900,7 @@ type DeleteTopicRequest struct {
 
 func (x *DeleteTopicRequest) Reset() {
 	*x = DeleteTopicRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[12]
+	mi := &file_gesta_v1_topics_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -839,7 +912,7 @@ func (x *DeleteTopicRequest) String() string {
 func (*DeleteTopicRequest) ProtoMessage() {}
 
 func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[12]
+	mi := &file_gesta_v1_topics_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -852,7 +925,7 @@ func (x *DeleteTopicRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicRequest.ProtoReflect.Descriptor instead.
 func (*DeleteTopicRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{12}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *DeleteTopicRequest) GetName() string {
@@ -870,7 +943,7 @@ type DeleteTopicResponse struct {
 
 func (x *DeleteTopicResponse) Reset() {
 	*x = DeleteTopicResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[13]
+	mi := &file_gesta_v1_topics_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -882,7 +955,7 @@ func (x *DeleteTopicResponse) String() string {
 func (*DeleteTopicResponse) ProtoMessage() {}
 
 func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[13]
+	mi := &file_gesta_v1_topics_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -895,7 +968,7 @@ func (x *DeleteTopicResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use DeleteTopicResponse.ProtoReflect.Descriptor instead.
 func (*DeleteTopicResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{13}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{14}
 }
 
 // ListStreamsRequest requests a page of a topic's streams, in byte order of their keys.
@@ -917,7 +990,7 @@ type ListStreamsRequest struct {
 
 func (x *ListStreamsRequest) Reset() {
 	*x = ListStreamsRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[14]
+	mi := &file_gesta_v1_topics_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -929,7 +1002,7 @@ func (x *ListStreamsRequest) String() string {
 func (*ListStreamsRequest) ProtoMessage() {}
 
 func (x *ListStreamsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[14]
+	mi := &file_gesta_v1_topics_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -942,7 +1015,7 @@ func (x *ListStreamsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStreamsRequest.ProtoReflect.Descriptor instead.
 func (*ListStreamsRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{14}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *ListStreamsRequest) GetTopic() string {
@@ -997,7 +1070,7 @@ type Stream struct {
 
 func (x *Stream) Reset() {
 	*x = Stream{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[15]
+	mi := &file_gesta_v1_topics_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1009,7 +1082,7 @@ func (x *Stream) String() string {
 func (*Stream) ProtoMessage() {}
 
 func (x *Stream) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[15]
+	mi := &file_gesta_v1_topics_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1022,7 +1095,7 @@ func (x *Stream) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Stream.ProtoReflect.Descriptor instead.
 func (*Stream) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{15}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Stream) GetKey() string {
@@ -1065,7 +1138,7 @@ type ListStreamsResponse struct {
 
 func (x *ListStreamsResponse) Reset() {
 	*x = ListStreamsResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[16]
+	mi := &file_gesta_v1_topics_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1077,7 +1150,7 @@ func (x *ListStreamsResponse) String() string {
 func (*ListStreamsResponse) ProtoMessage() {}
 
 func (x *ListStreamsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[16]
+	mi := &file_gesta_v1_topics_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1090,7 +1163,7 @@ func (x *ListStreamsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListStreamsResponse.ProtoReflect.Descriptor instead.
 func (*ListStreamsResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{16}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *ListStreamsResponse) GetStreams() []*Stream {
@@ -1125,7 +1198,7 @@ type CountsRequest struct {
 
 func (x *CountsRequest) Reset() {
 	*x = CountsRequest{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[17]
+	mi := &file_gesta_v1_topics_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1137,7 +1210,7 @@ func (x *CountsRequest) String() string {
 func (*CountsRequest) ProtoMessage() {}
 
 func (x *CountsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[17]
+	mi := &file_gesta_v1_topics_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1150,7 +1223,7 @@ func (x *CountsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountsRequest.ProtoReflect.Descriptor instead.
 func (*CountsRequest) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{17}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *CountsRequest) GetTopic() string {
@@ -1198,7 +1271,7 @@ type CountsResponse struct {
 
 func (x *CountsResponse) Reset() {
 	*x = CountsResponse{}
-	mi := &file_gesta_v1_topics_proto_msgTypes[18]
+	mi := &file_gesta_v1_topics_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1210,7 +1283,7 @@ func (x *CountsResponse) String() string {
 func (*CountsResponse) ProtoMessage() {}
 
 func (x *CountsResponse) ProtoReflect() protoreflect.Message {
-	mi := &file_gesta_v1_topics_proto_msgTypes[18]
+	mi := &file_gesta_v1_topics_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1223,7 +1296,7 @@ func (x *CountsResponse) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use CountsResponse.ProtoReflect.Descriptor instead.
 func (*CountsResponse) Descriptor() ([]byte, []int) {
-	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{18}
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *CountsResponse) GetFrom() *timestamppb.Timestamp {
@@ -1254,11 +1327,194 @@ func (x *CountsResponse) GetCounts() []uint64 {
 	return nil
 }
 
+// ListEventTypesRequest requests the event types that occur in a sample of a topic.
+type ListEventTypesRequest struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The topic's name.
+	Topic string `protobuf:"bytes,1,opt,name=topic,proto3" json:"topic,omitempty"`
+	// The number of events to examine, newest first. The default is 1,000, and the maximum is 10,000. The sample is
+	// smaller if the events total more than 64 MiB.
+	Sample        uint32 `protobuf:"varint,2,opt,name=sample,proto3" json:"sample,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListEventTypesRequest) Reset() {
+	*x = ListEventTypesRequest{}
+	mi := &file_gesta_v1_topics_proto_msgTypes[20]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListEventTypesRequest) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListEventTypesRequest) ProtoMessage() {}
+
+func (x *ListEventTypesRequest) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_topics_proto_msgTypes[20]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListEventTypesRequest.ProtoReflect.Descriptor instead.
+func (*ListEventTypesRequest) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{20}
+}
+
+func (x *ListEventTypesRequest) GetTopic() string {
+	if x != nil {
+		return x.Topic
+	}
+	return ""
+}
+
+func (x *ListEventTypesRequest) GetSample() uint32 {
+	if x != nil {
+		return x.Sample
+	}
+	return 0
+}
+
+type ListEventTypesResponse struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The types in the sample, ordered by name.
+	Types []*EventTypeCount `protobuf:"bytes,1,rep,name=types,proto3" json:"types,omitempty"`
+	// The number of events that were examined.
+	Sampled uint32 `protobuf:"varint,2,opt,name=sampled,proto3" json:"sampled,omitempty"`
+	// True if the sample includes all events of the topic.
+	Complete      bool `protobuf:"varint,3,opt,name=complete,proto3" json:"complete,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListEventTypesResponse) Reset() {
+	*x = ListEventTypesResponse{}
+	mi := &file_gesta_v1_topics_proto_msgTypes[21]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListEventTypesResponse) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListEventTypesResponse) ProtoMessage() {}
+
+func (x *ListEventTypesResponse) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_topics_proto_msgTypes[21]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListEventTypesResponse.ProtoReflect.Descriptor instead.
+func (*ListEventTypesResponse) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{21}
+}
+
+func (x *ListEventTypesResponse) GetTypes() []*EventTypeCount {
+	if x != nil {
+		return x.Types
+	}
+	return nil
+}
+
+func (x *ListEventTypesResponse) GetSampled() uint32 {
+	if x != nil {
+		return x.Sampled
+	}
+	return 0
+}
+
+func (x *ListEventTypesResponse) GetComplete() bool {
+	if x != nil {
+		return x.Complete
+	}
+	return false
+}
+
+// EventTypeCount describes the events of one type in a sample.
+type EventTypeCount struct {
+	state protoimpl.MessageState `protogen:"open.v1"`
+	// The event type.
+	Type string `protobuf:"bytes,1,opt,name=type,proto3" json:"type,omitempty"`
+	// The number of sampled events of this type.
+	Events uint32 `protobuf:"varint,2,opt,name=events,proto3" json:"events,omitempty"`
+	// The recorded time of the newest event of this type.
+	LastRecordedTime *timestamppb.Timestamp `protobuf:"bytes,3,opt,name=last_recorded_time,json=lastRecordedTime,proto3" json:"last_recorded_time,omitempty"`
+	unknownFields    protoimpl.UnknownFields
+	sizeCache        protoimpl.SizeCache
+}
+
+func (x *EventTypeCount) Reset() {
+	*x = EventTypeCount{}
+	mi := &file_gesta_v1_topics_proto_msgTypes[22]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *EventTypeCount) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*EventTypeCount) ProtoMessage() {}
+
+func (x *EventTypeCount) ProtoReflect() protoreflect.Message {
+	mi := &file_gesta_v1_topics_proto_msgTypes[22]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use EventTypeCount.ProtoReflect.Descriptor instead.
+func (*EventTypeCount) Descriptor() ([]byte, []int) {
+	return file_gesta_v1_topics_proto_rawDescGZIP(), []int{22}
+}
+
+func (x *EventTypeCount) GetType() string {
+	if x != nil {
+		return x.Type
+	}
+	return ""
+}
+
+func (x *EventTypeCount) GetEvents() uint32 {
+	if x != nil {
+		return x.Events
+	}
+	return 0
+}
+
+func (x *EventTypeCount) GetLastRecordedTime() *timestamppb.Timestamp {
+	if x != nil {
+		return x.LastRecordedTime
+	}
+	return nil
+}
+
 var File_gesta_v1_topics_proto protoreflect.FileDescriptor
 
 const file_gesta_v1_topics_proto_rawDesc = "" +
 	"\n" +
-	"\x15gesta/v1/topics.proto\x12\bgesta.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xed\x01\n" +
+	"\x15gesta/v1/topics.proto\x12\bgesta.v1\x1a\x1egoogle/protobuf/duration.proto\x1a\x1fgoogle/protobuf/timestamp.proto\"\xb4\x02\n" +
 	"\x05Topic\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x124\n" +
 	"\acreated\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\acreated\x12\x14\n" +
@@ -1268,8 +1524,13 @@ const file_gesta_v1_topics_proto_rawDesc = "" +
 	"partitions\x12\x16\n" +
 	"\x06events\x18\x04 \x01(\x04R\x06events\x12\x19\n" +
 	"\x05kafka\x18\x06 \x01(\tH\x00R\x05kafka\x88\x01\x01\x12'\n" +
-	"\x04keep\x18\a \x01(\v2\x13.gesta.v1.TopicKeepR\x04keepB\b\n" +
-	"\x06_kafka\"\x9d\x01\n" +
+	"\x04keep\x18\a \x01(\v2\x13.gesta.v1.TopicKeepR\x04keep\x128\n" +
+	"\bactivity\x18\b \x01(\v2\x17.gesta.v1.TopicActivityH\x01R\bactivity\x88\x01\x01B\b\n" +
+	"\x06_kafkaB\v\n" +
+	"\t_activity\"S\n" +
+	"\rTopicActivity\x12*\n" +
+	"\x11events_per_second\x18\x01 \x01(\x01R\x0feventsPerSecond\x12\x16\n" +
+	"\x06counts\x18\x02 \x03(\x04R\x06counts\"\x9d\x01\n" +
 	"\tTopicKeep\x12\x1b\n" +
 	"\trule_json\x18\x01 \x01(\fR\bruleJson\x12.\n" +
 	"\x04from\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12+\n" +
@@ -1304,11 +1565,12 @@ const file_gesta_v1_topics_proto_rawDesc = "" +
 	"partitions\x12\x1a\n" +
 	"\bcolocate\x18\x04 \x01(\tR\bcolocate\"<\n" +
 	"\x13CreateTopicResponse\x12%\n" +
-	"\x05topic\x18\x01 \x01(\v2\x0f.gesta.v1.TopicR\x05topic\"W\n" +
+	"\x05topic\x18\x01 \x01(\v2\x0f.gesta.v1.TopicR\x05topic\"s\n" +
 	"\x11ListTopicsRequest\x12\x16\n" +
 	"\x06prefix\x18\x01 \x01(\tR\x06prefix\x12\x14\n" +
 	"\x05after\x18\x02 \x01(\tR\x05after\x12\x14\n" +
-	"\x05limit\x18\x03 \x01(\rR\x05limit\"Q\n" +
+	"\x05limit\x18\x03 \x01(\rR\x05limit\x12\x1a\n" +
+	"\bactivity\x18\x04 \x01(\bR\bactivity\"Q\n" +
 	"\x12ListTopicsResponse\x12'\n" +
 	"\x06topics\x18\x01 \x03(\v2\x0f.gesta.v1.TopicR\x06topics\x12\x12\n" +
 	"\x04more\x18\x02 \x01(\bR\x04more\"%\n" +
@@ -1342,7 +1604,18 @@ const file_gesta_v1_topics_proto_rawDesc = "" +
 	"\x04from\x18\x01 \x01(\v2\x1a.google.protobuf.TimestampR\x04from\x12*\n" +
 	"\x02to\x18\x02 \x01(\v2\x1a.google.protobuf.TimestampR\x02to\x12/\n" +
 	"\x05width\x18\x03 \x01(\v2\x19.google.protobuf.DurationR\x05width\x12\x16\n" +
-	"\x06counts\x18\x04 \x03(\x04R\x06counts2\x8d\x04\n" +
+	"\x06counts\x18\x04 \x03(\x04R\x06counts\"E\n" +
+	"\x15ListEventTypesRequest\x12\x14\n" +
+	"\x05topic\x18\x01 \x01(\tR\x05topic\x12\x16\n" +
+	"\x06sample\x18\x02 \x01(\rR\x06sample\"~\n" +
+	"\x16ListEventTypesResponse\x12.\n" +
+	"\x05types\x18\x01 \x03(\v2\x18.gesta.v1.EventTypeCountR\x05types\x12\x18\n" +
+	"\asampled\x18\x02 \x01(\rR\asampled\x12\x1a\n" +
+	"\bcomplete\x18\x03 \x01(\bR\bcomplete\"\x86\x01\n" +
+	"\x0eEventTypeCount\x12\x12\n" +
+	"\x04type\x18\x01 \x01(\tR\x04type\x12\x16\n" +
+	"\x06events\x18\x02 \x01(\rR\x06events\x12H\n" +
+	"\x12last_recorded_time\x18\x03 \x01(\v2\x1a.google.protobuf.TimestampR\x10lastRecordedTime2\xe2\x04\n" +
 	"\x06Topics\x12J\n" +
 	"\vCreateTopic\x12\x1c.gesta.v1.CreateTopicRequest\x1a\x1d.gesta.v1.CreateTopicResponse\x12G\n" +
 	"\n" +
@@ -1351,7 +1624,8 @@ const file_gesta_v1_topics_proto_rawDesc = "" +
 	"\vDeleteTopic\x12\x1c.gesta.v1.DeleteTopicRequest\x1a\x1d.gesta.v1.DeleteTopicResponse\x12V\n" +
 	"\x0fResumeRetention\x12 .gesta.v1.ResumeRetentionRequest\x1a!.gesta.v1.ResumeRetentionResponse\x12J\n" +
 	"\vListStreams\x12\x1c.gesta.v1.ListStreamsRequest\x1a\x1d.gesta.v1.ListStreamsResponse\x12;\n" +
-	"\x06Counts\x12\x17.gesta.v1.CountsRequest\x1a\x18.gesta.v1.CountsResponseBU\n" +
+	"\x06Counts\x12\x17.gesta.v1.CountsRequest\x1a\x18.gesta.v1.CountsResponse\x12S\n" +
+	"\x0eListEventTypes\x12\x1f.gesta.v1.ListEventTypesRequest\x1a .gesta.v1.ListEventTypesResponseBU\n" +
 	"\x14io.github.gestadb.v1B\vTopicsProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3"
 
 var (
@@ -1366,69 +1640,78 @@ func file_gesta_v1_topics_proto_rawDescGZIP() []byte {
 	return file_gesta_v1_topics_proto_rawDescData
 }
 
-var file_gesta_v1_topics_proto_msgTypes = make([]protoimpl.MessageInfo, 19)
+var file_gesta_v1_topics_proto_msgTypes = make([]protoimpl.MessageInfo, 23)
 var file_gesta_v1_topics_proto_goTypes = []any{
 	(*Topic)(nil),                   // 0: gesta.v1.Topic
-	(*TopicKeep)(nil),               // 1: gesta.v1.TopicKeep
-	(*ResumeRetentionRequest)(nil),  // 2: gesta.v1.ResumeRetentionRequest
-	(*ResumeRetentionResponse)(nil), // 3: gesta.v1.ResumeRetentionResponse
-	(*ShardKeep)(nil),               // 4: gesta.v1.ShardKeep
-	(*KeepHolder)(nil),              // 5: gesta.v1.KeepHolder
-	(*CreateTopicRequest)(nil),      // 6: gesta.v1.CreateTopicRequest
-	(*CreateTopicResponse)(nil),     // 7: gesta.v1.CreateTopicResponse
-	(*ListTopicsRequest)(nil),       // 8: gesta.v1.ListTopicsRequest
-	(*ListTopicsResponse)(nil),      // 9: gesta.v1.ListTopicsResponse
-	(*GetTopicRequest)(nil),         // 10: gesta.v1.GetTopicRequest
-	(*GetTopicResponse)(nil),        // 11: gesta.v1.GetTopicResponse
-	(*DeleteTopicRequest)(nil),      // 12: gesta.v1.DeleteTopicRequest
-	(*DeleteTopicResponse)(nil),     // 13: gesta.v1.DeleteTopicResponse
-	(*ListStreamsRequest)(nil),      // 14: gesta.v1.ListStreamsRequest
-	(*Stream)(nil),                  // 15: gesta.v1.Stream
-	(*ListStreamsResponse)(nil),     // 16: gesta.v1.ListStreamsResponse
-	(*CountsRequest)(nil),           // 17: gesta.v1.CountsRequest
-	(*CountsResponse)(nil),          // 18: gesta.v1.CountsResponse
-	(*timestamppb.Timestamp)(nil),   // 19: google.protobuf.Timestamp
-	(*durationpb.Duration)(nil),     // 20: google.protobuf.Duration
+	(*TopicActivity)(nil),           // 1: gesta.v1.TopicActivity
+	(*TopicKeep)(nil),               // 2: gesta.v1.TopicKeep
+	(*ResumeRetentionRequest)(nil),  // 3: gesta.v1.ResumeRetentionRequest
+	(*ResumeRetentionResponse)(nil), // 4: gesta.v1.ResumeRetentionResponse
+	(*ShardKeep)(nil),               // 5: gesta.v1.ShardKeep
+	(*KeepHolder)(nil),              // 6: gesta.v1.KeepHolder
+	(*CreateTopicRequest)(nil),      // 7: gesta.v1.CreateTopicRequest
+	(*CreateTopicResponse)(nil),     // 8: gesta.v1.CreateTopicResponse
+	(*ListTopicsRequest)(nil),       // 9: gesta.v1.ListTopicsRequest
+	(*ListTopicsResponse)(nil),      // 10: gesta.v1.ListTopicsResponse
+	(*GetTopicRequest)(nil),         // 11: gesta.v1.GetTopicRequest
+	(*GetTopicResponse)(nil),        // 12: gesta.v1.GetTopicResponse
+	(*DeleteTopicRequest)(nil),      // 13: gesta.v1.DeleteTopicRequest
+	(*DeleteTopicResponse)(nil),     // 14: gesta.v1.DeleteTopicResponse
+	(*ListStreamsRequest)(nil),      // 15: gesta.v1.ListStreamsRequest
+	(*Stream)(nil),                  // 16: gesta.v1.Stream
+	(*ListStreamsResponse)(nil),     // 17: gesta.v1.ListStreamsResponse
+	(*CountsRequest)(nil),           // 18: gesta.v1.CountsRequest
+	(*CountsResponse)(nil),          // 19: gesta.v1.CountsResponse
+	(*ListEventTypesRequest)(nil),   // 20: gesta.v1.ListEventTypesRequest
+	(*ListEventTypesResponse)(nil),  // 21: gesta.v1.ListEventTypesResponse
+	(*EventTypeCount)(nil),          // 22: gesta.v1.EventTypeCount
+	(*timestamppb.Timestamp)(nil),   // 23: google.protobuf.Timestamp
+	(*durationpb.Duration)(nil),     // 24: google.protobuf.Duration
 }
 var file_gesta_v1_topics_proto_depIdxs = []int32{
-	19, // 0: gesta.v1.Topic.created:type_name -> google.protobuf.Timestamp
-	1,  // 1: gesta.v1.Topic.keep:type_name -> gesta.v1.TopicKeep
-	19, // 2: gesta.v1.TopicKeep.from:type_name -> google.protobuf.Timestamp
-	4,  // 3: gesta.v1.TopicKeep.shards:type_name -> gesta.v1.ShardKeep
-	19, // 4: gesta.v1.ShardKeep.trimmed:type_name -> google.protobuf.Timestamp
-	19, // 5: gesta.v1.ShardKeep.oldest:type_name -> google.protobuf.Timestamp
-	19, // 6: gesta.v1.ShardKeep.clock_jumped:type_name -> google.protobuf.Timestamp
-	5,  // 7: gesta.v1.ShardKeep.holders:type_name -> gesta.v1.KeepHolder
-	19, // 8: gesta.v1.ShardKeep.clock_trusted:type_name -> google.protobuf.Timestamp
-	19, // 9: gesta.v1.KeepHolder.since:type_name -> google.protobuf.Timestamp
-	19, // 10: gesta.v1.KeepHolder.until:type_name -> google.protobuf.Timestamp
-	0,  // 11: gesta.v1.CreateTopicResponse.topic:type_name -> gesta.v1.Topic
-	0,  // 12: gesta.v1.ListTopicsResponse.topics:type_name -> gesta.v1.Topic
-	0,  // 13: gesta.v1.GetTopicResponse.topic:type_name -> gesta.v1.Topic
-	19, // 14: gesta.v1.Stream.recorded_time:type_name -> google.protobuf.Timestamp
-	15, // 15: gesta.v1.ListStreamsResponse.streams:type_name -> gesta.v1.Stream
-	19, // 16: gesta.v1.CountsResponse.from:type_name -> google.protobuf.Timestamp
-	19, // 17: gesta.v1.CountsResponse.to:type_name -> google.protobuf.Timestamp
-	20, // 18: gesta.v1.CountsResponse.width:type_name -> google.protobuf.Duration
-	6,  // 19: gesta.v1.Topics.CreateTopic:input_type -> gesta.v1.CreateTopicRequest
-	8,  // 20: gesta.v1.Topics.ListTopics:input_type -> gesta.v1.ListTopicsRequest
-	10, // 21: gesta.v1.Topics.GetTopic:input_type -> gesta.v1.GetTopicRequest
-	12, // 22: gesta.v1.Topics.DeleteTopic:input_type -> gesta.v1.DeleteTopicRequest
-	2,  // 23: gesta.v1.Topics.ResumeRetention:input_type -> gesta.v1.ResumeRetentionRequest
-	14, // 24: gesta.v1.Topics.ListStreams:input_type -> gesta.v1.ListStreamsRequest
-	17, // 25: gesta.v1.Topics.Counts:input_type -> gesta.v1.CountsRequest
-	7,  // 26: gesta.v1.Topics.CreateTopic:output_type -> gesta.v1.CreateTopicResponse
-	9,  // 27: gesta.v1.Topics.ListTopics:output_type -> gesta.v1.ListTopicsResponse
-	11, // 28: gesta.v1.Topics.GetTopic:output_type -> gesta.v1.GetTopicResponse
-	13, // 29: gesta.v1.Topics.DeleteTopic:output_type -> gesta.v1.DeleteTopicResponse
-	3,  // 30: gesta.v1.Topics.ResumeRetention:output_type -> gesta.v1.ResumeRetentionResponse
-	16, // 31: gesta.v1.Topics.ListStreams:output_type -> gesta.v1.ListStreamsResponse
-	18, // 32: gesta.v1.Topics.Counts:output_type -> gesta.v1.CountsResponse
-	26, // [26:33] is the sub-list for method output_type
-	19, // [19:26] is the sub-list for method input_type
-	19, // [19:19] is the sub-list for extension type_name
-	19, // [19:19] is the sub-list for extension extendee
-	0,  // [0:19] is the sub-list for field type_name
+	23, // 0: gesta.v1.Topic.created:type_name -> google.protobuf.Timestamp
+	2,  // 1: gesta.v1.Topic.keep:type_name -> gesta.v1.TopicKeep
+	1,  // 2: gesta.v1.Topic.activity:type_name -> gesta.v1.TopicActivity
+	23, // 3: gesta.v1.TopicKeep.from:type_name -> google.protobuf.Timestamp
+	5,  // 4: gesta.v1.TopicKeep.shards:type_name -> gesta.v1.ShardKeep
+	23, // 5: gesta.v1.ShardKeep.trimmed:type_name -> google.protobuf.Timestamp
+	23, // 6: gesta.v1.ShardKeep.oldest:type_name -> google.protobuf.Timestamp
+	23, // 7: gesta.v1.ShardKeep.clock_jumped:type_name -> google.protobuf.Timestamp
+	6,  // 8: gesta.v1.ShardKeep.holders:type_name -> gesta.v1.KeepHolder
+	23, // 9: gesta.v1.ShardKeep.clock_trusted:type_name -> google.protobuf.Timestamp
+	23, // 10: gesta.v1.KeepHolder.since:type_name -> google.protobuf.Timestamp
+	23, // 11: gesta.v1.KeepHolder.until:type_name -> google.protobuf.Timestamp
+	0,  // 12: gesta.v1.CreateTopicResponse.topic:type_name -> gesta.v1.Topic
+	0,  // 13: gesta.v1.ListTopicsResponse.topics:type_name -> gesta.v1.Topic
+	0,  // 14: gesta.v1.GetTopicResponse.topic:type_name -> gesta.v1.Topic
+	23, // 15: gesta.v1.Stream.recorded_time:type_name -> google.protobuf.Timestamp
+	16, // 16: gesta.v1.ListStreamsResponse.streams:type_name -> gesta.v1.Stream
+	23, // 17: gesta.v1.CountsResponse.from:type_name -> google.protobuf.Timestamp
+	23, // 18: gesta.v1.CountsResponse.to:type_name -> google.protobuf.Timestamp
+	24, // 19: gesta.v1.CountsResponse.width:type_name -> google.protobuf.Duration
+	22, // 20: gesta.v1.ListEventTypesResponse.types:type_name -> gesta.v1.EventTypeCount
+	23, // 21: gesta.v1.EventTypeCount.last_recorded_time:type_name -> google.protobuf.Timestamp
+	7,  // 22: gesta.v1.Topics.CreateTopic:input_type -> gesta.v1.CreateTopicRequest
+	9,  // 23: gesta.v1.Topics.ListTopics:input_type -> gesta.v1.ListTopicsRequest
+	11, // 24: gesta.v1.Topics.GetTopic:input_type -> gesta.v1.GetTopicRequest
+	13, // 25: gesta.v1.Topics.DeleteTopic:input_type -> gesta.v1.DeleteTopicRequest
+	3,  // 26: gesta.v1.Topics.ResumeRetention:input_type -> gesta.v1.ResumeRetentionRequest
+	15, // 27: gesta.v1.Topics.ListStreams:input_type -> gesta.v1.ListStreamsRequest
+	18, // 28: gesta.v1.Topics.Counts:input_type -> gesta.v1.CountsRequest
+	20, // 29: gesta.v1.Topics.ListEventTypes:input_type -> gesta.v1.ListEventTypesRequest
+	8,  // 30: gesta.v1.Topics.CreateTopic:output_type -> gesta.v1.CreateTopicResponse
+	10, // 31: gesta.v1.Topics.ListTopics:output_type -> gesta.v1.ListTopicsResponse
+	12, // 32: gesta.v1.Topics.GetTopic:output_type -> gesta.v1.GetTopicResponse
+	14, // 33: gesta.v1.Topics.DeleteTopic:output_type -> gesta.v1.DeleteTopicResponse
+	4,  // 34: gesta.v1.Topics.ResumeRetention:output_type -> gesta.v1.ResumeRetentionResponse
+	17, // 35: gesta.v1.Topics.ListStreams:output_type -> gesta.v1.ListStreamsResponse
+	19, // 36: gesta.v1.Topics.Counts:output_type -> gesta.v1.CountsResponse
+	21, // 37: gesta.v1.Topics.ListEventTypes:output_type -> gesta.v1.ListEventTypesResponse
+	30, // [30:38] is the sub-list for method output_type
+	22, // [22:30] is the sub-list for method input_type
+	22, // [22:22] is the sub-list for extension type_name
+	22, // [22:22] is the sub-list for extension extendee
+	0,  // [0:22] is the sub-list for field type_name
 }
 
 func init() { file_gesta_v1_topics_proto_init() }
@@ -1443,7 +1726,7 @@ func file_gesta_v1_topics_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_gesta_v1_topics_proto_rawDesc), len(file_gesta_v1_topics_proto_rawDesc)),
 			NumEnums:      0,
-			NumMessages:   19,
+			NumMessages:   23,
 			NumExtensions: 0,
 			NumServices:   1,
 		},

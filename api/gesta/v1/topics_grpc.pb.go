@@ -26,6 +26,7 @@ const (
 	Topics_ResumeRetention_FullMethodName = "/gesta.v1.Topics/ResumeRetention"
 	Topics_ListStreams_FullMethodName     = "/gesta.v1.Topics/ListStreams"
 	Topics_Counts_FullMethodName          = "/gesta.v1.Topics/Counts"
+	Topics_ListEventTypes_FullMethodName  = "/gesta.v1.Topics/ListEventTypes"
 )
 
 // TopicsClient is the client API for Topics service.
@@ -48,6 +49,8 @@ type TopicsClient interface {
 	ListStreams(ctx context.Context, in *ListStreamsRequest, opts ...grpc.CallOption) (*ListStreamsResponse, error)
 	// Counts returns a histogram of a topic's events by recorded time.
 	Counts(ctx context.Context, in *CountsRequest, opts ...grpc.CallOption) (*CountsResponse, error)
+	// ListEventTypes lists the types of a topic's newest events.
+	ListEventTypes(ctx context.Context, in *ListEventTypesRequest, opts ...grpc.CallOption) (*ListEventTypesResponse, error)
 }
 
 type topicsClient struct {
@@ -128,6 +131,16 @@ func (c *topicsClient) Counts(ctx context.Context, in *CountsRequest, opts ...gr
 	return out, nil
 }
 
+func (c *topicsClient) ListEventTypes(ctx context.Context, in *ListEventTypesRequest, opts ...grpc.CallOption) (*ListEventTypesResponse, error) {
+	cOpts := append([]grpc.CallOption{grpc.StaticMethod()}, opts...)
+	out := new(ListEventTypesResponse)
+	err := c.cc.Invoke(ctx, Topics_ListEventTypes_FullMethodName, in, out, cOpts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 // TopicsServer is the server API for Topics service.
 // All implementations must embed UnimplementedTopicsServer
 // for forward compatibility.
@@ -148,6 +161,8 @@ type TopicsServer interface {
 	ListStreams(context.Context, *ListStreamsRequest) (*ListStreamsResponse, error)
 	// Counts returns a histogram of a topic's events by recorded time.
 	Counts(context.Context, *CountsRequest) (*CountsResponse, error)
+	// ListEventTypes lists the types of a topic's newest events.
+	ListEventTypes(context.Context, *ListEventTypesRequest) (*ListEventTypesResponse, error)
 	mustEmbedUnimplementedTopicsServer()
 }
 
@@ -178,6 +193,9 @@ func (UnimplementedTopicsServer) ListStreams(context.Context, *ListStreamsReques
 }
 func (UnimplementedTopicsServer) Counts(context.Context, *CountsRequest) (*CountsResponse, error) {
 	return nil, status.Error(codes.Unimplemented, "method Counts not implemented")
+}
+func (UnimplementedTopicsServer) ListEventTypes(context.Context, *ListEventTypesRequest) (*ListEventTypesResponse, error) {
+	return nil, status.Error(codes.Unimplemented, "method ListEventTypes not implemented")
 }
 func (UnimplementedTopicsServer) mustEmbedUnimplementedTopicsServer() {}
 func (UnimplementedTopicsServer) testEmbeddedByValue()                {}
@@ -326,6 +344,24 @@ func _Topics_Counts_Handler(srv interface{}, ctx context.Context, dec func(inter
 	return interceptor(ctx, in, info, handler)
 }
 
+func _Topics_ListEventTypes_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(ListEventTypesRequest)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(TopicsServer).ListEventTypes(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: Topics_ListEventTypes_FullMethodName,
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(TopicsServer).ListEventTypes(ctx, req.(*ListEventTypesRequest))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 // Topics_ServiceDesc is the grpc.ServiceDesc for Topics service.
 // It's only intended for direct use with grpc.RegisterService,
 // and not to be introspected or modified (even as a copy)
@@ -360,6 +396,10 @@ var Topics_ServiceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "Counts",
 			Handler:    _Topics_Counts_Handler,
+		},
+		{
+			MethodName: "ListEventTypes",
+			Handler:    _Topics_ListEventTypes_Handler,
 		},
 	},
 	Streams:  []grpc.StreamDesc{},

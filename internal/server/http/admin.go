@@ -163,7 +163,7 @@ func respondMessage(w http.ResponseWriter, c *call, a *admin.Call, response prot
 
 // setNextLink sets the Link header to the URL of the next page, and returns that URL.
 func setNextLink(w http.ResponseWriter, c *call, after string) string {
-	address := withParam(c.Request, "after", after)
+	address := withParam(c, "after", after)
 	w.Header().Set("Link", "<"+address+`>; rel="next"`)
 	return address
 }

@@ -21,6 +21,10 @@ import (
 type eventEncoder struct {
 	cloudEvents bool // encode as a CloudEvent instead of native JSON
 	singleLine  bool // encode on a single line
+	base64      bool // always encode the data in base64
+	// If truncates is set, data that is longer than maxData bytes is replaced with a preview.
+	truncates bool
+	maxData   uint64
 	// toJSON, if not nil, converts an event's data to JSON where a schema makes that possible.
 	toJSON func(recorded []byte) []byte
 }
@@ -115,14 +119,33 @@ func (enc eventEncoder) data(dst []byte, e *eventwire.Event) []byte {
 	if len(e.Data) == 0 {
 		return dst
 	}
-	if isJSONType(e.ContentType) {
+	switch {
+	case enc.truncates && uint64(len(e.Data)) > enc.maxData:
+		return enc.preview(dst, e.Data)
+	case enc.base64:
+	case isJSONType(e.ContentType):
 		if grown, ok := enc.value(append(dst, `,"data":`...), e.Data); ok {
 			return grown
 		}
-	} else if isText(e.Data) {
+	case isText(e.Data):
 		return jsonquote.Append(append(dst, `,"data":`...), string(e.Data))
 	}
 	dst = base64.StdEncoding.AppendEncode(append(dst, `,"data_base64":"`...), e.Data)
+	return append(dst, '"')
+}
+
+// preview appends the size and the first bytes of data that is longer than enc.maxData. It uses other members than
+// complete data does, so that a client cannot mistake one for the other. Text is not cut inside a character.
+func (enc eventEncoder) preview(dst, data []byte) []byte {
+	dst = strconv.AppendInt(append(dst, `,"data_size":`...), int64(len(data)), 10)
+	end := int(enc.maxData)
+	for end > 0 && int(enc.maxData)-end < utf8.UTFMax-1 && !utf8.RuneStart(data[end]) {
+		end--
+	}
+	if !enc.base64 && isText(data[:end]) && utf8.RuneStart(data[end]) {
+		return jsonquote.Append(append(dst, `,"data_preview":`...), string(data[:end]))
+	}
+	dst = base64.StdEncoding.AppendEncode(append(dst, `,"data_preview_base64":"`...), data[:enc.maxData])
 	return append(dst, '"')
 }
 

@@ -23,6 +23,7 @@ import (
 type Entities interface {
 	ExecuteOne(context.Context, gateway.Caller, *entity.Call) (entity.Outcome, error)
 	State(ctx context.Context, caller gateway.Caller, q *gateway.StateQuery) (entity.Outcome, error)
+	States(context.Context, gateway.Caller, *gateway.StatesQuery) (gateway.States, error)
 	DeleteEntity(context.Context, gateway.Caller, *gateway.Deletion) (event.Outcome, error)
 }
 

@@ -164,6 +164,10 @@ type pageOfEvents struct {
 	Next     string        `json:"next"`
 	Resolved uint64        `json:"resolved_offset"`
 	Empty    string        `json:"empty"`
+	Scan     struct {
+		Examined uint64    `json:"examined"`
+		Time     time.Time `json:"time"`
+	} `json:"scan"`
 }
 
 // nativeEvent is an event in the native JSON format.
@@ -183,6 +187,9 @@ type nativeEvent struct {
 	ContentType   string            `json:"content_type"`
 	Data          json.RawMessage   `json:"data"`
 	DataBase64    []byte            `json:"data_base64"`
+	DataSize      int               `json:"data_size"`
+	Preview       *string           `json:"data_preview"`
+	PreviewBase64 []byte            `json:"data_preview_base64"`
 }
 
 func into[T any](t testing.TB, a response) (v T) {

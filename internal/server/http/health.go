@@ -3,18 +3,27 @@ package http
 import (
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
 
-// index lists the main routes.
-func (srv *Server) index(w http.ResponseWriter, _ *call) error {
-	respond(w, http.StatusOK, map[string]string{
+// index lists the main routes. If the server has a console, it redirects browsers there instead.
+func (srv *Server) index(w http.ResponseWriter, c *call) error {
+	routes := map[string]string{
 		"health": "/health", "ready": "/ready", "version": "/version", "metrics": "/metrics", "status": "/v1/status", "topics": "/v1/topics",
 		"cursors": "/v1/cursors", "cluster": "/v1/cluster", "shards": "/v1/shards",
 		"documentation": "/docs", "openapi": "/openapi.yaml",
-	})
+	}
+	if srv.opts.Console != nil {
+		w.Header().Add("Vary", "Accept")
+		if strings.HasPrefix(c.Header.Get("Accept"), "text/html,") && fromBrowser(c.Header) {
+			return redirectToConsole(w, c)
+		}
+		routes["console"] = "/console/"
+	}
+	respond(w, http.StatusOK, routes)
 	return nil
 }
 

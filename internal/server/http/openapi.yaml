@@ -26,6 +26,7 @@ paths:
       - {$ref: '#/components/parameters/traceparent'}
       - {$ref: '#/components/parameters/topic'}
       - {$ref: '#/components/parameters/key'}
+      - {$ref: '#/components/parameters/queryKey'}
     post:
       tags: [append]
       operationId: appendToStream
@@ -86,6 +87,11 @@ paths:
         - {$ref: '#/components/parameters/envelope'}
         - {$ref: '#/components/parameters/schema'}
         - {$ref: '#/components/parameters/commitEnds'}
+        - {$ref: '#/components/parameters/until'}
+        - {$ref: '#/components/parameters/maxScan'}
+        - {$ref: '#/components/parameters/maxScanMillis'}
+        - {$ref: '#/components/parameters/maxDataBytes'}
+        - {$ref: '#/components/parameters/data'}
         - {$ref: '#/components/parameters/lastEventID'}
       responses:
         '200': {$ref: '#/components/responses/Events'}
@@ -160,6 +166,11 @@ paths:
         - {$ref: '#/components/parameters/schema'}
         - {$ref: '#/components/parameters/commitEnds'}
         - {$ref: '#/components/parameters/order'}
+        - {$ref: '#/components/parameters/until'}
+        - {$ref: '#/components/parameters/maxScan'}
+        - {$ref: '#/components/parameters/maxScanMillis'}
+        - {$ref: '#/components/parameters/maxDataBytes'}
+        - {$ref: '#/components/parameters/data'}
         - {$ref: '#/components/parameters/lastEventID'}
       responses: &read
         '200': {$ref: '#/components/responses/Events'}
@@ -235,6 +246,7 @@ paths:
         - {name: prefix, in: query, schema: {type: string}, description: 'Return only names with this prefix.'}
         - {name: after, in: query, schema: {type: string}, description: 'Return only names after this one.'}
         - {$ref: '#/components/parameters/pageLimit'}
+        - {name: activity, in: query, schema: {type: boolean}, description: 'Include each topic''s recent activity.'}
       responses: &listTopicsResponses
         '200':
           description: A page of topics.
@@ -349,6 +361,7 @@ paths:
       - {$ref: '#/components/parameters/traceparent'}
       - {$ref: '#/components/parameters/kind'}
       - {$ref: '#/components/parameters/entityKey'}
+      - {$ref: '#/components/parameters/queryKey'}
       - {name: command, in: path, required: true, schema: {type: string}, description: 'The command name, for example Withdraw.'}
     post:
       tags: [entities]
@@ -390,6 +403,7 @@ paths:
       - {$ref: '#/components/parameters/traceparent'}
       - {$ref: '#/components/parameters/kind'}
       - {$ref: '#/components/parameters/entityKey'}
+      - {$ref: '#/components/parameters/queryKey'}
     get:
       tags: [entities]
       operationId: entityState
@@ -412,11 +426,34 @@ paths:
         '410': {$ref: '#/components/responses/Problem'}
         '412': {$ref: '#/components/responses/Changed'}
         default: {$ref: '#/components/responses/Problem'}
+  /v1/entities/{kind}/{key}/states:
+    parameters:
+      - {$ref: '#/components/parameters/traceparent'}
+      - {$ref: '#/components/parameters/kind'}
+      - {$ref: '#/components/parameters/entityKey'}
+      - {$ref: '#/components/parameters/queryKey'}
+    get:
+      tags: [entities]
+      operationId: entityStates
+      summary: Get an entity's state after each revision in a range
+      description: |
+        The attached handler computes the states. If there is none, or if it fails, the snapshots that were stored with
+        the events are returned instead. The range has at most 100 revisions and ends at the newest one at the latest.
+      parameters:
+        - {name: from, in: query, schema: {type: integer, minimum: 1}, description: 'The first revision. The default is 99 before the last.'}
+        - {name: to, in: query, schema: {type: integer, minimum: 1}, description: 'The last revision. The default is 99 after the first, or the newest revision.'}
+      responses:
+        '200':
+          description: The states, oldest first.
+          content: {application/json: {schema: {$ref: '#/components/schemas/EntityStates'}}}
+        '400': {$ref: '#/components/responses/Problem'}
+        default: {$ref: '#/components/responses/Problem'}
   /v1/entities/{kind}/{key}/events:
     parameters:
       - {$ref: '#/components/parameters/traceparent'}
       - {$ref: '#/components/parameters/kind'}
       - {$ref: '#/components/parameters/entityKey'}
+      - {$ref: '#/components/parameters/queryKey'}
     get:
       tags: [entities]
       operationId: entityEvents
@@ -439,6 +476,7 @@ paths:
       - {$ref: '#/components/parameters/traceparent'}
       - {$ref: '#/components/parameters/kind'}
       - {$ref: '#/components/parameters/entityKey'}
+      - {$ref: '#/components/parameters/queryKey'}
     delete:
       tags: [entities]
       operationId: deleteEntity
@@ -878,6 +916,11 @@ components:
       required: true
       schema: {type: string}
       description: The entity's key within its kind. 1 byte to 1 KiB of UTF-8, percent-encoded (a slash is %2F).
+    queryKey:
+      name: key
+      in: query
+      schema: {type: string}
+      description: The key, if the path has `-` in its place. Browsers and some proxies cannot send the keys `.` and `..`, or the empty key, in a path.
     expect:
       {name: expect, in: query, schema: {type: string, pattern: '^([0-9]+|none|any)$'}, description: 'The revision that the entity must have.'}
     ifMatch:
@@ -968,6 +1011,23 @@ components:
         How to merge the events of a partitioned topic: as they arrive from each shard, or by recorded time (descending
         when reading backwards). Ordering by recorded time cannot be combined with follow. Events of one shard always
         stay in order.
+    until:
+      name: until
+      in: query
+      schema: {type: string}
+      description: |
+        End the read at this recorded time, inclusive: `time:2006-01-02T15:04:05Z`, `time:2006-01-02` (UTC) or `-2h`. In
+        a backwards read, it is the oldest time. Like `max_scan` and `max_scan_ms`, it applies only to pages, implies
+        `order=recorded`, and adds `scan` to the page.
+      example: '-2h'
+    maxScan:
+      {name: max_scan, in: query, schema: {type: integer, minimum: 1}, description: 'Examine at most this many events for the page. Events that type, tag or key_prefix exclude do not count. If more remain, the page has `next`, even if it has no events.'}
+    maxScanMillis:
+      {name: max_scan_ms, in: query, schema: {type: integer, minimum: 1, maximum: 5000, default: 5000}, description: 'End the page after about this many milliseconds of scanning. If more events may remain, the page has `next`, even if it has no events.'}
+    maxDataBytes:
+      {name: max_data_bytes, in: query, schema: {type: integer, minimum: 0}, description: 'Replace longer data with `data_size` and a preview of at most this many bytes. Not supported for CloudEvents.'}
+    data:
+      {name: data, in: query, schema: {enum: [auto, base64], default: auto}, description: 'With `base64`, return the exact bytes of all data in `data_base64`, without converting Protobuf messages to JSON. Not supported for CloudEvents.'}
     lastEventID:
       {name: Last-Event-ID, in: header, schema: {$ref: '#/components/schemas/Position'}, description: 'The position at which server-sent events resume. It overrides `from`.'}
     traceparent:
@@ -1139,6 +1199,9 @@ components:
         content_type: {type: string}
         data: {description: 'JSON data as posted (without line breaks in line-based formats), a Protobuf message converted to JSON by its schema, or a string for other text content types.'}
         data_base64: {type: string, description: 'Base64-encoded data, if it cannot be represented in data.'}
+        data_size: {type: integer, minimum: 1, description: 'The size of the data in bytes, if it exceeds max_data_bytes. The event then has a preview instead of data or data_base64.'}
+        data_preview: {type: string, description: 'The beginning of the data, if it is text.'}
+        data_preview_base64: {type: string, description: 'The beginning of the data in base64, if it is not text.'}
     Page:
       type: object
       required: [events]
@@ -1150,6 +1213,13 @@ components:
         resolved_offset: {type: integer, minimum: 1, description: 'The first event''s offset, if the starting point fell between events.'}
         unmigrated: {$ref: '#/components/schemas/Unmigrated'}
         next: {type: string, description: 'The URL of the next page. Omitted on the last page.'}
+        scan:
+          type: object
+          description: The progress of a read with until, max_scan or max_scan_ms.
+          required: [examined]
+          properties:
+            examined: {type: integer, minimum: 0, description: 'The number of events examined for this page.'}
+            time: {type: string, format: date-time, description: 'The recorded time of the last event examined.'}
         empty:
           enum: [no_events, no_match]
           description: 'Why the page is empty: there are no events after the starting point, or none matches the filter.'
@@ -1209,6 +1279,27 @@ components:
         revision: {type: integer, minimum: 1, description: 'The revision of the last event included in the state.'}
         position: {$ref: '#/components/schemas/Position'}
         state: {$ref: '#/components/schemas/Value'}
+    EntityStates:
+      type: object
+      required: [kind, key, head, handler, states]
+      properties:
+        kind: {type: string}
+        key: {type: string}
+        head: {type: integer, minimum: 1, description: 'The entity''s newest revision.'}
+        handler: {type: boolean, description: 'True if a handler is attached for the kind.'}
+        states:
+          type: array
+          items:
+            type: object
+            required: [revision, origin]
+            properties:
+              revision: {type: integer, minimum: 1}
+              origin:
+                enum: [handler, snapshot, deleted, unavailable]
+                description: Where the state comes from, or why there is none. A snapshot may have been written by an earlier version of the handler.
+              state: {$ref: '#/components/schemas/Value'}
+              reason: {type: string, description: 'Why the state is unavailable.'}
+        next: {type: string, description: 'The URL of the rest of the range, if the response reached 4 MiB or took 5 seconds.'}
     Topic:
       type: object
       required: [name, created, shard, partitions, events]
@@ -1223,6 +1314,22 @@ components:
           description: 'The shard of each partition. A key''s stream is at the zero-based index XXH64(key, seed 0) mod the number of partitions.'
         events: {type: integer, minimum: 0, description: 'The number of events, as known to the responding node. It may briefly be stale if the node was partitioned.'}
         kafka: {type: string, description: 'The backing Kafka topic, for a Kafka-backed topic. GET /v1/sources reports the ingestion lag.'}
+        keep:
+          type: object
+          description: The retention policy and its status. Omitted if events are retained forever.
+          required: [rule, from, shards, paused]
+          properties:
+            rule: {description: 'The policy as applied.'}
+            from: {type: [string, 'null'], format: date-time, description: 'The time at which the policy takes effect.'}
+            shards: {type: array, items: {description: 'The retention status of a shard. See gesta.v1.ShardKeep.'}}
+            paused: {type: boolean, description: 'True if a recovery or restore has paused the policy.'}
+        activity:
+          type: object
+          description: The events of the last five minutes, if requested. Omitted if the topic's shards do not respond within a second.
+          required: [events_per_second, counts]
+          properties:
+            events_per_second: {type: number, minimum: 0, description: 'The average over the last 10 seconds.'}
+            counts: {type: array, items: {type: integer}, description: 'The number of events in each period of 10 seconds, oldest first.'}
     TopicLayout:
       type: object
       additionalProperties: false
@@ -1296,6 +1403,8 @@ components:
         disk_free_bytes: {type: integer, minimum: 0}
         disk_floor_bytes: {type: integer, minimum: 0}
         topics: {type: integer, minimum: 0}
+        cluster_name: {type: string, description: 'The cluster''s display name, from the node''s cluster_name setting.'}
+        cors_any_origin: {type: boolean, description: 'True if the node''s cors_origins setting allows all origins. Otherwise omitted.'}
         shards:
           type: array
           items:
@@ -1367,7 +1476,9 @@ components:
         clock_offset_seconds: {type: number, description: 'How far this node''s clock is ahead of the responding node''s.'}
         disk_free_bytes: {type: integer, minimum: 0}
         disk_floor_bytes: {type: integer, minimum: 0}
+        disk_total_bytes: {type: integer, minimum: 0, description: 'The size of the data volume. Omitted if it is unknown.'}
         memory_bytes: {type: integer, minimum: 0}
+        append_latency_seconds: {type: number, minimum: 0, description: 'The mean latency of the successful appends that the node received in the last few seconds. Omitted if there were none.'}
         appends_per_second: {type: number, minimum: 0, description: 'Successful appends per second, averaged over the last few seconds.'}
         processors: {type: number, minimum: 0, description: 'CPU usage in cores, averaged over the last few seconds.'}
         feature: {type: integer, minimum: 0, description: 'The highest feature level that the node supports.'}

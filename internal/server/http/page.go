@@ -22,6 +22,8 @@ type pageBuilder struct {
 	out      []byte      // encoded events, separated by commas
 	n        uint64      // number of events in out
 	full     bool        // more events follow this page
+	ended    bool        // a search has reached the end of its time range
+	began    time.Time   // when the scan began
 	reserved reservation // reserved from the response budget
 
 	position       position.Position
@@ -45,6 +47,9 @@ func (srv *Server) servePage(w http.ResponseWriter, c *call, r *readParams) erro
 	}
 	defer p.reserved.free()
 	r.spec.Limit++ // one extra event reveals whether there is a next page
+	if r.search != nil {
+		r.spec.Limit = r.search.readLimit(p.limit)
+	}
 	r.spec.ReportEnd = !r.spec.Backwards && r.spec.Order == event.ByShard
 	ctx, cancel := srv.withResponseTimeout(c.Context())
 	defer cancel()
@@ -56,7 +61,7 @@ func (srv *Server) servePage(w http.ResponseWriter, c *call, r *readParams) erro
 		return err
 	default:
 		defer reader.Close()
-		err = p.collect(ctx, reader)
+		err = p.collect(ctx, c, reader)
 		p.reserved.shrink(len(p.out))
 		if buf.out = p.out; err != nil {
 			return err
@@ -99,6 +104,11 @@ func (p *pageBuilder) emptyReason(ctx context.Context, c *call) (string, error) 
 			return noEvents, nil
 		case err != nil:
 			return "", err
+		case len(b.Events) > 0 && p.search != nil:
+			if inRange, err := p.search.advance(b.Events[0]); !inRange {
+				return noEvents, err
+			}
+			return noMatch, nil
 		case len(b.Events) > 0:
 			return noMatch, nil
 		}
@@ -110,10 +120,14 @@ func isUnknownTopic(err error) bool {
 	return errs.CodeOf(err) == errs.NotFound && errs.As(err).Details["topic"] != ""
 }
 
-// collect reads until the page is full, the read ends, or pageScanTimeout expires. On a timeout, which a selective
+// collect reads until the page is full, the read ends, or the scan times out. On a timeout, which a selective
 // filter can cause, the client gets a position from which to continue.
-func (p *pageBuilder) collect(ctx context.Context, reader event.Reader) error {
-	for began := time.Now(); !p.full; p.full = p.full || time.Since(began) > pageScanTimeout {
+func (p *pageBuilder) collect(ctx context.Context, c *call, reader event.Reader) error {
+	timeout := pageScanTimeout
+	if p.search != nil {
+		timeout = p.search.timeout
+	}
+	for p.began = time.Now(); !p.full; p.full = p.full || time.Since(p.began) > timeout {
 		b, err := reader.Next(ctx)
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -124,7 +138,12 @@ func (p *pageBuilder) collect(ctx context.Context, reader event.Reader) error {
 		if p.resolvedOffset == 0 {
 			p.resolvedOffset = b.ResolvedOffset
 		}
-		if err := p.addBatch(b); err != nil || b.Live {
+		if p.search != nil {
+			err = p.searchBatch(c, b)
+		} else {
+			err = p.addBatch(b)
+		}
+		if err != nil || b.Live || p.ended {
 			return err
 		}
 	}
@@ -132,23 +151,34 @@ func (p *pageBuilder) collect(ctx context.Context, reader event.Reader) error {
 }
 
 // addBatch adds a batch's events to the page, and sets p.full if they do not all fit.
-func (p *pageBuilder) addBatch(b event.Batch) (err error) {
+func (p *pageBuilder) addBatch(b event.Batch) error {
 	p.unmigrated.Add(b.Unmigrated)
 	for _, e := range b.Events {
-		if p.full = p.n == p.limit || len(p.out) >= pageBytes || p.n > 0 && !p.reserved.tryGrow(len(p.out)); p.full {
+		if p.full = !p.hasRoom(); p.full {
 			return nil
 		}
-		if p.n > 0 {
-			p.out = append(p.out, ',', '\n')
-		}
-		if p.out, err = p.encoder.append(p.out, e, &p.last); err != nil {
+		if err := p.addEvent(e); err != nil {
 			return err
 		}
-		p.n++
 		p.setPosition(p.positionOf(b.Position, p.last.Offset), b.Others)
 	}
 	p.setPosition(b.Position, b.Others)
 	return nil
+}
+
+// hasRoom reports whether the page can take another event, and reserves the memory for it.
+func (p *pageBuilder) hasRoom() bool {
+	return p.n < p.limit && len(p.out) < pageBytes && (p.n == 0 || p.reserved.tryGrow(len(p.out)))
+}
+
+// addEvent encodes an event and adds it to the page.
+func (p *pageBuilder) addEvent(recorded []byte) (err error) {
+	if p.n > 0 {
+		p.out = append(p.out, ',', '\n')
+	}
+	p.out, err = p.encoder.append(p.out, recorded, &p.last)
+	p.n++
+	return err
 }
 
 // setPosition records the position that the page has reached.
@@ -177,7 +207,7 @@ func (p *pageBuilder) write(w http.ResponseWriter, c *call, dst []byte) ([]byte,
 	h.Set("Vary", "Accept")
 	next := ""
 	if p.full {
-		next = withParam(c.Request, "from", "pos:"+string(p.appendPosition(nil)))
+		next = withParam(c, "from", "pos:"+string(p.appendPosition(nil)))
 		h.Set("Link", "<"+next+`>; rel="next"`)
 	}
 	if revision, ok := p.revision(); ok {
@@ -209,6 +239,9 @@ func (p *pageBuilder) write(w http.ResponseWriter, c *call, dst []byte) ([]byte,
 	}
 	if p.emptyCause != "" {
 		dst = jsonquote.Append(append(dst, `,"empty":`...), p.emptyCause)
+	}
+	if p.search != nil {
+		dst = p.search.appendProgress(dst)
 	}
 	if p.unmigrated.Events > 0 {
 		dst = appendUnmigrated(append(dst, `,"unmigrated":`...), p.unmigrated)
@@ -244,7 +277,7 @@ func (p *pageBuilder) revision() (uint64, bool) {
 	switch {
 	case p.spec.Latest != nil:
 		return 0, false
-	case p.spec.Scope != event.ScopeStream || p.full || p.spec.Backwards || p.filtered():
+	case p.spec.Scope != event.ScopeStream || p.full || p.ended || p.spec.Backwards || p.filtered():
 		return 0, false
 	case p.n > 0:
 		return p.last.Revision, true

@@ -2,6 +2,7 @@ package http
 
 import (
 	"cmp"
+	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -80,9 +81,53 @@ func (q query) pageLimit(fallback uint64) (uint64, error) {
 	return n, err
 }
 
-// withParam returns the path and query of r with one parameter replaced.
-func withParam(r *http.Request, name, value string) string {
-	values := r.URL.Query()
-	values.Set(name, value)
-	return r.URL.EscapedPath() + "?" + values.Encode()
+// maxSafeInteger is the upper bound of integer parameters that have no smaller one. It leaves room for arithmetic.
+const maxSafeInteger = math.MaxInt64
+
+// integer returns a parameter that must be between low and high, or fallback if it is absent.
+func (q query) integer(name string, fallback, low, high uint64) (uint64, error) {
+	if !q.has(name) {
+		return fallback, nil
+	}
+	n, err := strconv.ParseUint(q.text(name), 10, 64)
+	if err != nil || n < low || n > high {
+		return 0, invalidField(name, "%s must be an integer from %d to %d, got %.40q", name, low, high, q.text(name))
+	}
+	return n, nil
+}
+
+// keyParam is the index of {key} among the path parameters of every route that has one.
+const keyParam = 1
+
+// takeKeyFromQuery moves the query parameter key to the path parameters, if the path has "-" as its key. Browsers and
+// some proxies remove the segments "." and ".." from a path even if they are percent-encoded, and merge empty ones, so
+// those keys need the query. Without the parameter, "-" is an ordinary key.
+func (c *call) takeKeyFromQuery(found *route) error {
+	if c.path[keyParam] != "-" || !slices.Contains(found.parts, "{key}") {
+		return nil
+	}
+	values, err := url.ParseQuery(c.URL.RawQuery)
+	switch {
+	case err != nil || !values.Has("key"):
+		return nil // the handler reports a malformed query
+	case len(values["key"]) > 1:
+		return invalidField("key", "duplicate parameter key")
+	}
+	c.path[keyParam], c.queryKey = values.Get("key"), true
+	values.Del("key")
+	c.Request = c.Clone(c.Context())
+	c.URL.RawQuery = values.Encode()
+	return nil
+}
+
+// withParam returns the path and query of a call with some parameters replaced. They are given as name and value pairs.
+func withParam(c *call, pairs ...string) string {
+	values := c.URL.Query()
+	for pair := range slices.Chunk(pairs, 2) {
+		values.Set(pair[0], pair[1])
+	}
+	if c.queryKey {
+		values.Set("key", c.path[keyParam])
+	}
+	return c.URL.EscapedPath() + "?" + values.Encode()
 }

@@ -2,6 +2,7 @@ package http
 
 import (
 	"net/http"
+	"slices"
 	"strconv"
 	"time"
 
@@ -26,6 +27,7 @@ type readParams struct {
 	shard   uint32
 	format  responseFormat
 	encoder eventEncoder
+	search  *search // nil unless the read is a bounded search
 }
 
 // readStream serves a read of one stream.
@@ -65,10 +67,10 @@ func checkStream(c *call) error {
 	return event.CheckKey(c.path[1], c.gw.Limits())
 }
 
-// read completes r from the request, whose query may use only the allowed parameters, and responds with a page or a
-// streaming response.
+// read completes r from the request, whose query may use only the allowed parameters and those common to all reads, and
+// responds with a page or a streaming response.
 func (srv *Server) read(w http.ResponseWriter, c *call, r readParams, allowed ...string) error {
-	q, err := parseQuery(c.Request, allowed...)
+	q, err := parseQuery(c.Request, slices.Concat(allowed, searchParameters, dataParameters)...)
 	if err != nil {
 		return err
 	}
@@ -113,7 +115,35 @@ func (r *readParams) parse(c *call, q query) (err error) {
 	if err != nil {
 		return err
 	}
-	return r.parseFilter(c, q)
+	if err := r.parseFilter(c, q); err != nil {
+		return err
+	}
+	if err := r.parseData(q); err != nil {
+		return err
+	}
+	return r.parseSearch(q)
+}
+
+// dataParameters lists the query parameters that control how the data of events is returned.
+var dataParameters = []string{"max_data_bytes", "data"}
+
+// parseData parses the max_data_bytes and data parameters.
+func (r *readParams) parseData(q query) (err error) {
+	for _, name := range dataParameters {
+		if q.has(name) && r.encoder.cloudEvents {
+			return invalidField(name, "%s is not supported for CloudEvents; use envelope=gesta", name)
+		}
+	}
+	switch v := q.text("data"); {
+	case !q.has("data"), v == "auto":
+	case v == "base64":
+		r.encoder.base64, r.encoder.toJSON = true, nil
+	default:
+		return invalidField("data", "data must be auto or base64, got %.40q", v)
+	}
+	r.encoder.truncates = q.has("max_data_bytes")
+	r.encoder.maxData, err = q.integer("max_data_bytes", 0, 0, maxSafeInteger)
+	return err
 }
 
 // parseDirection parses the direction, follow and stale parameters. Forward reads with server-sent events follow by
@@ -224,7 +254,8 @@ func (r *readParams) parseFilter(c *call, q query) error {
 
 // filtered reports whether the read has a filter.
 func (r *readParams) filtered() bool {
-	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || len(r.spec.KeyPrefix) > 0 || r.spec.Where != nil
+	return len(r.spec.Types) > 0 || len(r.spec.Tags) > 0 || len(r.spec.KeyPrefix) > 0 || r.spec.Where != nil ||
+		r.search != nil && r.search.where != nil
 }
 
 // headStream returns the end of a stream in the headers. The result reflects every acknowledged append.

@@ -22,9 +22,10 @@ var needs = map[string]authz.Action{
 	"GET /v1/shards/{shard}/events": authz.Read, "HEAD /v1/shards/{shard}/events": authz.Read,
 	"GET /v1/entities/{kind}/{key}/events": authz.Read, "HEAD /v1/entities/{kind}/{key}/events": authz.Read,
 	"POST /v1/entities/{kind}/{key}/commands/{command}": authz.Execute, "DELETE /v1/entities/{kind}/{key}": authz.Execute,
-	"GET /v1/entities/{kind}/{key}/state": authz.Read,
-	"POST /v1/commits":                    authz.Append,
-	"GET /v1/topics/{topic}/streams":      authz.Read, "HEAD /v1/topics/{topic}/streams": authz.Read,
+	"GET /v1/entities/{kind}/{key}/state":  authz.Read,
+	"GET /v1/entities/{kind}/{key}/states": authz.Read,
+	"POST /v1/commits":                     authz.Append,
+	"GET /v1/topics/{topic}/streams":       authz.Read, "HEAD /v1/topics/{topic}/streams": authz.Read,
 	"GET /v1/cursors/{name}": authz.Bookmark, "HEAD /v1/cursors/{name}": authz.Bookmark, "PUT /v1/cursors/{name}": authz.Bookmark, "DELETE /v1/cursors/{name}": authz.Bookmark,
 }
 
@@ -129,6 +130,10 @@ func (g guarded) ExecuteOne(_ context.Context, caller gateway.Caller, c *entity.
 
 func (g guarded) State(_ context.Context, caller gateway.Caller, q *gateway.StateQuery) (entity.Outcome, error) {
 	return entity.Outcome{State: &event.State{}}, g.guard.Authorize(caller, authz.Read, []byte(q.Kind))
+}
+
+func (g guarded) States(_ context.Context, caller gateway.Caller, q *gateway.StatesQuery) (gateway.States, error) {
+	return gateway.States{}, g.guard.Authorize(caller, authz.Read, []byte(q.Kind))
 }
 
 func (g guarded) DeleteEntity(_ context.Context, caller gateway.Caller, d *gateway.Deletion) (event.Outcome, error) {

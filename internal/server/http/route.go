@@ -18,6 +18,7 @@ type call struct {
 	gw       *gateway.Gateway // nil if the route does not need the gateway
 	caller   gateway.Caller
 	path     [maxPathParams]string // decoded path parameters, in pattern order
+	queryKey bool                  // the key was taken from the query; see takeKeyFromQuery
 	bodyRead bool                  // the body has been read completely
 }
 
@@ -52,6 +53,7 @@ func (srv *Server) routeTable() []route {
 		{pattern: "/v1/topics/{topic}/events", get: srv.readTopic, head: headOf(srv.readTopic), post: srv.appendTopic, needsGateway: true, streaming: true},
 		{pattern: "/v1/entities/{kind}/{key}/commands/{command}", post: srv.execute, needsGateway: true},
 		{pattern: "/v1/entities/{kind}/{key}/state", get: srv.entityState, needsGateway: true},
+		{pattern: "/v1/entities/{kind}/{key}/states", get: srv.entityStates, needsGateway: true},
 		{pattern: "/v1/entities/{kind}/{key}/events", get: srv.readStream, head: srv.headStream, needsGateway: true, streaming: true},
 		{pattern: "/v1/entities/{kind}/{key}", del: srv.deleteEntity, needsGateway: true},
 		{pattern: "/v1/commits", post: srv.appendCommit, needsGateway: true},
@@ -62,7 +64,7 @@ func (srv *Server) routeTable() []route {
 		plain("/openapi.yaml", serveDocument("openapi.yaml", openAPIYAML)), plain("/openapi.json", serveDocument("openapi.json", openAPIJSON)),
 		plain("/docs", serveFile("docs.html")), plain("/docs.js", serveFile("docs.js")), plain("/docs.css", serveFile("docs.css")),
 	}
-	routes = srv.adminRoutes(routes)
+	routes = append(srv.adminRoutes(routes), consoleRoutes(srv.opts.Console)...)
 	for i := range routes {
 		routes[i].parts = strings.Split(routes[i].pattern[1:], "/")
 	}
@@ -140,6 +142,9 @@ func (srv *Server) dispatch(w http.ResponseWriter, c *call, found *route) error 
 			return nil
 		}
 		return withStatus(http.StatusMethodNotAllowed, "method not allowed", errs.New(errs.Invalid, "%s does not support method %.20q; allowed methods: %s", found.pattern, c.Method, allowed))
+	}
+	if err := c.takeKeyFromQuery(found); err != nil {
+		return err
 	}
 	if found.needsGateway {
 		if c.gw = srv.gw.Load(); c.gw == nil {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"net"
 	"net/http"
@@ -33,6 +34,8 @@ type Options struct {
 	Memory   *gateway.Memory // shared by all connections; nil means no limit
 	// CheckHost returns an error for a request that may be a DNS rebinding attack; see HostPolicy. It may be nil.
 	CheckHost func(*http.Request) error
+	// Console holds the web console's files. If it is nil, the console is not served.
+	Console fs.FS
 }
 
 // Version describes the running binary and node.

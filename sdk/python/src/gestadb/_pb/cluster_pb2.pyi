@@ -68,7 +68,7 @@ class ClusterGroup(_message.Message):
     def __init__(self, shard: _Optional[int] = ..., leader: _Optional[str] = ..., voters: _Optional[_Iterable[str]] = ..., learners: _Optional[_Iterable[str]] = ..., tolerates: _Optional[int] = ..., settled: bool = ...) -> None: ...
 
 class ClusterNode(_message.Message):
-    __slots__ = ("node_id", "zone", "version", "grpc_address", "http_address", "peer_address", "state", "reasons", "joined", "started", "heard", "connected", "round_trip", "clock_offset", "disk_free_bytes", "disk_floor_bytes", "memory_bytes", "appends_per_second", "processors", "replicas", "feature")
+    __slots__ = ("node_id", "zone", "version", "grpc_address", "http_address", "peer_address", "state", "reasons", "joined", "started", "heard", "connected", "round_trip", "clock_offset", "disk_free_bytes", "disk_floor_bytes", "memory_bytes", "appends_per_second", "processors", "replicas", "feature", "append_latency", "disk_total_bytes")
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     ZONE_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -90,6 +90,8 @@ class ClusterNode(_message.Message):
     PROCESSORS_FIELD_NUMBER: _ClassVar[int]
     REPLICAS_FIELD_NUMBER: _ClassVar[int]
     FEATURE_FIELD_NUMBER: _ClassVar[int]
+    APPEND_LATENCY_FIELD_NUMBER: _ClassVar[int]
+    DISK_TOTAL_BYTES_FIELD_NUMBER: _ClassVar[int]
     node_id: str
     zone: str
     version: str
@@ -111,7 +113,9 @@ class ClusterNode(_message.Message):
     processors: float
     replicas: _containers.RepeatedCompositeFieldContainer[ClusterReplica]
     feature: int
-    def __init__(self, node_id: _Optional[str] = ..., zone: _Optional[str] = ..., version: _Optional[str] = ..., grpc_address: _Optional[str] = ..., http_address: _Optional[str] = ..., peer_address: _Optional[str] = ..., state: _Optional[str] = ..., reasons: _Optional[_Iterable[str]] = ..., joined: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., started: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heard: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., connected: bool = ..., round_trip: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., disk_free_bytes: _Optional[int] = ..., disk_floor_bytes: _Optional[int] = ..., memory_bytes: _Optional[int] = ..., appends_per_second: _Optional[float] = ..., processors: _Optional[float] = ..., replicas: _Optional[_Iterable[_Union[ClusterReplica, _Mapping]]] = ..., feature: _Optional[int] = ...) -> None: ...
+    append_latency: _duration_pb2.Duration
+    disk_total_bytes: int
+    def __init__(self, node_id: _Optional[str] = ..., zone: _Optional[str] = ..., version: _Optional[str] = ..., grpc_address: _Optional[str] = ..., http_address: _Optional[str] = ..., peer_address: _Optional[str] = ..., state: _Optional[str] = ..., reasons: _Optional[_Iterable[str]] = ..., joined: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., started: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., heard: _Optional[_Union[_timestamp_pb2.Timestamp, _Mapping]] = ..., connected: bool = ..., round_trip: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., clock_offset: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., disk_free_bytes: _Optional[int] = ..., disk_floor_bytes: _Optional[int] = ..., memory_bytes: _Optional[int] = ..., appends_per_second: _Optional[float] = ..., processors: _Optional[float] = ..., replicas: _Optional[_Iterable[_Union[ClusterReplica, _Mapping]]] = ..., feature: _Optional[int] = ..., append_latency: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., disk_total_bytes: _Optional[int] = ...) -> None: ...
 
 class ClusterReplica(_message.Message):
     __slots__ = ("shard", "role", "term", "applied_index", "lag_entries", "stopped", "leader")

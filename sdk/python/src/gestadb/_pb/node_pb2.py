@@ -15,7 +15,7 @@ _sym_db = _symbol_database.Default()
 from google.protobuf import duration_pb2 as google_dot_protobuf_dot_duration__pb2
 
 
-DESCRIPTOR = POOL.AddSerializedFile(b'\n\x13gesta/v1/node.proto\x12\x08gesta.v1\x1a\x1egoogle/protobuf/duration.proto\"\x0f\n\rStatusRequest\"\xfb\x01\n\x0eStatusResponse\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x12\n\ncluster_id\x18\x02 \x01(\t\x12\x0f\n\x07version\x18\x03 \x01(\t\x12)\n\x06uptime\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\r\n\x05ready\x18\x05 \x01(\x08\x12\x0f\n\x07reasons\x18\x06 \x03(\t\x12\x17\n\x0f\x64isk_free_bytes\x18\x07 \x01(\x04\x12\x18\n\x10\x64isk_floor_bytes\x18\x08 \x01(\x04\x12\x0e\n\x06topics\x18\n \x01(\r\x12%\n\x06shards\x18\t \x03(\x0b\x32\x15.gesta.v1.ShardStatus\"\x84\x02\n\x0bShardStatus\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0f\n\x07history\x18\x02 \x01(\x06\x12\x0c\n\x04role\x18\x03 \x01(\t\x12\x0e\n\x06leader\x18\x04 \x01(\t\x12\x0c\n\x04term\x18\x05 \x01(\x04\x12\x12\n\nlast_index\x18\x06 \x01(\x04\x12\x14\n\x0c\x63ommit_index\x18\x07 \x01(\x04\x12\x15\n\rapplied_index\x18\x08 \x01(\x04\x12\x13\n\x0blast_offset\x18\t \x01(\x04\x12\x10\n\x08segments\x18\n \x01(\x04\x12\x19\n\x11unsealed_segments\x18\x0b \x01(\x04\x12\x11\n\tlog_bytes\x18\x0c \x01(\x04\x12\x13\n\x0bindex_bytes\x18\r \x01(\x04\x32\x43\n\x04Node\x12;\n\x06Status\x12\x17.gesta.v1.StatusRequest\x1a\x18.gesta.v1.StatusResponseBS\n\x14io.github.gestadb.v1B\tNodeProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
+DESCRIPTOR = POOL.AddSerializedFile(b'\n\x13gesta/v1/node.proto\x12\x08gesta.v1\x1a\x1egoogle/protobuf/duration.proto\"\x0f\n\rStatusRequest\"\xd9\x02\n\x0eStatusResponse\x12\x0f\n\x07node_id\x18\x01 \x01(\t\x12\x12\n\ncluster_id\x18\x02 \x01(\t\x12\x0f\n\x07version\x18\x03 \x01(\t\x12)\n\x06uptime\x18\x04 \x01(\x0b\x32\x19.google.protobuf.Duration\x12\r\n\x05ready\x18\x05 \x01(\x08\x12\x0f\n\x07reasons\x18\x06 \x03(\t\x12\x17\n\x0f\x64isk_free_bytes\x18\x07 \x01(\x04\x12\x18\n\x10\x64isk_floor_bytes\x18\x08 \x01(\x04\x12\x0e\n\x06topics\x18\n \x01(\r\x12%\n\x06shards\x18\t \x03(\x0b\x32\x15.gesta.v1.ShardStatus\x12\x19\n\x0c\x63luster_name\x18\x0b \x01(\tH\x00\x88\x01\x01\x12\x1c\n\x0f\x63ors_any_origin\x18\x0c \x01(\x08H\x01\x88\x01\x01\x42\x0f\n\r_cluster_nameB\x12\n\x10_cors_any_origin\"\x84\x02\n\x0bShardStatus\x12\r\n\x05shard\x18\x01 \x01(\r\x12\x0f\n\x07history\x18\x02 \x01(\x06\x12\x0c\n\x04role\x18\x03 \x01(\t\x12\x0e\n\x06leader\x18\x04 \x01(\t\x12\x0c\n\x04term\x18\x05 \x01(\x04\x12\x12\n\nlast_index\x18\x06 \x01(\x04\x12\x14\n\x0c\x63ommit_index\x18\x07 \x01(\x04\x12\x15\n\rapplied_index\x18\x08 \x01(\x04\x12\x13\n\x0blast_offset\x18\t \x01(\x04\x12\x10\n\x08segments\x18\n \x01(\x04\x12\x19\n\x11unsealed_segments\x18\x0b \x01(\x04\x12\x11\n\tlog_bytes\x18\x0c \x01(\x04\x12\x13\n\x0bindex_bytes\x18\r \x01(\x04\x32\x43\n\x04Node\x12;\n\x06Status\x12\x17.gesta.v1.StatusRequest\x1a\x18.gesta.v1.StatusResponseBS\n\x14io.github.gestadb.v1B\tNodeProtoP\x01Z.github.com/gesta-db/gesta/api/gesta/v1;gestav1b\x06proto3')
 
 _globals = globals()
 _builder.BuildMessageAndEnumDescriptors(DESCRIPTOR, _globals)
@@ -26,9 +26,9 @@ if _descriptor._USE_C_DESCRIPTORS == False:
   _globals['_STATUSREQUEST']._serialized_start=65
   _globals['_STATUSREQUEST']._serialized_end=80
   _globals['_STATUSRESPONSE']._serialized_start=83
-  _globals['_STATUSRESPONSE']._serialized_end=334
-  _globals['_SHARDSTATUS']._serialized_start=337
-  _globals['_SHARDSTATUS']._serialized_end=597
-  _globals['_NODE']._serialized_start=599
-  _globals['_NODE']._serialized_end=666
+  _globals['_STATUSRESPONSE']._serialized_end=428
+  _globals['_SHARDSTATUS']._serialized_start=431
+  _globals['_SHARDSTATUS']._serialized_end=691
+  _globals['_NODE']._serialized_start=693
+  _globals['_NODE']._serialized_end=760
 # @@protoc_insertion_point(module_scope)

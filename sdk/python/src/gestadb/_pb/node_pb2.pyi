@@ -11,7 +11,7 @@ class StatusRequest(_message.Message):
     def __init__(self) -> None: ...
 
 class StatusResponse(_message.Message):
-    __slots__ = ("node_id", "cluster_id", "version", "uptime", "ready", "reasons", "disk_free_bytes", "disk_floor_bytes", "topics", "shards")
+    __slots__ = ("node_id", "cluster_id", "version", "uptime", "ready", "reasons", "disk_free_bytes", "disk_floor_bytes", "topics", "shards", "cluster_name", "cors_any_origin")
     NODE_ID_FIELD_NUMBER: _ClassVar[int]
     CLUSTER_ID_FIELD_NUMBER: _ClassVar[int]
     VERSION_FIELD_NUMBER: _ClassVar[int]
@@ -22,6 +22,8 @@ class StatusResponse(_message.Message):
     DISK_FLOOR_BYTES_FIELD_NUMBER: _ClassVar[int]
     TOPICS_FIELD_NUMBER: _ClassVar[int]
     SHARDS_FIELD_NUMBER: _ClassVar[int]
+    CLUSTER_NAME_FIELD_NUMBER: _ClassVar[int]
+    CORS_ANY_ORIGIN_FIELD_NUMBER: _ClassVar[int]
     node_id: str
     cluster_id: str
     version: str
@@ -32,7 +34,9 @@ class StatusResponse(_message.Message):
     disk_floor_bytes: int
     topics: int
     shards: _containers.RepeatedCompositeFieldContainer[ShardStatus]
-    def __init__(self, node_id: _Optional[str] = ..., cluster_id: _Optional[str] = ..., version: _Optional[str] = ..., uptime: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., reasons: _Optional[_Iterable[str]] = ..., disk_free_bytes: _Optional[int] = ..., disk_floor_bytes: _Optional[int] = ..., topics: _Optional[int] = ..., shards: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ...) -> None: ...
+    cluster_name: str
+    cors_any_origin: bool
+    def __init__(self, node_id: _Optional[str] = ..., cluster_id: _Optional[str] = ..., version: _Optional[str] = ..., uptime: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., ready: bool = ..., reasons: _Optional[_Iterable[str]] = ..., disk_free_bytes: _Optional[int] = ..., disk_floor_bytes: _Optional[int] = ..., topics: _Optional[int] = ..., shards: _Optional[_Iterable[_Union[ShardStatus, _Mapping]]] = ..., cluster_name: _Optional[str] = ..., cors_any_origin: bool = ...) -> None: ...
 
 class ShardStatus(_message.Message):
     __slots__ = ("shard", "history", "role", "leader", "term", "last_index", "commit_index", "applied_index", "last_offset", "segments", "unsealed_segments", "log_bytes", "index_bytes")

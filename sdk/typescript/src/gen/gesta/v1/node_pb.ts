@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/node.proto.
  */
 export const file_gesta_v1_node: GenFile = /*@__PURE__*/
-  fileDesc("ChNnZXN0YS92MS9ub2RlLnByb3RvEghnZXN0YS52MSIPCg1TdGF0dXNSZXF1ZXN0IvsBCg5TdGF0dXNSZXNwb25zZRIPCgdub2RlX2lkGAEgASgJEhIKCmNsdXN0ZXJfaWQYAiABKAkSDwoHdmVyc2lvbhgDIAEoCRIpCgZ1cHRpbWUYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFcmVhZHkYBSABKAgSDwoHcmVhc29ucxgGIAMoCRIXCg9kaXNrX2ZyZWVfYnl0ZXMYByABKAQSGAoQZGlza19mbG9vcl9ieXRlcxgIIAEoBBIOCgZ0b3BpY3MYCiABKA0SJQoGc2hhcmRzGAkgAygLMhUuZ2VzdGEudjEuU2hhcmRTdGF0dXMihAIKC1NoYXJkU3RhdHVzEg0KBXNoYXJkGAEgASgNEg8KB2hpc3RvcnkYAiABKAYSDAoEcm9sZRgDIAEoCRIOCgZsZWFkZXIYBCABKAkSDAoEdGVybRgFIAEoBBISCgpsYXN0X2luZGV4GAYgASgEEhQKDGNvbW1pdF9pbmRleBgHIAEoBBIVCg1hcHBsaWVkX2luZGV4GAggASgEEhMKC2xhc3Rfb2Zmc2V0GAkgASgEEhAKCHNlZ21lbnRzGAogASgEEhkKEXVuc2VhbGVkX3NlZ21lbnRzGAsgASgEEhEKCWxvZ19ieXRlcxgMIAEoBBITCgtpbmRleF9ieXRlcxgNIAEoBDJDCgROb2RlEjsKBlN0YXR1cxIXLmdlc3RhLnYxLlN0YXR1c1JlcXVlc3QaGC5nZXN0YS52MS5TdGF0dXNSZXNwb25zZUJTChRpby5naXRodWIuZ2VzdGFkYi52MUIJTm9kZVByb3RvUAFaLmdpdGh1Yi5jb20vZ2VzdGEtZGIvZ2VzdGEvYXBpL2dlc3RhL3YxO2dlc3RhdjFiBnByb3RvMw", [file_google_protobuf_duration]);
+  fileDesc("ChNnZXN0YS92MS9ub2RlLnByb3RvEghnZXN0YS52MSIPCg1TdGF0dXNSZXF1ZXN0ItkCCg5TdGF0dXNSZXNwb25zZRIPCgdub2RlX2lkGAEgASgJEhIKCmNsdXN0ZXJfaWQYAiABKAkSDwoHdmVyc2lvbhgDIAEoCRIpCgZ1cHRpbWUYBCABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDQoFcmVhZHkYBSABKAgSDwoHcmVhc29ucxgGIAMoCRIXCg9kaXNrX2ZyZWVfYnl0ZXMYByABKAQSGAoQZGlza19mbG9vcl9ieXRlcxgIIAEoBBIOCgZ0b3BpY3MYCiABKA0SJQoGc2hhcmRzGAkgAygLMhUuZ2VzdGEudjEuU2hhcmRTdGF0dXMSGQoMY2x1c3Rlcl9uYW1lGAsgASgJSACIAQESHAoPY29yc19hbnlfb3JpZ2luGAwgASgISAGIAQFCDwoNX2NsdXN0ZXJfbmFtZUISChBfY29yc19hbnlfb3JpZ2luIoQCCgtTaGFyZFN0YXR1cxINCgVzaGFyZBgBIAEoDRIPCgdoaXN0b3J5GAIgASgGEgwKBHJvbGUYAyABKAkSDgoGbGVhZGVyGAQgASgJEgwKBHRlcm0YBSABKAQSEgoKbGFzdF9pbmRleBgGIAEoBBIUCgxjb21taXRfaW5kZXgYByABKAQSFQoNYXBwbGllZF9pbmRleBgIIAEoBBITCgtsYXN0X29mZnNldBgJIAEoBBIQCghzZWdtZW50cxgKIAEoBBIZChF1bnNlYWxlZF9zZWdtZW50cxgLIAEoBBIRCglsb2dfYnl0ZXMYDCABKAQSEwoLaW5kZXhfYnl0ZXMYDSABKAQyQwoETm9kZRI7CgZTdGF0dXMSFy5nZXN0YS52MS5TdGF0dXNSZXF1ZXN0GhguZ2VzdGEudjEuU3RhdHVzUmVzcG9uc2VCUwoUaW8uZ2l0aHViLmdlc3RhZGIudjFCCU5vZGVQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_google_protobuf_duration]);
 
 /**
  * @generated from message gesta.v1.StatusRequest
@@ -100,6 +100,20 @@ export type StatusResponse = Message<"gesta.v1.StatusResponse"> & {
    * @generated from field: repeated gesta.v1.ShardStatus shards = 9;
    */
   shards: ShardStatus[];
+
+  /**
+   * The cluster's display name, from the node's cluster_name setting. Unset if it has none.
+   *
+   * @generated from field: optional string cluster_name = 11;
+   */
+  clusterName?: string;
+
+  /**
+   * True if the node's cors_origins setting lets pages from any origin call its HTTP API. Otherwise unset.
+   *
+   * @generated from field: optional bool cors_any_origin = 12;
+   */
+  corsAnyOrigin?: boolean;
 };
 
 /**

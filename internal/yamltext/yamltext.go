@@ -1,4 +1,5 @@
-package cli
+// Package yamltext writes YAML that gesta apply reads back unchanged and that is safe to show in a terminal.
+package yamltext
 
 import (
 	"bytes"
@@ -11,6 +12,19 @@ import (
 
 	"github.com/gesta-db/gesta/internal/usertext"
 )
+
+// WriteResource writes a resource as a YAML document. spec is its specification, a JSON object.
+func WriteResource(out io.Writer, kind, name string, spec []byte) error {
+	d := json.NewDecoder(bytes.NewReader(spec))
+	d.UseNumber()
+	body, err := yamlFromJSON(d)
+	if err != nil {
+		return err
+	}
+	head := []*yaml.Node{yamlString("kind"), yamlString(kind), yamlString("name"), yamlString(name)}
+	body.Content = append(head, body.Content...)
+	return Write(out, body)
+}
 
 // yamlFromJSON converts the next JSON value, preserving the order of members and the digits of numbers. The YAML parser
 // cannot do this, because it rejects some characters that JSON strings may contain.
@@ -46,8 +60,8 @@ func yamlString(s string) *yaml.Node {
 	return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: s}
 }
 
-// writeYAML writes a document that gesta apply reads back unchanged, and that is safe to show in a terminal.
-func writeYAML(out io.Writer, document *yaml.Node) error {
+// Write writes a document that gesta apply reads back unchanged, and that is safe to show in a terminal.
+func Write(out io.Writer, document *yaml.Node) error {
 	quoteStrings(document, false)
 	var text bytes.Buffer
 	e := yaml.NewEncoder(&text)

@@ -1,0 +1,59 @@
+package apply
+
+import (
+	"context"
+	"fmt"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// deletionNotes describes the consequences of deleting a resource of each kind.
+var deletionNotes = map[string][]string{
+	resource.KindTopic: {"The topic itself is deleted, which requires that it has no events."},
+	resource.KindSubscription: {
+		"Delivery stops, and the subscription's checkpoints and its list of parked events are deleted.",
+		"Data that was already delivered remains in the sink.",
+	},
+	resource.KindSource: {
+		"Ingestion stops, and any replication slot and publication that Gesta created for the source are dropped.",
+		"The ingested events remain.",
+	},
+	resource.KindSchema: {"New events are no longer validated against the schema. Stored events do not change."},
+	resource.KindAccess: {"The rule's subjects lose the permissions that no other rule grants them."},
+	resource.KindIssuer: {"Tokens from the issuer are no longer accepted."},
+	resource.KindBackup: {"New events are no longer backed up. The repository's contents remain."},
+}
+
+// PlanResourceDeletion runs the checks of DeleteResource and describes the consequences, without changing anything. It
+// is a call of its own because an older node would ignore a dry_run field in DeleteResourceRequest, and delete.
+func (s *Server) PlanResourceDeletion(ctx context.Context, q *gestav1.PlanResourceDeletionRequest) (*gestav1.PlanResourceDeletionResponse, error) {
+	r, err := s.find(ctx, q.GetKind(), q.GetName())
+	if err != nil {
+		return nil, err
+	}
+	plan := &gestav1.PlanResourceDeletionResponse{Notes: deletionNotes[r.Kind]}
+	_, plan.Change, _ = s.store.Declared(r.Kind)
+	switch r.Kind {
+	case resource.KindTopic:
+		for name, events := range s.log.Topics {
+			if name == r.Name && events > 0 {
+				plan.Obstacles = append(plan.Obstacles, fmt.Sprintf("topic %s is not empty; to delete it with its events, run `gesta topics delete %s --with-events`", name, name))
+			}
+		}
+	case resource.KindSchema:
+		err = s.checkSchemaDeletion(ctx, &r)
+	default:
+		err = s.checkAdminLockout(ctx, &gestav1.DeleteResourceRequest{Kind: r.Kind, Name: r.Name})
+	}
+	if err == nil {
+		return plan, nil
+	}
+	switch errs.CodeOf(err) {
+	case errs.Invalid, errs.Conflict, errs.Forbidden, errs.Unauthenticated:
+		plan.Obstacles = append(plan.Obstacles, err.Error())
+		return plan, nil
+	}
+	return nil, err
+}
