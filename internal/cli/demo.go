@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -16,13 +17,17 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/cli/demo"
+	"github.com/gesta-db/gesta/internal/console"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/redact"
 )
 
 type demoCmd struct {
-	Exit bool `name:"exit" help:"Exit when the demo finishes. By default, in a terminal, the server keeps running so that you can explore it."`
+	Exit        bool   `name:"exit" xor:"end" help:"Exit when the demo finishes. By default, in a terminal, the server keeps running so that you can explore it."`
+	KeepRunning bool   `name:"keep-running" xor:"end" help:"Keep the server running until it is interrupted, even if the output is not a terminal."`
+	GRPC        string `name:"grpc" placeholder:"HOST:PORT" help:"gRPC address of the server (default 127.0.0.1:7070, or a free port if that is in use)."`
+	HTTP        string `name:"http" placeholder:"HOST:PORT" help:"HTTP address of the server (default 127.0.0.1:7080, or a free port if that is in use)."`
 }
 
 // Help returns the detailed help for gesta demo.
@@ -36,7 +41,8 @@ Entities: attaches a command handler, sends 4,000 commands, and shows an entity'
 
 Projections: projects the events into a SQL table and queries it.
 
-The directory is removed on exit.`
+If the server keeps running, the demo then starts a small bank to explore in the web console, with live payments, a schema, a SQL read model,
+a backup and one parked event. The directory is removed on exit.`
 }
 
 // demoTopic is the topic of the demo's events. It has one stream for each file of the sample repository.
@@ -61,7 +67,7 @@ func (c *demoCmd) Run(a *app) error {
 	defer a.handleDemoSignals(dir)()
 	d := &demoRun{app: a, tables: filepath.Join(dir, "sqlite")}
 	d.title("Gesta demo: the Git history of a public repository, %s events in %d streams, one per file", thousands(demo.Events), demo.Streams)
-	running, err := startDemoNode(a, dir, d.tables)
+	running, err := c.startNode(a, dir, d.tables)
 	if err != nil {
 		return err
 	}
@@ -76,12 +82,33 @@ func (c *demoCmd) Run(a *app) error {
 	if err := d.runSteps(); err != nil {
 		return err
 	}
-	if c.Exit || !a.OutTerminal {
+	if c.Exit || !a.OutTerminal && !c.KeepRunning {
 		return nil
 	}
-	d.printNextSteps()
+	return d.keepRunning(running, filepath.Join(dir, "backup"))
+}
+
+// keepRunning runs the demo's bank until the demo is interrupted or the node fails.
+func (d *demoRun) keepRunning(running *node.Node, backupDir string) error {
+	if err := os.Mkdir(backupDir, 0o700); err != nil {
+		return errs.New(errs.NoSpace, "cannot create a directory for the demo's backup: %w", err)
+	}
+	starting, cancel := context.WithTimeout(d.ctx, demoTimeout)
+	defer cancel()
+	bank, err := demo.StartBank(starting, d.server, backupDir)
+	if err != nil {
+		return err
+	}
+	defer bank.Close()
+	ctx, stop := context.WithCancel(d.ctx)
+	var traffic sync.WaitGroup
+	defer traffic.Wait()
+	defer stop()
+	traffic.Go(func() { bank.RunTraffic(ctx) })
+	d.step("Start a bank", "live payments, a schema, a SQL read model, a backup, and one receipt that cannot be delivered")
+	d.printNextSteps(running.ConsoleURL())
 	select {
-	case <-a.ctx.Done():
+	case <-ctx.Done():
 		return nil // Ctrl-C is the normal way to exit
 	case err := <-running.Failed():
 		return err
@@ -110,13 +137,15 @@ func (a *app) handleDemoSignals(dir string) context.CancelFunc {
 	return func() { stop(); release() }
 }
 
-// startDemoNode starts a server with default settings that logs only warnings and errors.
-func startDemoNode(a *app, dir, tables string) (*node.Node, error) {
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP, c.LogLevel = dir, addrOrFreePort(c.GRPC), addrOrFreePort(c.HTTP), "warn"
-	c.TuneMemory()
-	with := append(sinkOptions(redact.Store{}, tables), node.WithVersion(a.Version), node.WithLogger(c.NewLogger(a.Err)))
-	return node.Start(a.ctx, c, with...)
+// startNode starts a server with default settings that logs only errors. Warnings would interrupt the demo's output,
+// because one of its deliveries fails on purpose.
+func (c *demoCmd) startNode(a *app, dir, tables string) (*node.Node, error) {
+	config := node.DefaultConfig()
+	config.Data, config.LogLevel, config.Cluster.Name = filepath.Join(dir, "data"), "error", "demo"
+	config.GRPC, config.HTTP = cmp.Or(c.GRPC, addrOrFreePort(config.GRPC)), cmp.Or(c.HTTP, addrOrFreePort(config.HTTP))
+	config.TuneMemory()
+	with := append(sinkOptions(redact.Store{}, tables), node.WithVersion(a.Version), node.WithLogger(config.NewLogger(a.Err)), node.WithConsole(console.Files()))
+	return node.Start(a.ctx, config, with...)
 }
 
 // demoTimeout is longer than the default request timeout, because the demo may run on a slow machine.
@@ -323,7 +352,7 @@ func (d *demoRun) check() error {
 }
 
 // printNextSteps suggests commands to try against the running server.
-func (d *demoRun) printNextSteps() {
+func (d *demoRun) printNextSteps(consoleURL string) {
 	addr := ""
 	if d.addr != client.DefaultAddr {
 		addr = " --addr " + d.addr
@@ -333,10 +362,12 @@ func (d *demoRun) printNextSteps() {
 	d.printf("%s read %s/store/store.go --tail 5%s", gesta, demoTopic, addr)
 	d.printf("%s streams list %s --prefix http/%s", gesta, demoTopic, addr)
 	d.printf(`%s append %s/README.md FileChanged '{"added":1,"removed":0}' --expect %d%s`, gesta, demoTopic, d.files["README.md"].Changes, addr)
-	d.printf(`%s send account/a-1 Change '{"Amount":5}' --state%s`, gesta, addr)
-	d.printf("%s state account/a-1 --at 10%s", gesta, addr)
+	d.printf(`%s send account/alice Deposit '{"amount":5}' --state%s`, gesta, addr)
+	d.printf("%s state account/alice --at 3%s", gesta, addr)
 	d.printf("%s get subscription changes%s", gesta, addr)
 	d.printf("  sqlite3 %s 'select path, sum(added) from changes group by path order by 2 desc limit 5'", shellWord(filepath.Join(d.tables, demoFile)))
+	d.printf("\nOpen the web console to see how the account alice reached its balance, and why a receipt is parked.")
+	d.printf("Console: %s", consoleURL)
 	d.printf("\nPress Ctrl-C to stop the server and remove its data.")
 }
 

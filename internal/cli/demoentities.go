@@ -76,8 +76,12 @@ func (d *demoRun) sendCommands() error {
 		all.Go(func() {
 			for n := range demoCommands {
 				key := "a-" + strconv.Itoa((caller+n)%demoAccounts)
-				amount := int64((caller*7+n*13)%41 - 20)
-				_, err := demo.Accounts.Send(d.ctx, d.server, key, demo.Change{Amount: amount}, "")
+				amount := int64((caller*7+n*13)%40 - 20)
+				var command any = demo.Deposit{Amount: amount + 1}
+				if amount < 0 {
+					command = demo.Withdraw{Amount: -amount}
+				}
+				_, err := demo.Accounts.Send(d.ctx, d.server, key, command, "")
 				tally.add(err)
 			}
 		})

@@ -1,5 +1,5 @@
-// Package demo provides the sample data set for gesta demo, the expected result of replaying it, and a sample entity
-// kind.
+// Package demo provides the sample data set for gesta demo, the expected result of replaying it, a sample entity
+// kind, and a small application that uses it.
 //
 // The data set is the first-parent Git history of a public repository, as CloudEvents without author names or file
 // contents. It has 10,246 events in commit order, and one stream for each of 763 files, with the file's path as the
@@ -7,7 +7,7 @@
 // added and removed are line counts. As is common in real histories, four events have an earlier time than their
 // predecessors. The expected results were computed with Git and checked against the files themselves.
 //
-// The package does not talk to a server. The caller reads the streams, folds them with [File.Fold], and checks the
+// The caller reads the streams, folds them with [File.Fold], and checks the
 // result with [Compare].
 package demo
 
