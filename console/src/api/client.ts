@@ -136,6 +136,9 @@ async function readJson(response: Response): Promise<unknown> {
 /** Gets JSON from a complete address, such as a page's `next` link. */
 export const getUrl = async <T>(address: string, options?: Options): Promise<T> => (await readJson(await request("get", address, undefined, options))) as T;
 
+/** Posts JSON text to a complete address. */
+export const postUrl = async <T>(address: string, body: string, options?: Options): Promise<T> => (await readJson(await request("post", address, body, options))) as T;
+
 /** Gets JSON: `get("/v1/topics/{topic}", {topic})`. */
 export const get = <P extends Path>(path: P, params: Params<P>, options?: Options): Promise<Result<P>> => getUrl(url(path, params), options);
 

@@ -27,14 +27,16 @@ export interface Need {
   topic?: string;
   subscription?: string;
   source?: string;
+  /** The permission on any one topic suffices. */
+  anyTopic?: boolean;
 }
 
 /** Reports whether the caller has a permission. This only guides the user interface; the server decides. */
-export function permits(identity: Identity | undefined, { action, topic, subscription, source }: Need): boolean {
+export function permits(identity: Identity | undefined, { action, topic, subscription, source, anyTopic }: Need): boolean {
   return (identity?.permissions ?? []).some((granted) => {
     if (granted.action !== action) return false;
     if (topic !== undefined) return granted.topics.some((pattern) => matches(pattern, topic));
-    if (granted.cluster) return true;
+    if (granted.cluster || anyTopic) return true;
     if (subscription !== undefined) return granted.subscriptions.some((pattern) => matches(pattern, subscription));
     return source !== undefined && granted.sources.some((pattern) => matches(pattern, source));
   });
@@ -44,6 +46,6 @@ export const useCan = (need: Need): boolean => permits(useSession().identity, ne
 
 /** Returns a sentence such as "Requires the append permission on topic orders." */
 export function describeNeed({ action, ...scope }: Need): string {
-  const on = Object.entries(scope).find(([, name]) => name !== undefined);
+  const on = Object.entries(scope).find(([, name]) => typeof name === "string");
   return `Requires the ${action} permission${on ? ` on ${on.join(" ")}` : ""}.`;
 }

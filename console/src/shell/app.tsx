@@ -1,4 +1,4 @@
-import { CloudOff, Compass, TriangleAlert } from "lucide";
+import { CloudOff, TriangleAlert } from "lucide";
 import type { ComponentChildren } from "preact";
 import { useEffect, useErrorBoundary, useMemo, useState } from "preact/hooks";
 import { ApiError, get, rejections, staleSince } from "../api/client";
@@ -8,7 +8,7 @@ import { token } from "../api/token";
 import { useRoute } from "../lib/router";
 import { timeZone } from "../lib/settings";
 import { useStore } from "../lib/store";
-import { Ago, Empty, ErrorNotice, Icon, LinkButton, Page, Panel } from "../ui";
+import { Ago, ErrorNotice, Icon, NotFound, Page } from "../ui";
 import { Header } from "./header";
 import "./shell.css";
 import { SignIn } from "./signin";
@@ -82,18 +82,6 @@ function Boundary({ children }: { children: ComponentChildren }) {
   return (
     <Page title="Cannot show this view">
       <ErrorNotice error={ApiError.from(error)} retry={reset} />
-    </Page>
-  );
-}
-
-export function NotFound() {
-  return (
-    <Page title="Page not found">
-      <Panel>
-        <Empty icon={Compass} title="The console has no page at this address">
-          <LinkButton href="#/">Go to the start page</LinkButton>
-        </Empty>
-      </Panel>
     </Page>
   );
 }

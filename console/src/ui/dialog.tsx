@@ -11,12 +11,14 @@ interface DialogProps {
   /** Called by a submit button, by Enter in a field, and by Ctrl-Enter. */
   onSubmit?: () => unknown;
   footer?: ComponentChildren;
+  /** The result of the dialog's action. It stays in view above the footer. */
+  outcome?: ComponentChildren;
   wide?: boolean;
   children: ComponentChildren;
 }
 
 /** A modal dialog, which is open while it is rendered. It shows the cluster's name, and focuses its first field. */
-export function Dialog({ title, onClose, onSubmit, footer, wide, children }: DialogProps) {
+export function Dialog({ title, onClose, onSubmit, footer, outcome, wide, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   const cluster = useClusterName();
@@ -53,6 +55,7 @@ export function Dialog({ title, onClose, onSubmit, footer, wide, children }: Dia
           {onClose && <Button variant="quiet" icon={X} label="Close dialog" onClick={onClose} />}
         </div>
         <div class="dialog-body">{children}</div>
+        {outcome && <div class="dialog-outcome">{outcome}</div>}
         {footer && <div class="dialog-foot">{footer}</div>}
       </form>
     </dialog>

@@ -7,3 +7,4 @@ export * from "./layout";
 export * from "./states";
 export * from "./table";
 export * from "./values";
+export * from "./virtual";

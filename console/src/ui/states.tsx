@@ -1,10 +1,11 @@
-import { CircleCheck, CircleDashed, CircleX, Inbox, Info, Lock, RefreshCw, TriangleAlert, type IconNode } from "lucide";
+import { CircleCheck, CircleDashed, CircleX, Compass, Inbox, Info, Lock, RefreshCw, TriangleAlert, type IconNode } from "lucide";
 import type { ComponentChildren } from "preact";
 import type { ApiError } from "../api/client";
 import type { Loaded } from "../api/hooks";
 import { sentence, visible } from "../lib/text";
-import { Button } from "./button";
+import { Button, LinkButton } from "./button";
 import { Icon } from "./icon";
+import { Page, Panel } from "./layout";
 
 export type Tone = "ok" | "warning" | "error" | "info" | "neutral";
 
@@ -87,5 +88,17 @@ export function Async<T>({ query, rows, children }: { query: Loaded<T>; rows?: n
       {!reportedByShell && <ErrorNotice error={error} retry={refresh} />}
       {children(data)}
     </>
+  );
+}
+
+export function NotFound() {
+  return (
+    <Page title="Page not found">
+      <Panel>
+        <Empty icon={Compass} title="The console has no page at this address">
+          <LinkButton href="#/">Go to the start page</LinkButton>
+        </Empty>
+      </Panel>
+    </Page>
   );
 }

@@ -1,0 +1,97 @@
+import { Eraser, Unplug } from "lucide";
+import { useMemo } from "preact/hooks";
+import { useQuery } from "../api/hooks";
+import { changes } from "../lib/diff";
+import { formatNumber } from "../lib/format";
+import { hrefWith, navigate, useRoute } from "../lib/router";
+import { sentence, visible } from "../lib/text";
+import { Async, Empty, JsonDiff, Loading, Notice, Panel, Segmented } from "../ui";
+import { PayloadView } from "./details";
+import { payloadOf, type StreamId } from "./events";
+import { readStates, type History, type State } from "./history";
+
+/** Returns a state as JSON text, or undefined if it is unavailable or not JSON. */
+export function stateJson(state: State | undefined): string | undefined {
+  const payload = state?.state && payloadOf(state.state);
+  return payload?.kind === "json" ? payload.text : undefined;
+}
+
+/** Reports whether the entity did not exist before a revision. */
+const isNew = (revision: number, before: State | undefined) => revision === 1 || before?.origin === "deleted";
+
+const brief = (json: string) => (json[0] === "[" ? "[…]" : json[0] === "{" ? "{…}" : visible(json.slice(0, 40)));
+
+/** Summarizes in one line how an event changed the state. */
+export function ChangeSummary({ revision, history }: { revision: number; history: History }) {
+  const [before, after] = [history.state(revision - 1), history.state(revision)];
+  const list = useMemo(() => {
+    const comparable = stateJson(after) !== undefined && (stateJson(before) !== undefined || isNew(revision, before));
+    return comparable ? changes(stateJson(before), stateJson(after)) : undefined;
+  }, [before, after]);
+  if (after?.origin === "deleted") return <span class="muted">Deleted</span>;
+  if (!list) return null;
+  if (list.length === 0) return <span class="muted">No change</span>;
+  return list.slice(0, 6).map((change) => {
+    const whole = change.before && change.after && brief(change.before) === brief(change.after);
+    return (
+      <span key={change.path} class="change">
+        <span class="muted">{visible(change.path)} </span>
+        {whole ? "changed" : `${change.before ? `${brief(change.before)} → ` : ""}${change.after ? brief(change.after) : "removed"}`}{" "}
+      </span>
+    );
+  });
+}
+
+const modes = [
+  ["changes", "Changes"],
+  ["full", "Full"],
+  ["raw", "Raw"],
+] as const;
+
+type Mode = (typeof modes)[number][0];
+
+export function StatePanel({ stream, revision, history }: { stream: StreamId; revision: number; history: History }) {
+  const chosen = useRoute().query.get("state");
+  const mode = modes.find(([name]) => name === chosen)?.[0] ?? "changes";
+  const [before, after] = [history.state(revision - 1), history.state(revision)];
+  const cached = after && (before ?? revision === 1);
+  const pair = useQuery(!cached && history.loaded(revision) ? String(revision) : null, async (signal) => {
+    const one = async (at: number) => (at > 0 ? (await readStates(stream, at, at, signal))[0] : undefined);
+    return Promise.all([one(revision - 1), one(revision)]);
+  });
+  const setMode = (name: Mode) => navigate(hrefWith({ state: name === "changes" ? undefined : name }), { replace: true });
+  return (
+    <Panel flush class="state" title={`State after #${formatNumber(revision)}`} actions={<Segmented label="State view" value={mode} options={modes} onChange={setMode} />}>
+      {cached ? (
+        <StateView before={before} after={after} mode={mode} />
+      ) : history.loaded(revision) ? (
+        <Async query={pair}>{([older, newer]) => newer && <StateView before={older} after={newer} mode={mode} />}</Async>
+      ) : (
+        <Loading />
+      )}
+    </Panel>
+  );
+}
+
+function StateView({ before, after, mode }: { before?: State; after: State; mode: Mode }) {
+  if (after.origin === "deleted") return <Empty icon={Eraser} title="This event deleted the entity" />;
+  if (!after.state) {
+    return (
+      <Empty icon={Unplug} title="The state at this revision is unavailable">
+        <p>{sentence(visible(after.reason ?? "It requires an attached handler"))}</p>
+      </Empty>
+    );
+  }
+  const json = stateJson(after);
+  if (mode === "raw" || json === undefined) return <PayloadView payload={payloadOf(after.state)} raw />;
+  const previous = stateJson(before);
+  if (previous === undefined && !isNew(after.revision, before)) {
+    return (
+      <>
+        <Notice tone="info">The previous state is unavailable, so changes are not highlighted.</Notice>
+        <PayloadView payload={payloadOf(after.state)} />
+      </>
+    );
+  }
+  return <JsonDiff before={previous} after={json} collapse={mode === "changes"} />;
+}
