@@ -192,7 +192,7 @@ export class Feed {
         else return;
         // After a long interruption, reading the newest page is faster than catching up.
         if (this.connection !== "live" && ++backlog > maxRows && !this.#held && !this.detached) this.restart();
-        this.#flushTimer ??= setTimeout(() => this.#flush(), flushInterval);
+        if (this.#flushTimer === undefined) this.#flushTimer = setTimeout(() => this.#flush(), flushInterval);
       }).catch(ApiError.from);
       if (signal.aborted) return;
       this.connection = "lost";
