@@ -20,12 +20,13 @@ import (
 	"github.com/google/licensecheck"
 )
 
-// dependency is a module that is linked into the binaries.
+// dependency is a module that is linked into the binaries, or a library of the web console.
 type dependency struct {
 	Path, Version, Sum string
 	Dir                string // source directory
 	license            []byte // contents of the license and notice files
 	ids                []string
+	npm                bool
 }
 
 var (
@@ -33,7 +34,8 @@ var (
 	noticeFile  = regexp.MustCompile(`(?i)^(notice|patents)`)
 )
 
-// dependencies returns the modules listed in the build information of all binaries, and Go itself.
+// dependencies returns the modules listed in the build information of all binaries, Go itself, and the web
+// console's libraries.
 func (r *release) dependencies(all []platform) ([]dependency, error) {
 	needed := map[string]bool{}
 	var golang string
@@ -73,6 +75,27 @@ func (r *release) dependencies(all []platform) ([]dependency, error) {
 	for i := range parts {
 		err = errors.Join(err, parts[i].readLicense())
 	}
+	libraries, consoleErr := consoleLibraries(r.root)
+	return append(parts, libraries...), errors.Join(err, consoleErr)
+}
+
+// libraryHeading matches the name and version that precede each license in the console's licenses.txt.
+var libraryHeading = regexp.MustCompile(`={100}\n(\S+) (\S+)\n={100}\n\n`)
+
+// consoleLibraries returns the npm packages that are bundled into the web console.
+func consoleLibraries(root string) ([]dependency, error) {
+	text, err := os.ReadFile(filepath.Join(root, "internal", "console", "dist", "licenses.txt"))
+	if err != nil {
+		return nil, err
+	}
+	var parts []dependency
+	licenses := libraryHeading.Split(string(text), -1)[1:]
+	for i, heading := range libraryHeading.FindAllStringSubmatch(string(text), -1) {
+		p := dependency{Path: heading[1], Version: heading[2], license: []byte(licenses[i]), npm: true}
+		p.identify(p.license)
+		err = errors.Join(err, p.checkLicense())
+		parts = append(parts, p)
+	}
 	return parts, err
 }
 
@@ -98,15 +121,23 @@ func (p *dependency) readLicense() error {
 			return err
 		}
 		p.license = append(append(p.license, bytes.TrimSpace(text)...), "\n\n"...)
-		if noticeFile.MatchString(f.Name()) {
-			continue
-		}
-		for _, m := range licensecheck.Scan(text).Match {
-			if !slices.Contains(p.ids, m.ID) {
-				p.ids = append(p.ids, m.ID)
-			}
+		if !noticeFile.MatchString(f.Name()) {
+			p.identify(text)
 		}
 	}
+	return p.checkLicense()
+}
+
+// identify records the licenses that text contains.
+func (p *dependency) identify(text []byte) {
+	for _, m := range licensecheck.Scan(text).Match {
+		if !slices.Contains(p.ids, m.ID) {
+			p.ids = append(p.ids, m.ID)
+		}
+	}
+}
+
+func (p *dependency) checkLicense() error {
 	if len(p.ids) == 0 {
 		return fmt.Errorf("cannot redistribute %s: no recognized license", p.Path)
 	}
@@ -146,6 +177,9 @@ func (r *release) writeSBOM(parts []dependency) error {
 	var refs []string
 	for _, p := range parts {
 		c := cyclonedx.Component{Type: cyclonedx.ComponentTypeLibrary, Name: p.Path, Version: p.Version, PackageURL: "pkg:golang/" + p.Path + "@" + p.Version}
+		if p.npm {
+			c.PackageURL = "pkg:npm/" + p.Path + "@" + p.Version
+		}
 		c.BOMRef = c.PackageURL
 		var licenses cyclonedx.Licenses
 		for _, id := range p.ids {

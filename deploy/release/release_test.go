@@ -119,7 +119,7 @@ func TestBillOfMaterials(t *testing.T) {
 			t.Errorf("%s %s has no license or no version", c.Name, c.Version)
 		}
 	}
-	for _, name := range []string{"std", "google.golang.org/grpc", "go.etcd.io/raft/v3", "github.com/cockroachdb/pebble/v2"} {
+	for _, name := range []string{"std", "google.golang.org/grpc", "go.etcd.io/raft/v3", "github.com/cockroachdb/pebble/v2", "preact"} {
 		if !found[name] {
 			t.Errorf("%s is missing", name)
 		}
@@ -157,6 +157,14 @@ func TestSDKs(t *testing.T) {
 		if found, _ := filepath.Glob(filepath.Join(r.to, pattern)); len(found) != 1 {
 			t.Errorf("%s matches %v", pattern, found)
 		}
+	}
+}
+
+// TestConsoleLibraries checks that the licenses of the web console's libraries are recognized.
+func TestConsoleLibraries(t *testing.T) {
+	parts, err := consoleLibraries("../..")
+	if err != nil || len(parts) == 0 {
+		t.Fatalf("got %d libraries and the error %v", len(parts), err)
 	}
 }
 
