@@ -49,6 +49,7 @@ BUF   := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
 
 .DEFAULT_GOAL := help
 .PHONY: help build demo test test-all test-race test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
+.PHONY: console lint-console test-console screenshots bench-console
 .PHONY: unit deploy vulnerabilities soak generate
 .PHONY: baseline release release-test bench bench-compare mutate fuzz soak-hostile clean
 .NOTPARALLEL:
@@ -58,6 +59,13 @@ help: ## list the targets
 
 build: ## build bin/gesta
 	go build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/gesta
+
+console: ## bundle the web console into internal/console/dist, which is committed; needs Node
+	tools/console build
+
+screenshots: build ## regenerate the README's screenshot, and save every screen of the console in bin/screenshots
+	tools/console readme
+	tools/console screenshots
 
 demo: build ## start a node, import a sample history and query it (ARGS=--exit stops it afterwards)
 	@bin/gesta demo $(ARGS)
@@ -70,7 +78,7 @@ test: format-check ## run the quick tests: a few minutes, no root, no external s
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
 BACKGROUND := lint-go test-simulations deploy
-FOREGROUND := lint-sdk test-sdk test-integration test-chaos release-test
+FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-chaos release-test
 
 test-all: test $(TOOLS) ## run every test; needs root and tools/servers
 	@nice -n 19 $(MAKE) --no-print-directory $(BACKGROUND) >bin/background.log 2>&1 & \
@@ -83,6 +91,9 @@ test-race: ## run the quick tests of the concurrent packages under the race dete
 
 test-sdk: build ## run the Python and TypeScript SDKs' own tests; needs Python and Node
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
+
+test-console: build ## drive the web console in a browser; needs Node and Chromium
+	tools/console test
 
 test-integration: ## test clusters, real databases, Kafka, docs, examples and upgrades
 	@failed=0; \
@@ -104,7 +115,7 @@ format-check:
 	@unformatted=$$(gofmt -l *.go $$(ls -d */ | grep -vE '^(bin|sdk)/')); \
 	  if [ -n "$$unformatted" ]; then echo "run gofmt -w on:"; echo "$$unformatted"; exit 1; fi
 
-lint: lint-go lint-sdk ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility and the SDKs
+lint: lint-go lint-sdk lint-console ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility, the SDKs and the console
 
 lint-go: format-check $(TOOLS)
 	go mod tidy -diff
@@ -120,6 +131,9 @@ lint-go: format-check $(TOOLS)
 
 lint-sdk:
 	tools/sdk lint
+
+lint-console: build
+	tools/console lint
 
 # These tests are separate modules with large dependencies. If those cannot be downloaded, the tests are skipped with a note.
 deploy: ## validate the Helm chart, the image, the Compose file and openapi.yaml
@@ -165,6 +179,9 @@ ifeq ($(BENCH),)
 else
 	go test -run '^$$' -bench '$(BENCH)' -benchmem -count $(COUNT) ./...
 endif
+
+bench-console: build ## measure the console's time to the first rows, and its heap during a live tail (ARGS='--events N --seconds N')
+	tools/console bench $(ARGS)
 
 bench-compare: ## compare the main paths with the last release; fails if one is over 10 % slower (ARGS='-base REV -only REGEXP')
 	go build -trimpath -o bin/bench/ ./bench/compare
