@@ -44,6 +44,9 @@
 // the server has stored them. [Client.Execute] sends a command. An entity is identified by its kind, which is also the
 // topic of its events, and its key.
 //
+// A decision can also have actions, which [Send] commands to other entities, and set or cancel a [Timer]. The server
+// stores them with the events and performs each exactly once. A saga is an entity that uses them.
+//
 // # Read models
 //
 // [Client.Project] applies events exactly once to tables in the program's own database. [Client.Subscribe] joins a

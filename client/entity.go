@@ -41,6 +41,10 @@ type Entity[S, C, E any] struct {
 	// that is registered for its Go type.
 	Events Events[E]
 
+	// Sends lists the kinds that the entity's actions may address, including its own kind if it sets timers for itself.
+	// The handler needs the execute permission on each other kind.
+	Sends []string
+
 	// Ignored maps event types to the schema versions that are not passed to Fold, for example because they were
 	// appended by mistake. An empty list ignores all versions that are not in Events. An entity is unavailable if its
 	// stream has an event that is in neither Events nor Ignored.
@@ -101,6 +105,9 @@ type Decision[E any] struct {
 	Reply any
 	// Delete deletes the entity after the events are appended.
 	Delete bool
+	// Actions send commands, and set or cancel timers. A decision can have up to 100. They require at least one event
+	// or Delete, and a decision that deletes the entity cannot set timers.
+	Actions []Action
 }
 
 // About describes a command, apart from its data.

@@ -202,7 +202,7 @@ func (m *model[S, C, E]) readState(typ string, version uint32, contentType strin
 // describe returns the description of the entity kind for the Hello message.
 func (m *model[S, C, E]) describe() *gestav1.EntityKind {
 	k := &gestav1.EntityKind{
-		Name: m.Kind, NewLife: m.NewLife, CheckReplay: m.CheckReplay,
+		Name: m.Kind, NewLife: m.NewLife, CheckReplay: m.CheckReplay, Sends: m.Sends,
 		Concurrency: m.Concurrency, Queue: m.Queue, EntityQueue: m.EntityQueue,
 		State: &gestav1.StateType{Name: m.stateType(), Version: m.StateVersion, Reads: slices.Sorted(maps.Keys(m.OldStates))},
 	}

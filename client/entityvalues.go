@@ -6,6 +6,7 @@ import (
 	"reflect"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/handling"
 )
 
 // Payload is the encoded data of a command, a reply or a state.
@@ -88,6 +89,17 @@ func (d *Entity[S, C, E]) Command(key string, command C) (Command, error) {
 	}
 	p, err := PayloadOf(command)
 	return Command{Kind: m.Kind, Key: key, Name: name, Payload: p}, err
+}
+
+// ReadCommand decodes a command as the handler does. If the name is not registered or the data is malformed, the error
+// is the [Rejection] with which the handler would respond.
+func (d *Entity[S, C, E]) ReadCommand(name string, p Payload) (command C, err error) {
+	m, err := d.modelOf()
+	if err != nil {
+		return command, err
+	}
+	_, command, err = m.readCommand(&handling.Command{Name: name, Payload: &handling.Payload{ContentType: p.ContentType, Type: p.Type, Data: p.Data}})
+	return command, err
 }
 
 // Send encodes and executes a command. id is its idempotency key; if it is empty, only the client's own retries are

@@ -283,7 +283,7 @@ func (ew *entityWorker[S, C, E]) apply(
 	return nil
 }
 
-// encodeDecision encodes the events and the reply of a decision.
+// encodeDecision encodes the events, the actions and the reply of a decision.
 func (ew *entityWorker[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d *Decision[E], buf *resultBuffer, into *handling.Decision) (err error) {
 	defer ew.recoverPanic(w, h, "Envelope", &err)
 	into.Verdict = handling.Accepted
@@ -296,6 +296,9 @@ func (ew *entityWorker[S, C, E]) encodeDecision(w *scratch, h *entityCopy[S], d 
 		h.foldedBytes += int64(len(w.data))
 	}
 	into.Events = buf.blobs[from:len(buf.blobs):len(buf.blobs)]
+	if into.ActionList, err = ew.writeActions(h.key, d.Actions); err != nil {
+		return err
+	}
 	if d.Reply == nil {
 		return nil
 	}
@@ -362,7 +365,7 @@ func cachedCodec(t reflect.Type) (*valueCodec, error) {
 	}
 	f, err := codecOf(t)
 	if err != nil {
-		return nil, fmt.Errorf("invalid reply type %v: %w", t, err)
+		return nil, fmt.Errorf("unsupported type %v: %w", t, err)
 	}
 	codecCache.Store(t, &f)
 	return &f, nil
