@@ -10,6 +10,9 @@
 // and once on a state restored from a snapshot. A test fails if Decide modifies the state, if Decide or Fold is not
 // deterministic, or if encoding loses data that Decide needs. It cannot detect a dependency on the clock or the network
 // that returns the same result each time.
+//
+// A test also fails if the server would refuse a decision's actions. [Answer.Sends], [Answer.SetsTimer] and
+// [Answer.Cancels] check individual actions, and a [World] runs several kinds together and delivers their actions.
 package entitytest
 
 import (
@@ -23,8 +26,12 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/client"
 )
+
+// startTime is the default of About.Received, and the initial time of a World.
+var startTime = time.Unix(1_700_000_000, 0).UTC()
 
 // Case is an entity with a history of events.
 type Case[S, C, E any] struct {
@@ -38,7 +45,7 @@ type Case[S, C, E any] struct {
 
 // For returns a Case for an entity without events.
 func For[S, C, E any](t testing.TB, d *client.Entity[S, C, E]) Case[S, C, E] {
-	return Case[S, C, E]{t: t, entity: d, about: client.About{Kind: d.Kind, Key: "key", ID: "command", Received: time.Unix(1_700_000_000, 0).UTC()}}
+	return Case[S, C, E]{t: t, entity: d, about: client.About{Kind: d.Kind, Key: "key", ID: "command", Received: startTime}}
 }
 
 // Given returns the case with events added to its history.
@@ -65,7 +72,7 @@ func (c Case[S, C, E]) State() S {
 // When decides a command and returns the result.
 func (c Case[S, C, E]) When(command C) *Answer[S, C, E] {
 	c.t.Helper()
-	if c.before > 0 && !c.entity.NewLife {
+	if c.gone() {
 		c.t.Fatalf("entity is deleted; the server returns gone unless the kind sets NewLife")
 	}
 	c.prepareAbout(command)
@@ -81,9 +88,16 @@ func (c Case[S, C, E]) When(command C) *Answer[S, C, E] {
 	c.checkSameDecision(a, "on a second call with the same state (Decide is not deterministic)", state, command)
 	c.checkSameDecision(a, "on a state folded from encoded and decoded events", c.fold(c.throughLog(c.events)), command)
 	c.checkSameDecision(a, "on a state restored from a snapshot", c.throughSnapshot(untouched), command)
-	a.apply()
+	if err == nil {
+		a.actions = c.writeActions(d.Actions)
+		a.checkActions()
+		a.apply()
+	}
 	return a
 }
+
+// gone reports whether the entity has been deleted and cannot be recreated.
+func (c Case[S, C, E]) gone() bool { return c.before > 0 && !c.entity.NewLife }
 
 // prepareAbout sets the About for a command.
 func (c *Case[S, C, E]) prepareAbout(command C) {
@@ -192,7 +206,7 @@ func (c Case[S, C, E]) written(events []E) []client.Event {
 	return all
 }
 
-// describe formats a decision, including its encoded events and reply.
+// describe formats a decision, including its encoded events, actions and reply.
 func (c Case[S, C, E]) describe(d client.Decision[E], err error) string {
 	c.t.Helper()
 	if err != nil {
@@ -204,6 +218,9 @@ func (c Case[S, C, E]) describe(d client.Decision[E], err error) string {
 		if c.entity.Envelope != nil {
 			fmt.Fprintf(&b, "  with id %q, time %v, source %q, tags %q, metadata %q\n", e.ID, e.Time, e.Source, e.Tags, e.Metadata)
 		}
+	}
+	for _, action := range c.writeActions(d.Actions) {
+		fmt.Fprintln(&b, describeAction(action))
 	}
 	reply, err := client.PayloadOf(d.Reply)
 	if err != nil {
@@ -239,14 +256,13 @@ func same(a, b any) bool {
 type Answer[S, C, E any] struct {
 	Case     Case[S, C, E] // includes the decided events
 	decision client.Decision[E]
+	actions  []handling.Action // the encoded actions of an accepted decision
 	err      error
 }
 
-// apply adds the decision to the case's history.
+// apply adds an accepted decision to the case's history.
 func (a *Answer[S, C, E]) apply() {
-	if a.err == nil {
-		a.Case = a.Case.Given(a.decision.Events...)
-	}
+	a.Case = a.Case.Given(a.decision.Events...)
 	if a.decision.Delete {
 		a.Case.before += uint64(len(a.Case.events)) + 1
 		a.Case.events = nil
@@ -256,17 +272,22 @@ func (a *Answer[S, C, E]) apply() {
 // Then asserts that the command succeeded and produced exactly these events, which may be none.
 func (a *Answer[S, C, E]) Then(events ...E) *Answer[S, C, E] {
 	a.Case.t.Helper()
-	want := client.Decision[E]{Events: events, Reply: a.decision.Reply, Delete: a.decision.Delete}
-	if want, got := a.Case.describe(want, nil), a.Case.describe(a.decision, a.err); want != got {
-		a.Case.t.Fatalf("got decision:\n%s\nwant:\n%s", got, want)
-	}
-	return a
+	want := a.decision
+	want.Events = events
+	return a.equals(want)
 }
 
 // Replies asserts that the command returned this reply, or no reply if it is nil.
 func (a *Answer[S, C, E]) Replies(reply any) *Answer[S, C, E] {
 	a.Case.t.Helper()
-	want := client.Decision[E]{Events: a.decision.Events, Reply: reply, Delete: a.decision.Delete}
+	want := a.decision
+	want.Reply = reply
+	return a.equals(want)
+}
+
+// equals asserts that the command succeeded with this decision.
+func (a *Answer[S, C, E]) equals(want client.Decision[E]) *Answer[S, C, E] {
+	a.Case.t.Helper()
 	if want, got := a.Case.describe(want, nil), a.Case.describe(a.decision, a.err); want != got {
 		a.Case.t.Fatalf("got decision:\n%s\nwant:\n%s", got, want)
 	}
