@@ -5,12 +5,13 @@
 //
 // A handler attaches to a [Server] through gesta.v1.Runtime and receives the frames of a script, and its results are
 // compared with the expected ones. The built-in scripts use the kind "account", which docs/guides/testing-handlers.md
-// describes. Use [Parse] to load scripts for other kinds.
+// describes. Use [Parse] to load scripts for other kinds. [Stateless] runs the same scripts against an HTTP handler.
 //
 // A script has one step per line:
 //
 //	# …           a comment
 //	requires NAME skips the script unless the handler's Hello declares the command NAME
+//	sends KIND    fails the script unless the handler's Hello lists KIND in sends
 //	> FRAME       sends a ServerFrame, written as JSON
 //	< RESULT      waits for the Result with this task_id, which must match
 //	credit N      waits until the handler has granted exactly N credits in addition to those in its Hello

@@ -22,6 +22,7 @@ type Script struct {
 	Name     string
 	steps    []step
 	requires []string // the optional commands that the script uses
+	sends    []string // the kinds that the script's actions address
 }
 
 type step struct {
@@ -84,6 +85,10 @@ func Parse(name, text string) (Script, error) {
 	for number, line := range scriptLines(text) {
 		if command, ok := strings.CutPrefix(line, "requires "); ok {
 			s.requires = append(s.requires, strings.TrimSpace(command))
+			continue
+		}
+		if kind, ok := strings.CutPrefix(line, "sends "); ok {
+			s.sends = append(s.sends, strings.TrimSpace(kind))
 			continue
 		}
 		st, err := parseStep(line)

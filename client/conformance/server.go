@@ -170,18 +170,39 @@ func (s *Server) Play(ctx context.Context, script Script) error {
 		return fmt.Errorf("%s: %w", script.Name, err)
 	}
 	defer close(a.done)
-	for _, command := range script.requires {
-		if !declares(a.hello, command) {
-			if s.onSkip != nil {
-				(*s.onSkip)(script, command)
-			}
-			return nil
+	if command := script.missingCommand(a.hello); command != "" {
+		if s.onSkip != nil {
+			(*s.onSkip)(script, command)
 		}
+		return nil
+	}
+	if err := script.checkSends(a.hello); err != nil {
+		return err
 	}
 	for _, st := range script.steps {
 		err := s.do(ctx, a, st)
 		if err != nil {
 			return fmt.Errorf("%s:%d: %w", script.Name, st.line, err)
+		}
+	}
+	return nil
+}
+
+// missingCommand returns a command that the script requires and the handler does not declare, or "".
+func (s *Script) missingCommand(h *gestav1.Hello) string {
+	for _, command := range s.requires {
+		if !declares(h, command) {
+			return command
+		}
+	}
+	return ""
+}
+
+// checkSends returns an error if the handler does not declare a kind that the script's actions address.
+func (s *Script) checkSends(h *gestav1.Hello) error {
+	for _, kind := range s.sends {
+		if !slices.ContainsFunc(h.GetKinds(), func(k *gestav1.EntityKind) bool { return slices.Contains(k.GetSends(), kind) }) {
+			return fmt.Errorf("%s: none of the handler's kinds has %q in sends", s.Name, kind)
 		}
 	}
 	return nil
