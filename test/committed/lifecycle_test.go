@@ -199,6 +199,11 @@ func refusedChanges(s *scenario) {
 	for _, kind := range []string{"database", "ingestable", "syncable"} {
 		s.refuse(s.t, "GET", s.expand("/v1/"+kind+"/@_new/versions"), "", http.StatusNotFound, kind+"_not_found", "")
 	}
+	for _, name := range []string{"copy", "items"} { // another syncable fills the first, and the ingestable captures the second
+		s.post("syncable/@-"+name+"2", table("@_other", name, "primaryKey = 'id'", "id INT"))
+		s.refuse(s.t, "DELETE", s.expand("/v1/syncable/@-"+name+"2"), "", http.StatusConflict, "table_in_use", "keepData")
+		s.refuse(s.t, "POST", s.expand("/v1/syncable/@-"+name+"2/rebuild"), "", http.StatusConflict, "table_in_use", name)
+	}
 	s.expect(selectTables(s), "copy;items;more")
 	s.exec("insert into items values (1, 'a')")
 	hook.expect(s.t, item(1, "a"))

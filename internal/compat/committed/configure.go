@@ -209,6 +209,9 @@ func (s *session) remove(ctx context.Context, kind document.Kind, id string, dro
 		var conn *connection
 		table := e.current().Table
 		if table != nil && dropTable {
+			if err := checkSoleUser(c, e, s.Env, "pass keepData=true to delete only the syncable"); err != nil {
+				return err
+			}
 			if conn, err = s.connectTable(ctx, c, table); err != nil {
 				return errs.New(errs.Unavailable, "%s; nothing was deleted, so retry, or pass keepData=true", errs.As(err).Message)
 			}

@@ -132,6 +132,9 @@ func rebuild(r *request) (any, error) {
 		}
 		empty := func() error { return nil }
 		if table := e.current().Table; table != nil {
+			if err := checkSoleUser(c, e, r.Env, "a rebuild would delete its rows too"); err != nil {
+				return err
+			}
 			conn, err := r.connectTable(r.ctx, c, table)
 			if err != nil {
 				return errs.New(errs.Unavailable, "%s", errs.As(err).Message)

@@ -1,8 +1,10 @@
 package committed
 
 import (
+	"net"
 	"net/http"
 	"slices"
+	"strings"
 
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 )
@@ -152,6 +154,59 @@ func checkIngestableChange(was, now *document.Ingestable, env document.Lookup) e
 		}
 	}
 	return nil
+}
+
+// checkSoleUser returns an error if another syncable fills the table of a syncable, or an ingestable captures it, so that
+// emptying or dropping it would destroy their rows.
+func checkSoleUser(c *catalog, e entry, env document.Lookup, remedy string) error {
+	ofSyncable := func(t *document.Table) tableLocation {
+		return locateTable(c.get(document.KindDatabase, t.Database).current().Database, t.Name, env)
+	}
+	table := e.current().Table
+	own := ofSyncable(table)
+	for _, other := range slices.Concat(c.list(document.KindIngestable), c.list(document.KindSyncable)) {
+		var used []tableLocation
+		switch d := other.current(); {
+		case d.Table != nil && other.id != e.id:
+			used = append(used, ofSyncable(d.Table))
+		case d.Ingestable != nil:
+			for _, topic := range d.Ingestable.Topics {
+				for _, name := range topic.Rows.Tables {
+					used = append(used, locateTable(&d.Ingestable.Database, name, env))
+				}
+			}
+		}
+		if slices.ContainsFunc(used, own.mayEqual) {
+			return newProblem(http.StatusConflict, "table_in_use", "%s %.80s also uses table %.80s; %s", other.kind, other.id, table.Name, remedy)
+		}
+	}
+	return nil
+}
+
+// tableLocation identifies a table, as far as the documents show. schema is empty if it is unknown.
+type tableLocation struct{ server, database, schema, name string }
+
+func locateTable(db *document.Database, name string, env document.Lookup) (l tableLocation) {
+	l.server, l.database = db.Location(env)
+	if host, port, _ := net.SplitHostPort(l.server); net.ParseIP(host).IsLoopback() {
+		l.server = "localhost:" + port
+	}
+	first, second, qualified := strings.Cut(name, ".")
+	switch {
+	case !qualified:
+		l.name = name
+	case db.Dialect == document.MySQL:
+		l.database, l.name = first, second
+	default:
+		l.schema, l.name = first, second
+	}
+	return l
+}
+
+// mayEqual reports whether two locations can be the same table. It ignores case, as some servers do.
+func (l tableLocation) mayEqual(other tableLocation) bool {
+	return l.server == other.server && strings.EqualFold(l.database, other.database) && strings.EqualFold(l.name, other.name) &&
+		(l.schema == "" || other.schema == "" || strings.EqualFold(l.schema, other.schema))
 }
 
 // checkReplicationNames returns an error if another ingestable uses the same slot or publication, as happens when both
