@@ -146,14 +146,11 @@ func rebuild(r *request) (any, error) {
 			empty = func() error { return conn.exec(r.ctx, "delete from "+quoteTable(conn.dialect, table.Name)) }
 		}
 		_, err := subscriptions.PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name, Paused: true})
-		if err == nil {
+		if err == nil || errs.CodeOf(err) == errs.NotFound { // an earlier attempt may have deleted the subscription
 			err = empty()
 		}
 		if err == nil {
-			_, err = subscriptions.RestartSubscription(r.ctx, &gestav1.RestartSubscriptionRequest{Name: name, Emptied: true})
-		}
-		if err == nil {
-			_, err = subscriptions.PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name})
+			err = r.startOver(c, e)
 		}
 		if err != nil {
 			return errs.New(errs.Unavailable, "the rebuild did not start, and the syncable stays parked until you repeat the request: %s", errs.As(err).Message)
@@ -162,4 +159,19 @@ func rebuild(r *request) (any, error) {
 	})
 	status := "/v1/syncable/" + url.PathEscape(r.id()) + "/status"
 	return reply{status: http.StatusAccepted, location: status, body: map[string]string{"id": r.id(), "status": "rebuilding", "poll": status}}, err
+}
+
+// startOver makes a paused syncable deliver all entities again. If its subscription cannot be restarted, for example
+// because the checkpoint belongs to a table that was dropped, a new one replaces it.
+func (r *request) startOver(c *catalog, e entry) error {
+	name := nameOf(e.id)
+	_, err := r.subscriptions().RestartSubscription(r.ctx, &gestav1.RestartSubscriptionRequest{Name: name, Emptied: true})
+	if err == nil {
+		_, err = r.subscriptions().PauseSubscription(r.ctx, &gestav1.PauseSubscriptionRequest{Name: name})
+		return err
+	}
+	if err = r.deleteResource(r.ctx, &gestav1.DeleteResourceRequest{Kind: resourceKinds[e.kind], Name: name}); err == nil {
+		_, err = r.apply(r.ctx, c, e, &gestav1.ApplyResourcesRequest{Force: true})
+	}
+	return err
 }
