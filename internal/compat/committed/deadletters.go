@@ -25,6 +25,8 @@ type deadLetter struct {
 	Message   string    `json:"message"`
 
 	held *gestav1.HeldStream
+	key  string            // the entity's key
+	at   position.Position // the position after the entity
 }
 
 // deadLetters returns the parked commits or events of the request's syncable, in log order.
@@ -39,8 +41,8 @@ func (r *request) deadLetters() ([]deadLetter, error) {
 		spec := event.ReadSpec{
 			Scope: event.ScopeStream, Topic: []byte(held.GetTopic()), Key: []byte(held.GetKey()), From: event.Point{Kind: event.Number, Number: held.GetRevision()},
 		}
-		err = cmp.Or(err, r.scan(r.ctx, spec, func(e *eventwire.Recorded, _ position.Position) bool {
-			if letter.Index = e.Offset; e.Revision == held.GetRevision() { // otherwise, it has been erased
+		err = cmp.Or(err, r.scan(r.ctx, spec, func(e *eventwire.Recorded, at position.Position) bool {
+			if letter.Index, letter.key, letter.at = e.Offset, entityKey(e), at; e.Revision == held.GetRevision() { // otherwise, it has been erased
 				all = append(all, letter)
 			}
 			return false
@@ -96,6 +98,9 @@ func replayDeadLetter(r *request) (any, error) {
 	if i < 0 {
 		return nil, newProblem(http.StatusNotFound, "not_dead_lettered", "syncable %.80q has no dead letter at index %d", r.id(), index)
 	}
+	if err := r.checkNotSuperseded(all[i], all); err != nil {
+		return nil, err
+	}
 	held := all[i].held
 	q := &gestav1.ReplaySubscriptionRequest{Name: nameOf(r.id()), Topic: held.GetTopic(), Key: held.GetKey(), Revision: held.GetRevision()}
 	if _, err := r.subscriptions().ReplaySubscription(r.ctx, q); err != nil {
@@ -120,6 +125,30 @@ func replayDeadLetter(r *request) (any, error) {
 		return nil, newProblem(http.StatusBadGateway, "replay_failed", "the dead letter was not delivered: %s", held.GetReason())
 	}
 	return nil, err
+}
+
+// checkNotSuperseded returns an error if replaying a dead letter would undo a later change of its key in a table. Later
+// changes that are dead letters too have not reached the table, so a key's dead letters can be replayed in order.
+func (r *request) checkNotSuperseded(letter deadLetter, all []deadLetter) error {
+	e, err := r.find(r.ctx, document.KindSyncable, r.id(), "not_found")
+	if err != nil {
+		return err
+	}
+	if table := e.current().Table; table == nil || len(table.Key) == 0 && table.KeyColumn == "" {
+		return nil // nothing is overwritten
+	}
+	var later uint64
+	err = r.scan(r.ctx, entitiesAfter(letter.held.GetTopic(), letter.at), func(e *eventwire.Recorded, _ position.Position) bool {
+		if entityKey(e) == letter.key && !slices.ContainsFunc(all, func(l deadLetter) bool { return l.Index == e.Offset }) {
+			later = e.Offset
+		}
+		return later == 0
+	})
+	if later == 0 {
+		return err
+	}
+	return newProblem(http.StatusConflict, "superseded", "a replay would undo the later change of the same key at index %d; "+
+		"rebuild the syncable, or discard the dead letter with `gesta subscriptions skip`", later)
 }
 
 // rebuild empties a syncable's table, if it has one, and delivers all entities again.
