@@ -128,7 +128,10 @@ func (a documentAPI) delete(r *request) (any, error) {
 	case document.KindIngestable:
 		return map[string]any{"id": r.id()}, r.remove(r.ctx, a.kind, r.id(), false)
 	}
-	text := cmp.Or(r.http.URL.Query().Get("keepData"), "false")
+	text := "false"
+	if query := r.http.URL.Query(); query.Has("keepData") {
+		text = query.Get("keepData")
+	}
 	keep, err := strconv.ParseBool(text)
 	if err != nil {
 		return nil, newProblem(http.StatusBadRequest, "invalid_parameter", "keepData is %.40q; it must be true or false", text)

@@ -85,7 +85,7 @@ func (s *Server) handler() http.Handler {
 	mux := http.NewServeMux()
 	s.addPublicRoutes(mux)
 	for _, r := range slices.Concat(currentRoutes(), legacyRoutes()) {
-		mux.Handle(r.method+" "+r.path, s.authenticated(func(w http.ResponseWriter, q *http.Request) { s.serveRoute(r, w, q) }))
+		mux.Handle(r.pattern(), s.authenticated(func(w http.ResponseWriter, q *http.Request) { s.serveRoute(r, w, q) }))
 	}
 	for pattern, instead := range unsupportedRoutes {
 		mux.Handle(pattern, s.authenticated(func(w http.ResponseWriter, _ *http.Request) {
@@ -103,10 +103,12 @@ func (s *Server) handler() http.Handler {
 
 // unknownRoute returns the problem for a request that matches no route.
 func unknownRoute(mux *http.ServeMux, q *http.Request) error {
-	for _, method := range []string{http.MethodGet, http.MethodPost} {
-		if _, pattern := mux.Handler(&http.Request{Method: method, URL: q.URL}); strings.HasPrefix(pattern, method) {
-			return newProblem(http.StatusMethodNotAllowed, "method_not_allowed", "this route does not support %.20s; use %s", q.Method, method)
-		}
+	allowed := slices.DeleteFunc([]string{http.MethodGet, http.MethodPost, http.MethodDelete}, func(method string) bool {
+		_, pattern := mux.Handler(&http.Request{Method: method, URL: q.URL})
+		return !strings.HasPrefix(pattern, method)
+	})
+	if len(allowed) > 0 {
+		return newProblem(http.StatusMethodNotAllowed, "method_not_allowed", "this route does not support %.20s; use %s, or see /docs", q.Method, strings.Join(allowed, " or "))
 	}
 	return newProblem(http.StatusNotFound, "not_found", "no such route; see /docs")
 }
@@ -125,6 +127,9 @@ func (s *Server) serveRoute(r route, w http.ResponseWriter, q *http.Request) {
 	}
 	var result any
 	err := errs.Guard(func() error {
+		if err := r.checkQuery(q.URL.RawQuery); err != nil {
+			return err
+		}
 		own, err := s.newSession(identity)
 		if err != nil {
 			return err

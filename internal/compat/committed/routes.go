@@ -1,7 +1,11 @@
 package committed
 
 import (
+	"maps"
 	"net/http"
+	"net/url"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
@@ -16,10 +20,39 @@ const (
 
 // route is an operation of the API.
 type route struct {
+	// path is followed by the names of the query parameters, as in "/errors?since&limit".
 	method, path string
 	timeout      time.Duration
 	// serve returns the response: nil for an empty body, a reply, or a value to encode as JSON.
 	serve func(*request) (any, error)
+}
+
+// pattern returns the route's pattern for http.ServeMux.
+func (r route) pattern() string {
+	path, _, _ := strings.Cut(r.path, "?")
+	return r.method + " " + path
+}
+
+// checkQuery rejects a query that the route would partly ignore. A misspelled keepData would otherwise drop a table.
+func (r route) checkQuery(text string) error {
+	_, names, _ := strings.Cut(r.path, "?")
+	if names == "" && r.method == http.MethodGet { // nothing can be misspelled, and nothing changes
+		return nil
+	}
+	query, err := url.ParseQuery(text)
+	if err != nil {
+		return newProblem(http.StatusBadRequest, "invalid_parameter", "cannot parse the query: %s", err)
+	}
+	known := append(strings.Fields(strings.ReplaceAll(names, "&", " ")), "consistency") // every read is consistent
+	for _, name := range slices.Sorted(maps.Keys(query)) {
+		switch {
+		case !slices.Contains(known, name):
+			return newProblem(http.StatusBadRequest, "invalid_parameter", "unknown parameter %.40q; this route accepts %s", name, strings.Join(known, ", "))
+		case len(query[name]) > 1:
+			return newProblem(http.StatusBadRequest, "invalid_parameter", "the parameter %s is repeated", name)
+		}
+	}
+	return nil
 }
 
 // documentRoutes returns the routes that releases 0.4 and later have in common, under a prefix.
@@ -30,11 +63,11 @@ func documentRoutes(prefix string) []route {
 		all = append(all,
 			route{http.MethodGet, base, requestTimeout, api.list},
 			route{http.MethodPost, base + "/{id}", configureTimeout, api.post},
-			route{http.MethodDelete, base + "/{id}", configureTimeout, api.delete},
+			route{http.MethodDelete, base + "/{id}?keepData", configureTimeout, api.delete},
 			route{http.MethodGet, base + "/{id}/versions", requestTimeout, api.versions},
 			route{http.MethodGet, base + "/{id}/versions/{version}", requestTimeout, api.version})
 		if kind != document.KindType {
-			all = append(all, route{http.MethodPost, base + "/{id}/rollback", configureTimeout, api.rollback})
+			all = append(all, route{http.MethodPost, base + "/{id}/rollback?to", configureTimeout, api.rollback})
 		}
 	}
 	return all
@@ -46,7 +79,7 @@ func currentRoutes() []route {
 		route{http.MethodPost, "/v1/scrub", requestTimeout, startScrub},
 		route{http.MethodGet, "/v1/ingestable/{id}/status", requestTimeout, getIngestableStatus},
 		route{http.MethodGet, "/v1/syncable/{id}/status", requestTimeout, getSyncableStatus},
-		route{http.MethodGet, "/v1/syncable/{id}/errors", requestTimeout, listDeadLetters},
+		route{http.MethodGet, "/v1/syncable/{id}/errors?since&limit", requestTimeout, listDeadLetters},
 		route{http.MethodPost, "/v1/syncable/{id}/deadletter", configureTimeout, parkFailing},
 		route{http.MethodPost, "/v1/syncable/{id}/replay/{index}", configureTimeout, replayDeadLetter},
 		route{http.MethodPost, "/v1/syncable/{id}/rebuild", configureTimeout, rebuild})
@@ -54,7 +87,7 @@ func currentRoutes() []route {
 
 // legacyRoutes returns the routes of release 0.4.
 func legacyRoutes() []route {
-	return append(documentRoutes(""), route{http.MethodGet, "/proposal", requestTimeout, listProposals})
+	return append(documentRoutes(""), route{http.MethodGet, "/proposal?type&number", requestTimeout, listProposals})
 }
 
 // unsupportedRoutes maps the patterns of Committed's remaining routes to their replacements in Gesta.

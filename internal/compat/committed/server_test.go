@@ -135,6 +135,14 @@ func TestRoutes(t *testing.T) {
 		{"POST /v1/syncable/hook/rollback", "", "400 missing_parameter"},
 		{"POST /v1/syncable/hook/rollback?to=1", "", `200 "version":2`},
 		{"DELETE /v1/syncable/hook?keepData=yes", "", "400 invalid_parameter"},
+		{"DELETE /v1/syncable/hook?keepdata=true", "", "400 this route accepts keepData"},
+		{"DELETE /v1/syncable/hook?keepData", "", "400 invalid_parameter"},
+		{"DELETE /v1/syncable/hook?keepData=true;", "", "400 invalid_parameter"},
+		{"DELETE /v1/syncable/hook?keepData=false&keepData=true", "", "400 invalid_parameter"},
+		{"POST /v1/syncable/hook/rebuild?keepData=true", "", "400 invalid_parameter"},
+		{"GET /v1/syncable/hook/errors?limt=1", "", "400 invalid_parameter"},
+		{"GET /proposal?consistency=stale", "", "200 []"},
+		{"GET /v1/syncable/hook", "", "405 use POST or DELETE"},
 		{"DELETE /v1/syncable/hook", "", `200 {"id":"hook","keepData":false}`},
 		{"DELETE /v1/ingestable/unknown", "", `200 {"id":"unknown"}`},
 		{"GET /v1/syncable/hook/errors", "", `404 "code":"not_found"`},
@@ -267,7 +275,7 @@ func TestOpenAPIListsTheRoutes(t *testing.T) {
 		}
 	}
 	for _, r := range currentRoutes() {
-		want = append(want, r.method+" "+r.path)
+		want = append(want, r.pattern())
 	}
 	slices.Sort(got)
 	if slices.Sort(want); !slices.Equal(got, want) {
