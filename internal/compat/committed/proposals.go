@@ -5,8 +5,13 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"fmt"
+	"maps"
 	"net/http"
+	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 	"unicode/utf8"
 
@@ -25,6 +30,8 @@ type proposedEntity struct {
 	Key    string          `json:"key"`
 	Data   json.RawMessage `json:"data"`
 	Delete bool            `json:"delete"`
+	// TypeName is ignored. It is in the entities that release 0.4 lists, which a client may propose again.
+	TypeName string `json:"typeName"`
 }
 
 // propose writes the entities of a request as one commit.
@@ -42,6 +49,7 @@ func propose(r *request) (any, error) {
 		return nil, err
 	}
 	var streams []event.AppendSpec
+	members := map[int][]int{} // the indexes of each stream's entities
 	indexes := map[[2]string]int{}
 	for i, entity := range entities {
 		typ := c.get(document.KindType, entity.TypeID)
@@ -57,14 +65,37 @@ func propose(r *request) (any, error) {
 			indexes[stream], streams = len(streams), append(streams, event.AppendSpec{Topic: nameOf(entity.TypeID), Key: entity.Key})
 		}
 		streams[indexes[stream]].Events = append(streams[indexes[stream]].Events, e)
+		members[indexes[stream]] = append(members[indexes[stream]], i)
 	}
 	switch err = r.append(r.ctx, streams...); {
 	case errs.CodeOf(err) == errs.TooLarge:
-		return nil, withCode(err, http.StatusRequestEntityTooLarge, "proposal_too_large")
+		return nil, withCode(err, http.StatusRequestEntityTooLarge, "proposal_too_large").forEntities(members)
 	case errs.CodeOf(err) == errs.Invalid && errs.As(err).Details["schema"] != "":
-		return nil, withCode(err, http.StatusBadRequest, "schema_validation_failed")
+		return nil, withCode(err, http.StatusBadRequest, "schema_validation_failed").forEntities(members)
+	case errs.CodeOf(err) == errs.Invalid:
+		return nil, problemOf(err).forEntities(members)
 	}
 	return nil, err
+}
+
+// commitPath matches the start of a field's path in a commit.
+var commitPath = regexp.MustCompile(`^streams\[(\d+)\](?:\.events\[(\d+)\])?`)
+
+// forEntities makes a problem name the field of the proposal instead of that of the commit. members holds the indexes of
+// each stream's entities.
+func (p *problem) forEntities(members map[int][]int) *problem {
+	path := commitPath.FindStringSubmatch(p.Details["field"])
+	if path == nil {
+		return p
+	}
+	stream, _ := strconv.Atoi(path[1])
+	n, _ := strconv.Atoi(path[2]) // 0 for a field of the stream
+	if n < len(members[stream]) {
+		entity := fmt.Sprintf("entities[%d]", members[stream][n])
+		p.Message, p.Details = strings.Replace(p.Message, path[0], entity, 1), maps.Clone(p.Details)
+		p.Details["field"] = entity + p.Details["field"][len(path[0]):]
+	}
+	return p
 }
 
 // entityList decodes a JSON list of at most limit entities. The limit keeps a list of tiny elements from using far more
@@ -77,13 +108,18 @@ type entityList struct {
 // UnmarshalJSON implements json.Unmarshaler.
 func (l *entityList) UnmarshalJSON(text []byte) error {
 	d := json.NewDecoder(bytes.NewReader(text))
+	d.DisallowUnknownFields()                                            // a misspelled "delete" or "key" would store another entity than intended
 	if start, _ := d.Token(); start != nil && start != json.Delim('[') { // the text is valid JSON
 		return errors.New("entities must be a list")
 	}
 	for l.all = nil; d.More() && len(l.all) <= l.limit; {
 		var e proposedEntity
-		if err := d.Decode(&e); err != nil {
-			return err
+		err := d.Decode(&e)
+		if mismatch, is := errors.AsType[*json.UnmarshalTypeError](err); is {
+			err = fmt.Errorf("%s cannot be a JSON %s", cmp.Or(mismatch.Field, "an entity"), mismatch.Value)
+		}
+		if err != nil {
+			return fmt.Errorf("entities[%d]: %w", len(l.all), err)
 		}
 		l.all = append(l.all, e)
 	}
@@ -98,7 +134,7 @@ func decodeProposal(body []byte, limit int) ([]proposedEntity, error) {
 	case len(proposal.Entities.all) == 0:
 		return nil, newProblem(http.StatusBadRequest, "empty_proposal", "entities is empty; a proposal needs at least one entity")
 	case len(proposal.Entities.all) > limit:
-		return nil, newProblem(http.StatusRequestEntityTooLarge, "proposal_too_large", "entities has more than %d elements, the limit limits.commit_events", limit)
+		return nil, newProblem(http.StatusRequestEntityTooLarge, "proposal_too_large", "a proposal can have at most %d entities; split it, or raise limits.commit_events", limit)
 	}
 	return proposal.Entities.all, nil
 }

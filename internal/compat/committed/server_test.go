@@ -115,6 +115,10 @@ func TestRoutes(t *testing.T) {
 
 		{"POST /v1/proposal", "{", "400 invalid_json"},
 		{"POST /v1/proposal", `{"entities": 1}`, "400 invalid_json"},
+		{"POST /v1/proposal", proposal(`{"typeId": "orders"} , {"typeId": "orders", "deleted": true}`), "400 entities[1]: json: unknown field"},
+		{"POST /v1/proposal", proposal(`{"typeId": "orders", "key": 1}`), "400 key cannot be a JSON number"},
+		{"POST /v1/proposal", proposal(`{"typeId": "orders", "kye": "1", "data": {"id": 1}}`), "400 entities[0]: json: unknown field"},
+		{"POST /v1/proposal", proposal(`{"typeId": "orders", "data": {"id": 1}}, {"typeId": "orders", "data": {}}`), `400 "message":"entities[1].data.id is missing`},
 		{"POST /v1/proposal", "{}", "400 empty_proposal"},
 		{"POST /v1/proposal", proposal(`{"typeId": "other"}`), "400 type_not_found"},
 		{"POST /v1/proposal", strings.Repeat(" ", 1001), "413 proposal_too_large"},
