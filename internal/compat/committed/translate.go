@@ -91,8 +91,8 @@ func (s *session) subscription(ctx context.Context, c *catalog, d *document.Docu
 		spec.To.HTTP, err = s.webhook(ctx, d.Webhook, c.get(document.KindType, d.Webhook.Topic).current().Name)
 		return spec, err
 	}
-	// A row that the table rejects becomes a dead letter within seconds. An unavailable database uses up no attempts.
-	spec.Retry = &resource.Retry{Attempts: 3, Every: resource.Duration(time.Second)}
+	// A row that the table rejects becomes a dead letter within a second. An unavailable database uses up no attempts.
+	spec.Retry = &resource.Retry{Attempts: 3, Every: resource.Duration(200 * time.Millisecond)}
 	db := c.get(document.KindDatabase, d.Table.Database).current().Database
 	url, err := s.resourceText(ctx, connectionOf(db))
 	if table := tableMapping(db.Dialect, d.Table); db.Dialect == document.MySQL {
