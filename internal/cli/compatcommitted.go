@@ -65,7 +65,9 @@ func (c *committedCmd) runNode(a *app, s *committed.Settings) error {
 	if len(s.Ignored) > 0 {
 		log.Warn("these Committed environment variables have no effect", "variables", s.Ignored)
 	}
-	if s.CertFile == "" {
+	if s.CertFile == "" && s.Token != "" && !node.IsLoopback(s.Addr) {
+		log.Warn("serving Committed clients without TLS; anyone who can observe the traffic can read the token and the data", "addr", s.Addr)
+	} else if s.CertFile == "" {
 		logPlaintext(log, "Committed", s.Addr)
 	} else if s.Token == "" && s.ClientCAFile == "" && !node.IsLoopback(s.Addr) {
 		log.Warn("serving Committed clients without authentication; set COMMITTED_API_TOKEN, or restrict the port with --bind or a firewall", "addr", s.Addr)

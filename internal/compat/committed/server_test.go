@@ -111,6 +111,7 @@ func TestRoutes(t *testing.T) {
 		{"GET /v1/type/orders/versions/3", "", "404 version_not_found"},
 		{"GET /v1/type/orders/versions/x", "", "400 invalid_version"},
 		{"DELETE /v1/type/orders", "", "405 types_are_version_only"},
+		{"POST /v1/database/db", "[database]\ntype = 'sql'\n[sql]\ndialect = 'postgres'\nconnectionString = '$SHOP'", "400 write ${NAME}"},
 		{"DELETE /v1/database/db", "", "405 method_not_allowed"},
 
 		{"POST /v1/proposal", "{", "400 invalid_json"},

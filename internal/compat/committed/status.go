@@ -3,6 +3,7 @@ package committed
 import (
 	"cmp"
 	"context"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -153,6 +154,9 @@ func (r *request) syncableStatus() (*syncableStatus, error) {
 	return status, err
 }
 
+// restartAdvice matches the remedy for a dropped table, which names operations that Committed's API does not have.
+var restartAdvice = regexp.MustCompile(`restart the subscription to populate .* continue with the next event`)
+
 // syncableStatusOf describes a lane. pending is the last event of its first undelivered commit, or has the offset 0.
 func syncableStatusOf(lane *gestav1.SubscriptionLane, pending *eventwire.Recorded, now time.Time) *syncableStatus {
 	status := &syncableStatus{
@@ -171,7 +175,7 @@ func syncableStatusOf(lane *gestav1.SubscriptionLane, pending *eventwire.Recorde
 		status.Stuck = !status.CaughtUp && now.Sub(pending.RecordedTime) >= stuckAfter
 	}
 	if status.Stuck || status.WorkerState == workerParked {
-		status.Index, status.Since, status.Message = pending.Offset, pending.RecordedTime, lane.GetReason()
+		status.Index, status.Since, status.Message = pending.Offset, pending.RecordedTime, restartAdvice.ReplaceAllString(lane.GetReason(), "rebuild the syncable")
 	}
 	return status
 }

@@ -120,7 +120,10 @@ func (s *session) webhook(ctx context.Context, w *document.Webhook, typeName str
 // documentFields rewrites the messages of an apply for Committed's users, who know the fields of documents.
 var documentFields = strings.NewReplacer(
 	"line 1: ", "", "; pass --force to apply it anyway", "",
+	"to.postgres cannot be used: to.postgres.table", "sql.table", "to.mysql cannot be used: to.mysql.table", "sql.table",
 	"to.postgres failed", "sql.db failed", "to.mysql failed", "sql.db failed", "to.postgres cannot", "sql.table cannot", "to.mysql cannot", "sql.table cannot",
+	"to.postgres.table", "sql.table", "to.mysql.table", "sql.table", "remove it from the source", "remove it from sql.tables",
+	`, or exclude those events with a "where" filter`, "",
 	"to.http failed", "http.url failed", "to.http cannot", "http cannot", "to.http.", "http.",
 	"postgres failed its", "sql.connectionString failed its", "mysql failed its", "sql.connectionString failed its",
 	"postgres cannot be used", "sql cannot be used", "mysql cannot be used", "sql cannot be used",

@@ -71,6 +71,9 @@ func parseConnection(dialect Dialect, text string) (*url.URL, error) {
 	case dialect == MySQL && (u.Scheme == "mysql" || u.Scheme == "mysqls"):
 		return toGestaMySQL(u)
 	}
+	if strings.HasPrefix(text, "$") {
+		return nil, errors.New("is not a URL; to use an environment variable, write ${NAME}")
+	}
 	return nil, errors.New("must have the form " + string(dialect) + "://user:password@host:port/database, with special characters in the password percent-encoded")
 }
 
