@@ -101,6 +101,8 @@ func rollbacks(s *scenario) {
 	s.exec("insert into items values (3, 'c')")
 	hook.expect(s.t, item(1, "a"), item(3, "c"))
 	s.expect(selectCopy, "1,a;3,c")
+	s.exec("insert into parts values (2, 3)") // is not captured
+	s.awaitStatus("ingestable/@", `"caughtUp":true`)
 }
 
 func parentAndChild(s *scenario) {

@@ -50,6 +50,8 @@ type feed struct {
 
 	draining atomic.Int32  // number of Drain calls; while positive, every keepalive writes the checkpoint
 	passed   atomic.Uint64 // position up to which the server has sent everything
+	// uncaptured is the most recent range of WAL that is known to contain no captured change.
+	uncaptured atomic.Pointer[walRange]
 
 	cancel context.CancelCauseFunc
 	ended  sync.WaitGroup
@@ -195,6 +197,9 @@ func (l *streamListener) idle(end LSN, replyRequested bool) error {
 	err := l.into.idle(end, replyRequested || drained)
 	if drained {
 		l.feed.passed.Store(uint64(end))
+	}
+	if !l.into.open {
+		l.feed.uncaptured.Store(&walRange{from: l.into.written, to: l.into.at})
 	}
 	return err
 }

@@ -120,6 +120,19 @@ type slotUsage struct {
 // behind returns the number of WAL bytes that the source has not confirmed.
 func (u *slotUsage) behind() uint64 { return uint64(max(u.end, u.confirmed) - u.confirmed) }
 
+// walRange is a range of WAL positions.
+type walRange struct{ from, to LSN }
+
+// lag is like behind, but excludes WAL without captured changes that directly follows the confirmed position. Such WAL
+// is confirmed only every idleWAL bytes. uncaptured may be nil.
+func (u *slotUsage) lag(uncaptured *walRange) uint64 {
+	done := u.confirmed
+	if uncaptured != nil && done >= uncaptured.from {
+		done = max(done, uncaptured.to)
+	}
+	return uint64(max(u.end, done) - done)
+}
+
 // slotUsage returns the slot's usage, or nil if there is no slot.
 func (w *watcher) slotUsage(ctx context.Context) (*slotUsage, error) {
 	all, err := w.sql.query(ctx, slotUsageSQL, w.at.Slot)
@@ -150,7 +163,7 @@ func (w *watcher) checkSlot(ctx context.Context) (warnings []string, err error) 
 		return nil, err
 	}
 	w.state.Change(func(is *source.FeedStatus) {
-		is.Held, is.LagBytes, is.Position = k.wal, k.behind(), k.confirmed.String()
+		is.Held, is.LagBytes, is.Position = k.wal, k.lag(w.uncaptured.Load()), k.confirmed.String()
 	})
 	if k.sync != "" && k.sync != "async" {
 		return nil, stop("application commits are waiting for this source because synchronous_standby_names matches gesta "+
