@@ -47,21 +47,12 @@ func TestWebhooks(t *testing.T) {
 	s.post("syncable/@", webhook("@", hook.URL)+"method = 'put'\nheaders = [{name = 'X-Key', value = '$$ ${HOOK_SECRET}'}]")
 	hook.reject("poison", http.StatusUnprocessableEntity)
 	hook.reject("stuck", http.StatusGone)
-	// propose writes one commit exactly once.
-	commits := 0
 	propose := func(keys ...string) {
 		var entities []string
 		for _, key := range keys {
 			entities = append(entities, fmt.Sprintf(`{"typeId": "orders", "key": %q, "data": 1}`, key))
 		}
-		commits++
-		eventually(t, func() (bool, any) {
-			var stored []any
-			if s.get(t, "/proposal?type=orders", &stored); len(stored) == commits {
-				return true, nil
-			}
-			return false, d.send(d.next(), "POST", "/v1/proposal", `{"entities": [`+strings.Join(entities, ",")+`]}`)
-		})
+		s.proposeOnce(strings.Join(entities, ","))
 	}
 	propose("poison", "shared")
 	propose("poison", "other", "shared")

@@ -22,6 +22,7 @@ func restart(s *scenario) {
 	s.pause()
 	s.exec("insert into items values (2, 'b')")
 	hook.expect(s.t, item(1, "a"), item(2, "b"))
+	s.pause() // the group's other scenarios end
 	before := state()
 	s.pause() // SIGTERM
 	s.exec("insert into items values (3, 'c')")
@@ -163,6 +164,45 @@ func tableForms(s *scenario) {
 	})
 	s.call(s.t, http.StatusOK, "DELETE", s.expand("/v1/syncable/@-copy?keepData=true"), "")
 	s.expect(selectTables(s), "copy")
+}
+
+// repairs covers the replay of a table's dead letters, and the rebuild of a table that was dropped.
+func repairs(s *scenario) {
+	s.post("syncable/@", copyItems)
+	s.exec("alter table copy add constraint allowed check (name not like 'bad%')")
+	var entities []string
+	for _, entity := range []string{
+		`"1", "data": {"id": 1, "name": "bad"}`, `"1", "data": {"id": 1, "name": "new"}`,
+		`"2", "data": {"id": 2, "name": "bad"}`, `"2", "delete": true`,
+		`"3", "data": {"id": 3, "name": "bad1"}`, `"3", "data": {"id": 3, "name": "bad2"}`,
+		`"4", "data": {"id": 4, "name": "last"}`,
+	} {
+		entities = append(entities, `{"typeId": "@", "key": `+entity+`}`)
+	}
+	s.proposeOnce(entities...)
+	s.expect(selectCopy, "1,new;4,last")
+	var letters []struct{ Index uint64 }
+	eventually(s.t, func() (bool, any) {
+		s.get(s.t, s.expand("/v1/syncable/@/errors"), &letters)
+		return len(letters) == 4, letters
+	})
+	s.exec("alter table copy drop constraint allowed")
+	replay := func(i int) string { return s.expand(fmt.Sprint("/v1/syncable/@/replay/", letters[i].Index)) }
+	s.refuse(s.t, "POST", replay(0), "", http.StatusConflict, "superseded", "")
+	s.refuse(s.t, "POST", replay(1), "", http.StatusConflict, "superseded", "")
+	for i, name := range []string{"bad1", "bad2"} {
+		eventually(s.t, func() (bool, any) { // a replay can take effect although its request fails
+			r := s.send(s.next(), "POST", replay(2+i), "")
+			return s.query(selectCopy) == "1,new;3,"+name+";4,last", r
+		})
+	}
+
+	s.exec("drop table copy")
+	s.propose(`{"typeId": "@", "key": "4", "delete": true}`)
+	s.awaitStatus("syncable/@", "rebuild the syncable")
+	s.call(s.t, http.StatusAccepted, "POST", s.expand("/v1/syncable/@/rebuild"), "")
+	s.expect(selectCopy, "1,new;3,bad2")
+	s.awaitStatus("syncable/@", `"caughtUp":true,"deadLetters":0`)
 }
 
 // selectTables returns the query for the names of the tables that a scenario or its syncables have created.

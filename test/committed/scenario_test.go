@@ -4,6 +4,7 @@ package committed
 
 import (
 	"database/sql"
+	"flag"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -68,45 +69,73 @@ func startEngines(t *testing.T) []*engine {
 	return all
 }
 
+var fullMatrix = flag.Bool("full-matrix", false, "run every scenario with both databases on both deployments")
+
+// testCase is a scenario, and the dialect with which it runs on a single node and on a cluster. "both" selects both
+// dialects, and "" neither.
+type testCase struct {
+	name            string
+	run             func(*scenario)
+	single, cluster string
+}
+
+// TestPipelines runs each scenario with both databases, and most of them on both a single node and a cluster.
 func TestPipelines(t *testing.T) {
 	t.Parallel()
 	engines := startEngines(t)
+	// A scrub erases events of every type, even before they are delivered, and a gap purges the binary log of every
+	// database. Both would disturb the other scenarios. They run first, while there is little to scrub.
+	disruptive := []testCase{{"scrub", scrub, "mysql", "postgres"}, {"gap", gap, "postgres", "mysql"}}
+	others := []testCase{
+		{"legacy tour", legacyTour, "mysql", "postgres"},
+		{"single changes", singleChanges, "postgres", "mysql"},
+		{"transactions", transactions, "mysql", "postgres"},
+		{"rollbacks", rollbacks, "postgres", "mysql"},
+		{"parent and child", parentAndChild, "postgres", "mysql"},
+		{"values", values, "mysql", "postgres"},
+		{"partial key", partialKey, "postgres", "mysql"},
+		{"unseen deletion", unseenDeletion, "mysql", "postgres"},
+		{"history", history, "postgres", "mysql"},
+		{"table forms", tableForms, "mysql", "postgres"},
+		{"restart", restart, "both", "both"},
+		{"refused changes", refusedChanges, "both", ""},
+		{"shared entity key", sharedEntityKey, "both", ""},
+		{"repairs", repairs, "both", ""},
+	}
 	for _, nodes := range []int{1, 3} {
 		t.Run(fmt.Sprint("nodes=", nodes), func(t *testing.T) {
 			d := deploy(t, nodes, "POSTGRES_HOST="+engines[0].host, "MYSQL_HOST="+engines[1].host)
-			stop := func() { d.stop(syscall.SIGTERM) }
-			group := map[string]func(*scenario){
-				"legacy tour": legacyTour, "single changes": singleChanges, "transactions": transactions, "rollbacks": rollbacks,
-				"parent and child": parentAndChild, "values": values, "partial key": partialKey, "unseen deletion": unseenDeletion,
-				"history": history, "scrub": scrub, "table forms": tableForms,
-			}
-			if nodes == 1 { // these do not depend on the number of nodes
-				group["refused changes"], group["shared entity key"] = refusedChanges, sharedEntityKey
-			}
-			runGroup(t, d, engines, group, d.killLeader)
-			runGroup(t, d, engines, map[string]func(*scenario){"restart": restart}, d.killLeader, stop, d.start, func() {})
-			runGroup(t, d, engines, map[string]func(*scenario){"gap": gap}, d.killLeader, stop, d.start)
+			stop, barrier := func() { d.stop(syscall.SIGTERM) }, func() {}
+			runGroup(t, d, engines, disruptive, d.killLeader, stop, d.start)
+			runGroup(t, d, engines, others, d.killLeader, barrier, stop, d.start, barrier)
 		})
 	}
 }
 
-// runGroup runs scenarios concurrently with each engine. When all have called pause for the nth time, it performs the
-// nth step and lets them continue.
-func runGroup(t *testing.T, d *deployment, engines []*engine, group map[string]func(*scenario), steps ...func()) {
+// runGroup runs scenarios concurrently. When all have called pause for the nth time or have ended, it performs the nth
+// step and lets them continue.
+func runGroup(t *testing.T, d *deployment, engines []*engine, group []testCase, steps ...func()) {
 	d.start()
 	var all []*scenario
 	var ended sync.WaitGroup
 	defer ended.Wait()
-	for name, run := range group {
+	for _, c := range group {
+		dialect := c.single
+		if len(d.servers) > 1 {
+			dialect = c.cluster
+		}
 		for _, e := range engines {
+			if dialect == "" || dialect != e.dialect && dialect != "both" && !*fullMatrix {
+				continue
+			}
 			s := &scenario{deployment: d, engine: e, paused: make(chan struct{}), resumed: make(chan struct{}, 1)}
 			defer close(s.resumed)
 			all = append(all, s)
 			ended.Go(func() {
 				defer close(s.paused)
-				t.Run(name+"/"+e.dialect, func(t *testing.T) {
+				t.Run(c.name+"/"+e.dialect, func(t *testing.T) {
 					s.begin(t)
-					run(s)
+					c.run(s)
 					s.end()
 				})
 			})
@@ -131,6 +160,7 @@ type scenario struct {
 	t               *testing.T
 	name            string
 	db              *sql.DB
+	commits         int // written by proposeOnce
 	paused, resumed chan struct{}
 }
 
@@ -194,6 +224,23 @@ func (s *scenario) post(path, text string) response {
 func (s *scenario) propose(entities string) {
 	s.t.Helper()
 	s.post("proposal", `{"entities": [`+entities+`]}`)
+}
+
+// proposeOnce writes each element as one commit of the type @. Unlike propose, it repeats a request only while that has
+// had no effect.
+func (s *scenario) proposeOnce(commits ...string) {
+	s.t.Helper()
+	for _, entities := range commits {
+		s.commits++
+		eventually(s.t, func() (bool, any) {
+			var stored []any
+			if s.get(s.t, s.expand("/proposal?type=@&number=100"), &stored); len(stored) >= s.commits {
+				return true, nil
+			}
+			r := s.send(s.next(), "POST", "/v1/proposal", s.expand(`{"entities": [`+entities+`]}`))
+			return r.status == http.StatusOK, r
+		})
+	}
 }
 
 // ingestable returns a document whose table [sql] ends with the given keys.
