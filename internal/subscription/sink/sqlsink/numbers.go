@@ -49,8 +49,8 @@ func parseDecimal(s string) (d Decimal, ok bool) {
 	return d, true
 }
 
-var errNoNumber = errors.New(`the column requires a number, and the value is not one in plain notation ` +
-	`(for example, "007" would become 7); change the column to a text type`)
+var errNoNumber = errors.New(`the column requires a number, but the value is not a plain decimal number; ` +
+	`correct the value, or change the column to a text type to store values such as "007"`)
 
 // ReadNumber returns the value for a numeric column. It accepts a string only if that is unmistakably a number, unlike
 // "007", "+49" or "12E3".
