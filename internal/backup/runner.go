@@ -334,7 +334,7 @@ func (r *runner) requestPoint(ctx context.Context, name string, create bool) (re
 	case <-r.stopped:
 	}
 	if r.takePoint(p) {
-		return repository.Point{}, errs.New(errs.Unavailable, "restore point %s was not changed in time: %s", name, describeState(r.status.Load()))
+		return repository.Point{}, errs.New(errs.Unavailable, "timed out before restore point %q could be created or deleted; nothing was changed: %s", name, describeState(r.status.Load()))
 	}
 	select {
 	case err := <-p.done:

@@ -134,7 +134,7 @@ func (s *Server) lookup(name string) (*session, error) {
 	case len(all) == 0:
 		return nil, errs.New(errs.NotFound, "the cluster has no backup; apply a resource of kind backup")
 	}
-	return nil, errs.New(errs.Invalid, "the cluster has several backups; specify one of %s", strings.Join(names, ", ")).With("field", "name")
+	return nil, errs.New(errs.Invalid, "the cluster has several backups; specify one of %s (with --backup in the CLI)", strings.Join(names, ", ")).With("field", "name")
 }
 
 // find is like lookup, but includes all changes that were acknowledged before the call.

@@ -291,7 +291,7 @@ func (t backupTarget) verifyOnline(a *app, o output) error {
 			a.note("verified %s; the backup is intact", bytesText(v.ReadBytes))
 			return nil
 		}
-		a.note("found %s; a running backup uploads them again if the cluster still has the data. Check with \"gesta backup list\"",
+		a.note("found %s; a running backup uploads them again if the cluster still has the data. To check, run \"gesta backup verify\" again in a few minutes",
 			count(uint64(len(v.Damaged)), "missing or corrupt object"))
 		return reported{errs.Corrupt}
 	})

@@ -132,7 +132,7 @@ func (c *topicsResumeRetentionCmd) Run(a *app) error {
 	case err != nil:
 		return err
 	case len(resumed) == 0:
-		a.note("retention was not paused")
+		a.note("no retention policy was paused")
 	default:
 		a.note("resumed the retention of %s", strings.Join(resumed, ", "))
 	}

@@ -52,12 +52,12 @@ func (b *Backup) holders(e *event.Erasure, now time.Time) (all []Holder) {
 	for _, t := range b.Timelines {
 		if !t.Current {
 			if overlaps(t.Ranges, e.Since, until) || len(pointsIn(t.Points, e.Since, until)) > 0 {
-				add("the old timeline %s keeps a copy until it is deleted (gesta backup delete --timeline %[1]s)", t.ID)
+				add("the old timeline %s may contain the events until it is deleted (gesta backup delete --timeline %[1]s)", t.ID)
 			}
 			continue
 		}
 		for _, name := range pointsIn(t.Points, e.Since, until) {
-			add("the restore point %s keeps a copy until it is deleted (gesta backup delete %[1]s)", name)
+			add("the restore point %s may contain the events until it is deleted (gesta backup delete %[1]s)", name)
 		}
 		expires := until.Add(b.Lifetime)
 		switch {

@@ -172,7 +172,7 @@ func (c *Catalog) plan(target Target) (*Plan, error) {
 func (c *Catalog) cutAtTime(p *Plan, t time.Time) error {
 	i := lastBefore(c.Metas, t, false)
 	if i < 0 || t.Before(c.Since) {
-		return errs.New(errs.NotFound, "%s is before the start of timeline %s, or has expired", formatTime(t), c.Timeline.ID)
+		return errs.New(errs.NotFound, "%s is before the start of timeline %s, or has expired; gesta backup list shows the restorable times", formatTime(t), c.Timeline.ID)
 	}
 	p.Time, p.Meta, p.Cursors = t, c.Metas[i], c.cursorsAt(t)
 	ids := slices.Clone(p.Meta.Chains)
