@@ -170,22 +170,22 @@ func tableForms(s *scenario) {
 func repairs(s *scenario) {
 	s.post("syncable/@", copyItems)
 	s.exec("alter table copy add constraint allowed check (name not like 'bad%')")
-	var entities []string
+	var letters []struct{ Index uint64 }
 	for _, entity := range []string{
 		`"1", "data": {"id": 1, "name": "bad"}`, `"1", "data": {"id": 1, "name": "new"}`,
 		`"2", "data": {"id": 2, "name": "bad"}`, `"2", "delete": true`,
 		`"3", "data": {"id": 3, "name": "bad1"}`, `"3", "data": {"id": 3, "name": "bad2"}`,
 		`"4", "data": {"id": 4, "name": "last"}`,
 	} {
-		entities = append(entities, `{"typeId": "@", "key": `+entity+`}`)
+		s.proposeOnce(`{"typeId": "@", "key": ` + entity + `}`)
+		if want := len(letters) + 1; strings.Contains(entity, "bad") { // a batch could merge it with the key's next change
+			eventually(s.t, func() (bool, any) {
+				s.get(s.t, s.expand("/v1/syncable/@/errors"), &letters)
+				return len(letters) == want, letters
+			})
+		}
 	}
-	s.proposeOnce(entities...)
 	s.expect(selectCopy, "1,new;4,last")
-	var letters []struct{ Index uint64 }
-	eventually(s.t, func() (bool, any) {
-		s.get(s.t, s.expand("/v1/syncable/@/errors"), &letters)
-		return len(letters) == 4, letters
-	})
 	s.exec("alter table copy drop constraint allowed")
 	replay := func(i int) string { return s.expand(fmt.Sprint("/v1/syncable/@/replay/", letters[i].Index)) }
 	s.refuse(s.t, "POST", replay(0), "", http.StatusConflict, "superseded", "")

@@ -226,21 +226,18 @@ func (s *scenario) propose(entities string) {
 	s.post("proposal", `{"entities": [`+entities+`]}`)
 }
 
-// proposeOnce writes each element as one commit of the type @. Unlike propose, it repeats a request only while that has
-// had no effect.
-func (s *scenario) proposeOnce(commits ...string) {
+// proposeOnce writes a commit of the type @. Unlike propose, it repeats a request only while that has had no effect.
+func (s *scenario) proposeOnce(entities string) {
 	s.t.Helper()
-	for _, entities := range commits {
-		s.commits++
-		eventually(s.t, func() (bool, any) {
-			var stored []any
-			if s.get(s.t, s.expand("/proposal?type=@&number=100"), &stored); len(stored) >= s.commits {
-				return true, nil
-			}
-			r := s.send(s.next(), "POST", "/v1/proposal", s.expand(`{"entities": [`+entities+`]}`))
-			return r.status == http.StatusOK, r
-		})
-	}
+	s.commits++
+	eventually(s.t, func() (bool, any) {
+		var stored []any
+		if s.get(s.t, s.expand("/proposal?type=@&number=100"), &stored); len(stored) >= s.commits {
+			return true, nil
+		}
+		r := s.send(s.next(), "POST", "/v1/proposal", s.expand(`{"entities": [`+entities+`]}`))
+		return r.status == http.StatusOK, r
+	})
 }
 
 // ingestable returns a document whose table [sql] ends with the given keys.
