@@ -13,10 +13,11 @@ import (
 )
 
 type conformCmd struct {
-	Client  bool          `name:"client" help:"Test a client library through its driver program, instead of a handler."`
-	Script  []string      `name:"script" sep:"none" placeholder:"FILE" help:"Test script to run instead of the built-in scripts, which use the account entity kind. Repeatable."`
-	Timeout time.Duration `name:"timeout" default:"10s" placeholder:"DURATION" help:"Time limit for each step (default 10s)."`
-	Command []string      `arg:"" name:"command" passthrough:"" help:"Handler or driver executable and its arguments."`
+	Client   bool          `name:"client" help:"Test a client library through its driver program, instead of a handler."`
+	Webhooks string        `name:"webhooks" placeholder:"FILE" help:"Test the running HTTP handlers in this file, which has the format of gesta serve --webhooks, instead of starting a program."`
+	Script   []string      `name:"script" sep:"none" placeholder:"FILE" help:"Test script to run instead of the built-in scripts, which use the account entity kind. Repeatable."`
+	Timeout  time.Duration `name:"timeout" default:"10s" placeholder:"DURATION" help:"Time limit for each step (default 10s)."`
+	Command  []string      `arg:"" optional:"" name:"command" passthrough:"" help:"Handler or driver executable and its arguments."`
 }
 
 // Help returns the detailed help for gesta conform.
@@ -25,6 +26,8 @@ func (conformCmd) Help() string {
 must connect to the address in GESTA_ADDR and reconnect whenever the connection closes. The built-in scripts use the account entity
 kind described in docs/guides/testing-handlers.md. The exit code is 1 if a response differs from the script.
 
+With --webhooks, no program is started. The tasks that need no session are sent to the HTTP handlers that the file describes.
+
 With --client, the program is a driver that calls a client library as directed by JSON lines on its standard input. Scripted servers
 check the library's retries, failover, resumption and authentication. The built-in scripts run concurrently and take about 20 seconds,
 and each step may take 20 seconds longer than --timeout. See docs/guides/testing-clients.md.
@@ -32,16 +35,23 @@ and each step may take 20 seconds longer than --timeout. See docs/guides/testing
 Examples:
 
     gesta conform -- python3 handler.py
+    gesta conform --webhooks webhooks.json
     gesta conform --client -- python3 driver.py`
 }
 
 func (c *conformCmd) Run(a *app) error {
+	if c.Webhooks != "" && (c.Client || len(c.Command) > 0) {
+		return errs.New(errs.Invalid, "--webhooks cannot be combined with --client or a program; start the HTTP handler separately")
+	}
 	if c.Client {
 		return c.runClient(a)
 	}
 	scripts, err := loadScripts(c.Script, conformance.Scripts, conformance.Parse)
 	if err != nil {
 		return err
+	}
+	if c.Webhooks != "" {
+		return c.runWebhooks(a, scripts)
 	}
 	server, err := conformance.New()
 	if err != nil {

@@ -239,7 +239,7 @@ var plan = map[string]rule{
 	// localcluster runs the binary and uses only its public interfaces.
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
 	"internal/cli": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/backup/restore",
-		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/console", "client", "client/conformance",
+		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/console", "client", "client/conformance", "internal/entity/handler/webhook",
 		"internal/authz", "internal/schema", "internal/schema/registry",
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/redact", "internal/compat/...",
 		"internal/objects", "internal/objects/s3"}},
@@ -356,6 +356,8 @@ var upwardTestImports = map[string][]string{
 	"internal/source/backed": {"internal/kafka", "internal/kafka/kafkatest"},
 	"internal/cli/bench":     {"internal/node"},
 	"internal/cli/demo":      {"internal/node"},
+
+	"internal/entity/handler/webhook": {"client/conformance"}, // runs the handler scripts over HTTP
 
 	// tests use a real node and client
 	"internal/source/backed/writer": {"internal/node", "internal/source/kafka", "client"},
