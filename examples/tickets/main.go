@@ -1,0 +1,44 @@
+// Command tickets runs the handlers of the ticket shop. The domain logic is in package shop, and
+// docs/getting-started/ticket-shop.md shows how to use it.
+//
+// The program connects to the server in GESTA_ADDR.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"os/signal"
+	"strings"
+	"syscall"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/examples/tickets/shop"
+)
+
+func main() {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if err := run(ctx, os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, "tickets:", err)
+		os.Exit(1)
+	}
+}
+
+func run(ctx context.Context, args []string) error {
+	if len(args) != 1 || args[0] != "serve" {
+		return errors.New("usage: tickets serve")
+	}
+	var addrs []string
+	if a := os.Getenv("GESTA_ADDR"); a != "" {
+		addrs = strings.Split(a, ",")
+	}
+	c, err := client.New(client.Options{Addrs: addrs})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	return c.Serve(ctx, client.Service{Name: "tickets", Kinds: shop.Kinds, Logger: slog.New(slog.NewTextHandler(os.Stderr, nil))})
+}
