@@ -8,8 +8,12 @@ import (
 )
 
 // PauseOutward pauses everything that connects to external systems: subscriptions, sources, Kafka-backed topics and
-// backups. It sets Resource.AutoPaused, except where an operator had already paused the resource.
+// backups. It sets Resource.AutoPaused, except where an operator had already paused the resource. It also pauses
+// timers.
 func (m *Meta) PauseOutward(ctx context.Context) error {
+	if err := m.autoPauseTimers(ctx); err != nil {
+		return err
+	}
 	p, backed := pause{On: true, Auto: true}, m.Backed()
 	all, _, _ := m.Declared("")
 	for i := range all {

@@ -28,11 +28,17 @@ type catalog struct {
 	// resourcesChanged is closed and replaced whenever the resources change.
 	resourcesChanged chan struct{}
 	topicsChanged    chan struct{} // likewise for the set of topics
+	timersChanged    chan struct{} // likewise for Timers and the feature level
 }
 
-// setState publishes a new state, and wakes the waiters for resources or topics if those have changed.
+// setState publishes a new state, and wakes the waiters for resources, topics or timers if those have changed.
 func (c *catalog) setState(next *state) {
 	was := c.state.Swap(next)
+	if was == nil || was.Timers != next.Timers || was.Feature != next.Feature {
+		c.watchMu.Lock()
+		broadcast(&c.timersChanged)
+		c.watchMu.Unlock()
+	}
 	declared := was == nil || was.Touched != next.Touched
 	laid := was == nil || was.Placed != next.Placed || len(was.Topics) != len(next.Topics)
 	if !declared && !laid {

@@ -78,6 +78,7 @@ type command struct {
 	Withdraw *withdrawal           `json:"withdraw,omitempty"`
 	Pause    *pause                `json:"pause,omitempty"`
 	Access   *authz.Change         `json:"access,omitempty"`
+	Timers   *timersChange         `json:"timers,omitempty"`
 }
 
 // state is the result of applying all commands. It is immutable: apply returns a new one, so readers need no lock.
@@ -103,6 +104,8 @@ type state struct {
 	Placed uint64 `json:"placed,omitempty"`
 	// Access is the access-control state, other than the rules, which are resources.
 	Access authz.State `json:"access,omitzero"`
+	// Timers controls the timer workers.
+	Timers Timers `json:"timers,omitzero"`
 }
 
 // newState returns the state of an empty log.
@@ -163,6 +166,8 @@ func (s *state) apply(index uint64, payload []byte) (next *state, refusal, err e
 		refusal = next.pause(c.Pause)
 	case c.Access != nil:
 		refusal = next.changeAccess(c.Access)
+	case c.Timers != nil:
+		next.Timers.change(c.Timers)
 	default:
 		return nil, nil, errs.New(errs.Unsupported, "meta log entry %d has an unknown type; upgrade this node", index)
 	}
