@@ -29,7 +29,7 @@ NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|sdk)$$
 # The consensus simulator, and the deterministic simulations in other packages. Those run all their seeds only without the
 # race detector (testkit.Seeds).
 SIMULATOR   := /internal/sim$$
-SIMULATIONS := -run '^TestSimulation' $(addprefix ./internal/,source source/backed subscription subscription/sink/kafka)
+SIMULATIONS := -run '^TestSimulation' $(addprefix ./internal/,source source/backed subscription subscription/sink/kafka timers)
 
 # If Go is missing or too old, tools/golang downloads it into bin/tools/go.
 ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)
