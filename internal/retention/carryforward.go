@@ -6,6 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/timers"
 )
 
 // carryForward re-appends the system state (cursors, table definitions and similar) that is stored before a segment, so
@@ -19,7 +20,7 @@ func (f *trimmer) carryForward(ctx context.Context, segment uint64) error {
 	_, schemas := event.SchemasStream()
 	for _, s := range all {
 		switch {
-		case s.Topic != event.Cursors:
+		case s.Topic != event.Cursors, s.Key == timers.CheckpointKey:
 			err = f.reappend(ctx, s.Topic, s.Key, func(r *eventwire.Recorded) *event.Commit {
 				return event.NewSystem(s.Topic, s.Key, event.Expect{}, &event.Event{ID: rand.Text(), Type: r.Type, ContentType: r.ContentType, Data: r.Data}, nil)
 			})

@@ -15,6 +15,7 @@ import (
 // Log is the leader's access to a shard. It is valid for one term.
 type Log interface {
 	Append(ctx context.Context, commit *event.Commit) (event.Outcome, error)
+	Submit(calls []*event.Call)
 	Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error)
 	Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, error)
 	Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error)

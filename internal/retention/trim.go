@@ -21,6 +21,8 @@ type trimmer struct {
 	settled  settledSegments
 	warnings warnState
 	last     uint64 // the last offset in the previous round
+
+	timerCopies timerCopies
 }
 
 // cachedUsage is the cached event count and size of a topic in one segment.
@@ -77,6 +79,7 @@ func (f *trimmer) round(ctx context.Context) error {
 		}
 		c = p.plan(held)
 	}
+	f.timerCopies.limit(p, &c)
 	expiring := p.expiring(&c)
 	refused := f.allowExpiry(ctx, expiring, &c)
 	switch f.report(p, c); {
@@ -309,6 +312,9 @@ func (f *trimmer) trim(ctx context.Context, p *logState, n int) error {
 		}
 	}
 	segment := p.segments[n].Segment
+	if err := f.copyTimers(ctx, p, n); err != nil {
+		return err
+	}
 	if err := f.carryForward(ctx, segment); err != nil {
 		return err
 	}
