@@ -65,7 +65,7 @@ type server struct {
 }
 
 // serve starts a server and waits until it logs that it is ready.
-func serve(t *testing.T, bin, data string, more ...string) *server {
+func serve(t testing.TB, bin, data string, more ...string) *server {
 	t.Helper()
 	args := append([]string{"serve", "--data", data, "--http", "127.0.0.1:0", "--log-format", "json"}, more...)
 	if len(more) == 0 {
@@ -107,7 +107,7 @@ func (s *server) follow(out io.Reader, ready chan<- [2]string) {
 	}
 }
 
-func (s *server) end(t *testing.T, signal os.Signal) {
+func (s *server) end(t testing.TB, signal os.Signal) {
 	t.Helper()
 	if err := s.cmd.Process.Signal(signal); err != nil {
 		t.Fatal(err)
