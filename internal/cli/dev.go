@@ -59,7 +59,7 @@ func (c *devCmd) Run(a *app) error {
 	}
 	d := &devSession{app: a}
 	o := localcluster.Options{
-		Program: a.Program, Args: []string{"--log-format", "text"}, Dir: c.Data, Nodes: c.Nodes, GRPC: c.GRPC, HTTP: c.HTTP, Peer: c.Peer, MutualTLS: true,
+		Program: a.Program, Args: []string{"--log-format", "text", "--timers-test-clock"}, Dir: c.Data, Nodes: c.Nodes, GRPC: c.GRPC, HTTP: c.HTTP, Peer: c.Peer, MutualTLS: true,
 		OnExit: func(fault error) { d.printf("%v", fault) },
 	}
 	if c.Logs {

@@ -3,6 +3,7 @@ package gateway
 import (
 	"context"
 	"log/slog"
+	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/authz"
@@ -41,6 +42,9 @@ type EntityOptions struct {
 
 	// EnableActions prepares the cluster to deliver actions to the given kinds. If it is nil, actions are not supported.
 	EnableActions func(ctx context.Context, kinds []string) error
+
+	// ClockShift returns the value for entity.Call.Shift. It is nil without a test clock.
+	ClockShift func() time.Duration
 
 	// IDs is the prefix of generated command IDs. No other process may ever use the same prefix.
 	IDs string
@@ -92,10 +96,10 @@ func errNoEntities() error {
 // Execute submits one caller's commands in order. Each call's Done is called once with the result. For accepted calls,
 // it is not called before Execute returns.
 func (es *entityService) Execute(caller Caller, calls []*entity.Call) {
-	now := es.clock.Now()
+	now, shift := es.clock.Now(), es.router.shift()
 	accepted := calls[:0:len(calls)]
 	for _, c := range calls {
-		c.Received = now
+		c.Received, c.Shift = now, shift
 		if c.Deadline.IsZero() {
 			c.Deadline = now.Add(DefaultTimeout)
 		}

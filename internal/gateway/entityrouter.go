@@ -58,6 +58,7 @@ type entityRouter struct {
 	nodes      Nodes              // may be nil
 	admission  *admission
 	clock      clock.Clock
+	clockShift func() time.Duration // may be nil
 	retries    retryQueue
 	ids        idGenerator
 }
@@ -67,7 +68,7 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 	if o.Logger == nil {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
-	er.placement, er.nodes, er.ids.prefix = o.Placement, o.Nodes, o.IDs
+	er.placement, er.nodes, er.ids.prefix, er.clockShift = o.Placement, o.Nodes, o.IDs, o.ClockShift
 	c := entity.Config{
 		Limits: *l, Logger: o.Logger, Listener: o.Listener, IDPrefix: o.IDs + "c", EveryState: o.EveryState, Compaction: o.Kept, Migrations: o.Migrations,
 	}
@@ -75,6 +76,14 @@ func (er *entityRouter) open(o *EntityOptions, l *limits.Limits, log *entityLog)
 		c.ServedElsewhere, c.Redispatch = er.servedRemotely, er.redispatch
 	}
 	er.dispatcher = entity.Open(c, log, er.clock)
+}
+
+// shift returns how far the test clock is ahead.
+func (er *entityRouter) shift() time.Duration {
+	if er.clockShift == nil {
+		return 0
+	}
+	return er.clockShift()
 }
 
 // owner returns the node that runs an entity, and whether that is this node.
@@ -296,7 +305,7 @@ func (er *entityRouter) ExecuteForPeer(body []byte, deadline time.Time, done fun
 	c := callOf(q)
 	c.Crashes, c.RequestContext, c.Receipt = int(lost.GetLosses()), lost.GetAside(), receiptOf(lost.GetReceipt())
 	c.Hops = int(lost.GetHops())
-	c.Received, c.Deadline, c.Forwarded = er.clock.Now(), deadline, true
+	c.Received, c.Shift, c.Deadline, c.Forwarded = er.clock.Now(), er.shift(), deadline, true
 	c.Done = func(c *entity.Call) {
 		response, err := proto.Marshal(replyOf(c))
 		if err != nil {

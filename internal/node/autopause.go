@@ -10,9 +10,9 @@ import (
 // RecoveryNotice describes the state of a cluster after a forced recovery or a restore.
 const RecoveryNotice = "subscriptions, sources, retention and backups stay paused until you resume them; \"gesta status\" shows what is still paused"
 
-// pauseWarnings counts what a recovery, a restore or --paused has paused, and names the commands that resume it. It also
-// warns if no backup is running, provided that the cluster has a backup or is still recovering. The warnings contain no
-// resource names, because readiness checks need no credentials.
+// pauseWarnings counts what a recovery, a restore or --paused has paused, and names the commands that resume it. It reports
+// paused timers regardless of the cause. It also warns if no backup is running, provided that the cluster has a backup or
+// is still recovering. The warnings contain no resource names, because readiness checks need no credentials.
 func pauseWarnings(m *meta.Meta) (warnings []string) {
 	all, _, _ := m.Declared("")
 	autoPaused, backups, running := map[string]int{}, 0, 0
@@ -35,10 +35,14 @@ func pauseWarnings(m *meta.Meta) (warnings []string) {
 	add("sources", autoPaused[resource.KindSource]+autoPaused[resource.KindTopic], "sources resume NAME")
 	add("subscriptions", autoPaused[resource.KindSubscription], "subscriptions resume NAME")
 	add("retention policies", len(m.RetentionTopics(true)), "topics resume-retention --all")
+	recovering := len(warnings) > 0
+	if timers, _ := m.Timers(); timers.Paused != "" {
+		warnings = append(warnings, "timers are paused: "+timers.Reason()+" (gesta timers resume)")
+	}
 	switch {
 	case backups > 0 && running == 0:
 		warnings = append(warnings, "the cluster has no running backup (gesta backup resume)")
-	case backups == 0 && len(warnings) > 0:
+	case backups == 0 && recovering:
 		warnings = append(warnings, "the cluster has no running backup")
 	}
 	return warnings

@@ -17,7 +17,7 @@ type Config struct {
 	MinFreeDisk  int64         // minimum free bytes on the data volume
 	MemoryLimit  int64         // soft memory limit in bytes; 0 derives it from the cache sizes
 	Insecure     bool          // allows non-loopback listeners without TLS
-	Paused       bool          // pauses subscriptions, sources, retention and backups before they start
+	Paused       bool          // pauses subscriptions, sources, timers, retention and backups before they start
 	TLSCert      string        // PEM file
 	TLSKey       string        // PEM file
 	TLSMode      string        // whether plaintext is accepted in addition to TLS
@@ -38,6 +38,7 @@ type Config struct {
 	Webhooks      string // optional JSON file that lists webhook handlers
 	Web           HTTPConfig
 	Cluster       ClusterConfig
+	Timers        TimerConfig
 	Limits        limits.Limits
 
 	unknownEnv string // space-separated names of the unknown GESTA_ variables that were ignored

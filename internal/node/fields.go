@@ -61,7 +61,7 @@ func serverFields() []Field {
 			func(c *Config) *int64 { return &c.MemoryLimit }),
 		boolean(Field{Name: "insecure", Default: "false", Help: "allow listening on non-loopback addresses without TLS. Anyone who can reach the port can then read and write all data"},
 			func(c *Config) *bool { return &c.Insecure }),
-		boolean(Field{Name: "paused", Default: "false", Help: "start with all subscriptions, sources, retention policies and backups paused until they are explicitly resumed. Use this for a copy of a cluster, such as a restored backup, that must not deliver to the original's sinks or take over its replication slots"},
+		boolean(Field{Name: "paused", Default: "false", Help: "start with all subscriptions, sources, timers, retention policies and backups paused until they are explicitly resumed. Use this for a copy of a cluster, such as a restored backup, that must not deliver to the original's sinks or take over its replication slots"},
 			func(c *Config) *bool { return &c.Paused }),
 		text(Field{Name: "tls.cert", Kind: Path, Help: "PEM certificate chain for gRPC and HTTP, reloaded when the file changes. Requires tls.key"},
 			func(c *Config) *string { return &c.TLSCert }),
@@ -86,7 +86,7 @@ func serverFields() []Field {
 			func(c *Config) *string { return &c.LogLevel }),
 		text(Field{Name: "log.format", Kind: Text, Default: "auto", Range: "auto, text or json", Help: "log format. With auto, logs are text in a terminal and JSON otherwise"},
 			func(c *Config) *string { return &c.LogFormat }),
-	}, clusterFields(), handlerFields(), observabilityFields(), httpFields())
+	}, clusterFields(), handlerFields(), timerFields(), observabilityFields(), httpFields())
 }
 
 // limitFields returns a setting for each limit.

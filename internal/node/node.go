@@ -16,6 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/authn/oidc"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/backup"
+	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/clusteradmin"
 	"github.com/gesta-db/gesta/internal/entity"
@@ -28,6 +29,7 @@ import (
 	"github.com/gesta-db/gesta/internal/server/rpc"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/timers"
 	"github.com/gesta-db/gesta/internal/verify"
 )
 
@@ -35,6 +37,7 @@ import (
 type Node struct {
 	config    Config
 	log       *slog.Logger
+	clock     clock.Clock
 	version   string
 	console   fs.FS // nil if the node serves no console
 	metrics   *metrics
@@ -59,6 +62,7 @@ type Node struct {
 	grpc          *grpcserver.Server
 	subscriptions *subscription.Subscriptions
 	outbox        *outbox.Outbox
+	timers        *timers.Workers
 	sources       *source.Sources
 	retention     atomic.Pointer[retention.Server]
 	sourceServer  *source.Server      // set before requests are served
@@ -87,7 +91,7 @@ func Start(ctx context.Context, c Config, with ...Option) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		config: c, log: o.log, version: o.version, console: o.console, metrics: newMetrics(), failed: make(chan error, 1), starting: &readiness{},
+		config: c, log: o.log, clock: o.clock, version: o.version, console: o.console, metrics: newMetrics(), failed: make(chan error, 1), starting: &readiness{},
 	}
 	n.metrics.startGauges(o.version, func() bool { ready, _ := n.starting.Ready(); return ready })
 	if err := n.open(ctx, o); err != nil {
@@ -165,6 +169,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.startBackups(o)
 	n.startSources(o)
 	n.startSubscriptions(o) // after sources, which subscriptions wait for
+	n.startTimers(o)
 	n.startRetention(o)
 	n.startSchemas()
 	if err := n.repeatErasures(ctx); err != nil {
@@ -239,6 +244,7 @@ func (n *Node) openGate(o *options) {
 			Migrations: func() entity.Migrations { return n.engine.schemas.Reading() },
 
 			EnableActions: n.enableActions,
+			ClockShift:    n.commandShift(),
 		},
 	})
 	gestav1.RegisterClusterServer(n.gate.Admin(), n.clusterAdmin())

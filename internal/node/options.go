@@ -102,7 +102,7 @@ func WithFS(fsys vfs.FS) Option { return func(o *options) { o.fs = fsys } }
 // WithFeatureLevel makes the node behave like an older release that supports only the given feature level.
 func WithFeatureLevel(level uint32) Option { return func(o *options) { o.feature = level } }
 
-// WithClock replaces the node's wall clock. Timers still use the system clock.
+// WithClock replaces the node's wall clock. Timeouts and tickers still use the system clock.
 func WithClock(c clock.Clock) Option { return func(o *options) { o.clock = c } }
 
 // WithNetwork makes the node listen and connect to its peers through n.

@@ -132,6 +132,9 @@ func (p *peers) rejections() (why []string) {
 
 // Call dispatches a peer's request to the first component that handles the method.
 func (p *peers) Call(ctx context.Context, _ transport.Peer, method string, body []byte) ([]byte, error) {
+	if method == methodRefreshClock {
+		return nil, p.host.Meta().Refresh(ctx)
+	}
 	answer, handled, err := p.host.Call(ctx, method, body)
 	if !handled {
 		answer, handled, err = transport.AnswerShard(ctx, p.shard, method, body)

@@ -96,6 +96,8 @@ func metricsPage() string {
 	m.sourceMetrics(nil)
 	m.backupMetrics(nil, nil)
 	m.retentionMetrics(nil)
+	m.timerLateness()
+	m.timerGauges(nil, nil)
 	m.schemaMetrics(nil)
 	var b strings.Builder
 	b.WriteString(generatedNote + `# Metrics

@@ -1,0 +1,146 @@
+package node
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/timers"
+)
+
+// TimerConfig holds the settings of the timer workers.
+type TimerConfig struct {
+	MaxClockJump time.Duration // a larger forward jump of the clock pauses timers; 0 means no limit
+	TestClock    bool          // allows advancing the time of timers and commands
+}
+
+// minClockJump is the lower bound of timers.max_clock_jump. It is well above the interval between checkpoints.
+const minClockJump = time.Hour
+
+func timerFields() []Field {
+	return []Field{
+		duration(Field{Name: "timers.max_clock_jump", Default: "168h", Range: "0s, or at least 1h",
+			Help:   "pause all timers until gesta timers resume if the clock is more than this past their last checkpoint, because it is wrong or the cluster was down. 0s disables the check",
+			Reason: "a clock that is set to the wrong year must not fire every timer, but an outage over a long weekend should need no intervention"},
+			func(c *Config) *time.Duration { return &c.Timers.MaxClockJump }),
+		boolean(Field{Name: "timers.test_clock", Default: "false",
+			Help: "allow gesta timers advance, which permanently moves the time of timers and commands forward. For development and tests only; gesta dev sets it. Use the same value on all nodes"},
+			func(c *Config) *bool { return &c.Timers.TestClock }),
+	}
+}
+
+func (c *Config) checkTimers() error {
+	if d := c.Timers.MaxClockJump; d != 0 && d < minClockJump {
+		return invalidSetting("timers.max_clock_jump", "is %s; it must be 0s or at least 1h", d)
+	}
+	return nil
+}
+
+// startTimers starts firing the timers of the shards that this node leads.
+func (n *Node) startTimers(o *options) {
+	group := n.engine.host.Meta()
+	lateness := n.metrics.timerLateness()
+	n.timers = timers.New(timers.Options{
+		Control: n.timerControl, Refresh: group.Refresh, Pause: group.PauseTimersForClock,
+		Fired:        func(late time.Duration) { lateness.Observe(late.Seconds()) },
+		TopicDeleted: func(topic string, shard uint32) bool { return slices.Contains(group.Dropped()[topic], shard) },
+		MaxClockJump: n.config.Timers.MaxClockJump, Clock: o.clock, Logger: n.log.With("part", "timers"),
+	})
+	n.metrics.timerGauges(n.timers, n.timerControl)
+	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) {
+		if replica := n.engine.host.Local(lead.Shard); replica != nil {
+			n.timers.Lead(ctx, lead.Shard, timers.Log{Replica: replica, Submit: lead.Submit})
+		}
+	})
+}
+
+// timerControl returns the state that controls the timer workers. Without the test clock, it ignores any stored shift.
+func (n *Node) timerControl() (timers.Control, <-chan struct{}) {
+	group := n.engine.host.Meta()
+	state, changed := group.Timers()
+	c := timers.Control{Enabled: group.Feature() >= meta.FeatureActions, Paused: state.Paused != "", Confirmed: state.Resumed}
+	if n.config.Timers.TestClock {
+		c.Shift = state.TimerShift
+	}
+	return c, changed
+}
+
+func (m *metrics) timerLateness() prometheus.Histogram {
+	return m.histogram("gesta_timer_lateness_seconds", "Time from a timer's due time until its firing was committed, in seconds. The count is the number of timers that this node has fired.", latencyBuckets)
+}
+
+func (m *metrics) timerGauges(workers *timers.Workers, control func() (timers.Control, <-chan struct{})) {
+	m.gaugeFunc("gesta_timers_queued", "Timers that are overdue or due within about two minutes, up to 250,000 for each shard that this node leads. Cancelled timers count until their due time.", func() float64 {
+		return float64(workers.Stats().Queued)
+	})
+	m.gaugeFunc("gesta_timers_overdue_seconds", "How long the earliest queued timer has been due, in seconds. Covers the shards that this node leads.", func() float64 {
+		return workers.Stats().Overdue.Seconds()
+	})
+	m.gaugeFunc("gesta_timers_paused", "1 if timers are paused by an operator, a recovery or a clock jump, otherwise 0.", func() float64 {
+		if c, _ := control(); c.Paused {
+			return 1
+		}
+		return 0
+	})
+}
+
+// timerNow returns the time by which timers fire.
+func (n *Node) timerNow() time.Time {
+	c, _ := n.timerControl()
+	return n.clock.Now().Add(c.Shift)
+}
+
+// commandShift returns the function that reports how far the test clock is ahead for commands, or nil without the test
+// clock.
+func (n *Node) commandShift() func() time.Duration {
+	if !n.config.Timers.TestClock {
+		return nil
+	}
+	return func() time.Duration {
+		state, _ := n.engine.host.Meta().Timers()
+		return state.CommandShift
+	}
+}
+
+// advanceTime moves the cluster's test clock forward; see timers.TestClock.
+func (n *Node) advanceTime(ctx context.Context, d time.Duration, undelivered func(context.Context) (string, error)) (time.Time, error) {
+	if !n.config.Timers.TestClock {
+		return time.Time{}, errs.New(errs.Unsupported, "cannot advance the time: this node has no test clock; use gesta dev, or start a test node with --timers-test-clock")
+	}
+	if err := n.engine.host.Meta().Refresh(ctx); err != nil {
+		return time.Time{}, err
+	}
+	tc := timers.TestClock{Control: n.timerControl, SetShift: n.setClockShift, Undelivered: undelivered, Clock: n.clock}
+	for _, number := range n.engine.router.Shards() {
+		log, err := n.engine.router.Shard(number)
+		if err != nil {
+			return time.Time{}, err
+		}
+		tc.Shards = append(tc.Shards, log)
+	}
+	return tc.Advance(ctx, d)
+}
+
+// methodRefreshClock is the peer method that waits until a node knows the current shifts of the test clock.
+const methodRefreshClock = "timers.refresh_clock"
+
+// refreshClockTimeout limits the wait for other nodes, which may be down.
+const refreshClockTimeout = 5 * time.Second
+
+// setClockShift raises the shift of the test clock. It shifts commands on all nodes before timers, so that no timer's
+// command appears to arrive before its due time.
+func (n *Node) setClockShift(ctx context.Context, shift time.Duration) error {
+	group := n.engine.host.Meta()
+	if err := group.ShiftClock(ctx, shift, 0); err != nil {
+		return err
+	}
+	limited, cancel := context.WithTimeout(ctx, refreshClockTimeout)
+	defer cancel()
+	n.callOthers(limited, methodRefreshClock, nil) // a node that is down catches up when it starts
+	return group.ShiftClock(ctx, shift, shift)
+}
