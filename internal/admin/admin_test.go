@@ -142,7 +142,7 @@ func TestDescribe(t *testing.T) {
 	}
 	schema := d["components"].(object)["r"].(object)["content"].(object)["application/json"].(object)["schema"].(object)
 	properties := schema["properties"].(object)
-	if !reflect.DeepEqual(properties["node_id"], object{"type": "mine"}) || properties["uptime_seconds"] == nil || len(schema["required"].([]any)) != len(properties)-1 {
+	if !reflect.DeepEqual(properties["node_id"], object{"type": "mine"}) || properties["uptime_seconds"] == nil || len(schema["required"].([]any)) != len(properties)-3 { // node_id and two optional fields
 		t.Error(schema)
 	}
 	if Describe(d) {

@@ -104,9 +104,9 @@ func (d *demoRun) keepRunning(running *node.Node, backupDir string) error {
 	var traffic sync.WaitGroup
 	defer traffic.Wait()
 	defer stop()
-	traffic.Go(func() { bank.RunTraffic(ctx) })
 	d.step("Start a bank", "live payments, a schema, a SQL read model, a backup, and one receipt that cannot be delivered")
 	d.printNextSteps(running.ConsoleURL())
+	traffic.Go(func() { bank.RunTraffic(ctx) })
 	select {
 	case <-ctx.Done():
 		return nil // Ctrl-C is the normal way to exit

@@ -52,7 +52,7 @@ func TestDevCommands(t *testing.T) {
 		t.Fatalf("exit code %d\n%s%s", code, &out, &fault)
 	}
 	rest := out.String()
-	for _, want := range []string{"1 node is ready", "n1 was killed", "n1 is ready again", "n1 has stopped", "n1 is ready again", `node "2" not found`, "n1 is running"} {
+	for _, want := range []string{"Console: http://127.0.0.1:", "1 node is ready", "n1 was killed", "n1 is ready again", "n1 has stopped", "n1 is ready again", `node "2" not found`, "n1 is running"} {
 		_, after, found := strings.Cut(rest, want)
 		if !found {
 			t.Fatalf("%q is missing or out of order:\n%s", want, &out)

@@ -24,7 +24,8 @@ func TestCheckArgOrder(t *testing.T) {
 // The welcome message has commands that work when copied.
 func TestWelcome(t *testing.T) {
 	usual := bannerText("gesta", &node.Config{Data: "./gesta-data"}, "127.0.0.1:7070", "127.0.0.1:7080")
-	if !strings.Contains(usual, "\n  gesta read orders\n") || !strings.Contains(usual, "http://127.0.0.1:7080/docs") || strings.Count(usual, "\n") != 8 {
+	if !strings.Contains(usual, "\n  gesta read orders\n") || !strings.Contains(usual, "http://127.0.0.1:7080/docs") || strings.Count(usual, "\n") != 9 ||
+		!strings.Contains(usual, "Console: http://127.0.0.1:7080/console/\n") {
 		t.Error(usual)
 	}
 	other := bannerText("bin/gesta", &node.Config{Data: "my data", TLSCert: "cert.pem", InitialAccess: "closed"}, "[::]:7070", "[::]:80")

@@ -1314,15 +1314,6 @@ components:
           description: 'The shard of each partition. A key''s stream is at the zero-based index XXH64(key, seed 0) mod the number of partitions.'
         events: {type: integer, minimum: 0, description: 'The number of events, as known to the responding node. It may briefly be stale if the node was partitioned.'}
         kafka: {type: string, description: 'The backing Kafka topic, for a Kafka-backed topic. GET /v1/sources reports the ingestion lag.'}
-        keep:
-          type: object
-          description: The retention policy and its status. Omitted if events are retained forever.
-          required: [rule, from, shards, paused]
-          properties:
-            rule: {description: 'The policy as applied.'}
-            from: {type: [string, 'null'], format: date-time, description: 'The time at which the policy takes effect.'}
-            shards: {type: array, items: {description: 'The retention status of a shard. See gesta.v1.ShardKeep.'}}
-            paused: {type: boolean, description: 'True if a recovery or restore has paused the policy.'}
         activity:
           type: object
           description: The events of the last five minutes, if requested. Omitted if the topic's shards do not respond within a second.
