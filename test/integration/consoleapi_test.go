@@ -161,7 +161,7 @@ const flowResources = `
 ---
 {kind: source, name: big, topic: big, events: {topic: "shop.*", where: data.total > 100}}
 ---
-{kind: subscription, name: bill, topic: big, start_paused: true, to: {entity: {kind: "shop.{data.region}", key: key, command: Bill}}}
+{kind: subscription, name: bill, topic: big, types: [Placed], start_paused: true, to: {entity: {kind: "shop.{data.region}", key: key, command: Bill}}}
 ---
 {kind: subscription, name: workers, topics: [shop.us, "later.*"]}
 `
