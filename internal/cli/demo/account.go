@@ -38,13 +38,13 @@ const maxAmount = 1_000_000_000
 
 // Accounts defines the account entity kind, with its decide and fold functions.
 var Accounts = &client.Entity[Account, any, any]{
-	Kind: "account", Decide: decide, Fold: fold,
+	Kind: "account", Decide: decideAccount, Fold: foldAccount,
 	Commands: client.Commands[any]{"Open": Open{}, "Deposit": Deposit{}, "Withdraw": Withdraw{}},
 	Events:   client.Events[any]{"Opened": {0: Opened{}}, "Deposited": {0: Deposited{}}, "Withdrawn": {0: Withdrawn{}}},
 }
 
-// decide returns the event for a command, with the new balance as the reply, or rejects the command.
-func decide(a Account, command any, _ *client.About) (d client.Decision[any], err error) {
+// decideAccount returns the event for a command, with the new balance as the reply, or rejects the command.
+func decideAccount(a Account, command any, _ *client.About) (d client.Decision[any], err error) {
 	var event any
 	switch c := command.(type) {
 	case Open:
@@ -61,7 +61,7 @@ func decide(a Account, command any, _ *client.About) (d client.Decision[any], er
 	if err != nil {
 		return d, err
 	}
-	return client.Decision[any]{Events: []any{event}, Reply: fold(a, event).Balance}, nil
+	return client.Decision[any]{Events: []any{event}, Reply: foldAccount(a, event).Balance}, nil
 }
 
 // checkAmount rejects an amount that is out of range.
@@ -72,8 +72,8 @@ func checkAmount(amount int64) error {
 	return nil
 }
 
-// fold returns the state after an event.
-func fold(a Account, event any) Account {
+// foldAccount returns the state after an event.
+func foldAccount(a Account, event any) Account {
 	switch e := event.(type) {
 	case Opened:
 		a.Owner = e.Owner
