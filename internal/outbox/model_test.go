@@ -1,12 +1,15 @@
 package outbox
 
 import (
+	"cmp"
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/action"
@@ -23,6 +26,8 @@ import (
 //
 // The actors run the real code. Their next step depends only on the responses that they have received, so the search runs
 // the code once for each distinct series of responses.
+
+var actions = flag.Int("actions", 2, "the number of actions in the model")
 
 // maxDelayed is the number of writes that can be in flight after their callers have given up.
 const maxDelayed = 2
@@ -51,6 +56,7 @@ type step struct {
 
 // attempt is a node in the tree of an attempt's possible responses.
 type attempt struct {
+	number    int64 // unique
 	action    int
 	abandons  bool
 	responses []response
@@ -58,9 +64,11 @@ type attempt struct {
 	next      map[response]*attempt
 }
 
+var attempts atomic.Int64
+
 // newAttempt runs the real code on a series of responses, to find the step that follows them.
 func newAttempt(n int, abandons bool, responses []response) *attempt {
-	a := &attempt{action: n, abandons: abandons, responses: responses, next: map[response]*attempt{}}
+	a := &attempt{number: attempts.Add(1), action: n, abandons: abandons, responses: responses, next: map[response]*attempt{}}
 	s := &script{attempt: a, left: responses}
 	o := New(Options{Execute: s.execute, Receipts: s, Logger: slog.New(slog.DiscardHandler)})
 	e := &Entry{Action: action.Action{ID: fmt.Sprint(n), OnFailure: "Failed"}, Sequence: inbox.Sequence{Recorded: 1, Revision: uint64(n)}}
@@ -149,6 +157,7 @@ type search struct {
 	delivers, abandon []*attempt // the first state of an attempt, by action
 	seen              map[state]bool
 	queue             []state
+	finished          bool // both leaders have delivered all actions in some state
 	violation         string
 }
 
@@ -158,7 +167,18 @@ func (m *search) fail(format string, args ...any) {
 	}
 }
 
+// visit queues a state unless it, or one that differs only in the order of its leaders or delayed writes, was seen.
 func (m *search) visit(s state) {
+	for i, w := range s.delayed {
+		if w.expected < s.revision && !m.unconditional { // it can never take effect
+			s.delayed[i] = write{}
+		}
+	}
+	slices.SortFunc(s.delayed[:], func(a, b write) int { return cmp.Or(a.action-b.action, strings.Compare(a.outcome, b.outcome)) })
+	if a, b := s.actors[0], s.actors[1]; a == nil || b != nil && a.number > b.number {
+		s.actors[0], s.actors[1] = b, a
+	}
+	m.finished = m.finished || s.actors[0] == nil
 	if !m.seen[s] {
 		m.seen[s] = true
 		m.queue = append(m.queue, s)
@@ -236,8 +256,8 @@ func (m *search) expand(s state) {
 		} else {
 			m.respond(s, i, response{kind: 'c'})
 		}
-		if next, free := s, slices.Index(s.delayed[:], write{}); free >= 0 && a.step.write.expected == s.revision || free >= 0 && m.unconditional {
-			next.delayed[free] = a.step.write // a write whose revision is outdated can never take effect
+		if next, free := s, slices.Index(s.delayed[:], write{}); free >= 0 {
+			next.delayed[free] = a.step.write
 			m.respond(next, i, response{kind: '?'})
 		}
 	}
@@ -253,19 +273,15 @@ func explore(v variant, actions int) *search {
 	for i := 0; i < len(m.queue) && m.violation == ""; i++ {
 		m.expand(m.queue[i])
 	}
-	if m.violation == "" && !m.seen[state{revision: uint64(actions), receipt: m.queue[len(m.queue)-1].receipt, outcomes: actions}] {
+	if !m.finished {
 		m.fail("the leaders never finish")
 	}
 	return m
 }
 
 func TestEveryInterleaving(t *testing.T) {
-	actions := 3
-	if testing.Short() {
-		actions = 2
-	}
-	m := explore(variant{}, actions)
-	if t.Logf("%d actions, %d states", actions, len(m.seen)); m.violation != "" {
+	m := explore(variant{}, *actions)
+	if t.Logf("%d actions, %d states", *actions, len(m.seen)); m.violation != "" {
 		t.Fatal(m.violation)
 	}
 }

@@ -1,0 +1,30 @@
+package meta
+
+import (
+	"encoding/json"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/vfs/crashfs"
+)
+
+// TestKafkaBackedKindsHaveNoActions checks both orders in which a kind could become both.
+func TestKafkaBackedKindsHaveNoActions(t *testing.T) {
+	m := open(t, options(crashfs.New(1)))
+	defer m.Close()
+	member(t, m)
+	backed := func(name string) resource.Item {
+		return resource.Item{Kind: "topic", Name: name, Spec: json.RawMessage(`{"kafka":{"brokers":["k:9092"],"topic":"` + name + `"}}`)}
+	}
+	declare(t, m, backed("orders"))
+	if err := m.EnableActions(t.Context(), []string{"orders", "payments"}); errs.CodeOf(err) != errs.Unsupported || m.Feature() >= FeatureActions {
+		t.Errorf("enabling actions for a Kafka-backed kind: %v, at level %d", err, m.Feature())
+	}
+	if err := m.EnableActions(t.Context(), []string{"payments"}); err != nil || m.Feature() != FeatureActions {
+		t.Fatalf("%v, at level %d", err, m.Feature())
+	}
+	if _, _, err := m.Declare(t.Context(), resource.Application{Items: []resource.Item{backed("payments")}}); errs.CodeOf(err) != errs.Unsupported {
+		t.Errorf("backing a kind with actions by Kafka: %v", err)
+	}
+}
