@@ -248,7 +248,7 @@ var plan = map[string]rule{
 		"internal/vfs/crashfs", "internal/vfs/faultfs",
 		"internal/backup", "internal/backup/repository", "internal/objects/memstore"}},
 	"internal/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
-	"internal/sim/whole":     {layer: layerTop, imports: []string{"internal/sim", "internal/sim/simnet", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/vfs/crashfs"}},
+	"internal/sim/whole":     {layer: layerTop, imports: []string{"internal/sim", "internal/sim/simnet", "internal/entity", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/vfs/crashfs"}},
 	"internal/sim/mutations": {layer: layerTop},
 	"test/arch":              {layer: layerTop},
 	"test/doctest":           {layer: layerTop}, // documentation tests; use only public interfaces

@@ -110,7 +110,7 @@ func (w *world) readShard(l *process, shard uint32) error {
 		} else if f.begins {
 			due = f.revision
 		}
-		if f.offset != uint64(i)+1 || f.revision != due {
+		if f.offset != uint64(i)+1 && !w.cfg.Bank || f.revision != due { // actions and receipts use offsets too
 			return fmt.Errorf("event %d has offset %d and revision %d of %s, want revision %d", i+1, f.offset, f.revision, name, due)
 		}
 		f.shard = shard

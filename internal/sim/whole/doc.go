@@ -23,6 +23,9 @@
 //   - At the end, all nodes return the same logs, their indexes agree with the logs, and no disk is corrupt.
 //   - After the faults stop, every node becomes ready and accepts appends within seconds.
 //
+// With [Config.Bank], the clients instead transfer money between entities on two shards, with a deduplication window of
+// 100 events. Every withdrawal must end as exactly one deposit or refund, in order, so that the sum is conserved.
+//
 // # Reproducing a failure
 //
 // A seed determines the faults and their timing, the clients' operations, network delays and lost disk writes. It does

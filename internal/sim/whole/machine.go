@@ -143,6 +143,9 @@ func (l *process) run(disk *crashfs.FS, index *indexfs.MemFS) {
 		l.exited(err)
 		return
 	}
+	if m.w.cfg.Bank {
+		m.w.running.Go(l.serveAccounts)
+	}
 	select {
 	case <-l.context.Done():
 	case err := <-n.Failed():
@@ -181,6 +184,9 @@ func (m *machine) noteRemoval(err error) (gone bool) {
 func (m *machine) tune(o *shard.Options, index *indexfs.MemFS) {
 	o.IndexFS = index
 	o.Limits.SegmentBytes, o.Limits.EntryBytes = segmentBytes, 4*limits.KiB
+	if m.w.cfg.Bank {
+		o.Limits.IDWindowEvents = bankIDWindow
+	}
 	_ = index.MkdirAll(o.Dir, 0o755) // in memory, so it cannot fail
 }
 

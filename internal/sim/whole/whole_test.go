@@ -25,11 +25,23 @@ var (
 func TestWhole(t *testing.T) {
 	var total Stats
 	for seed := *first; seed < *first+uint64(seeds()); seed++ {
-		total.add(runSeed(t, seed))
+		total.add(runSeed(t, seed, false))
 	}
 	t.Logf("%d seeds: %+v", seeds(), total)
 	if seeds() > 5 && (total.Acked == 0 || total.Repeated == 0 || total.Conflicts == 0 || total.Unknown == 0 || total.Reads == 0 || total.Followed == 0 || total.Crashes == 0 || total.Doomed == 0 ||
 		total.PowerCuts == 0 || total.Restarts == 0 || total.Cuts == 0 || total.Resets == 0 || total.Transfers == 0 || total.Shards == 0 || total.Joined == 0 || total.Removed == 0) {
+		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
+	}
+}
+
+// TestBank checks that transfers between accounts on two shards conserve their sum.
+func TestBank(t *testing.T) {
+	testkit.Slow(t, "simulates clusters")
+	var total Stats
+	for seed := *first; seed < *first+uint64(cmp.Or(*seedsFlag, 2)); seed++ {
+		total.add(runSeed(t, seed, true))
+	}
+	if t.Logf("%+v", total); total.Deposits == 0 || total.Refunds == 0 {
 		t.Fatalf("the runs did not exercise the intended cases: %+v", total)
 	}
 }
@@ -42,24 +54,25 @@ func TestSoak(t *testing.T) {
 	from, began := uint64(time.Now().UnixMicro()), time.Now()
 	seed := from
 	for ; time.Since(began) < *soak; seed++ {
-		runSeed(t, seed)
+		runSeed(t, seed, seed%4 == 0)
 	}
 	t.Logf("seeds %d to %d: nothing found", from, seed-1)
 }
 
 // runSeed runs one seed and saves the trace if it fails.
-func runSeed(t *testing.T, seed uint64) (stats Stats) {
+func runSeed(t *testing.T, seed uint64, bank bool) (stats Stats) {
 	t.Helper()
 	var trace bytes.Buffer
 	var err error
-	cfg := Config{Seed: seed, Lasts: *lasts, Trace: &trace}
+	cfg := Config{Seed: seed, Lasts: *lasts, Bank: bank, Trace: &trace}
 	synctest.Test(t, func(*testing.T) { stats, err = Run(cfg) })
 	if err == nil {
 		return stats
 	}
 	name := filepath.Join(os.TempDir(), fmt.Sprintf("whole-%d.trace", seed))
 	_ = os.WriteFile(name, trace.Bytes(), 0o600)
-	t.Fatalf("%v\nthe full trace is in %s; to reproduce, possibly in several attempts: go test ./internal/sim/whole -run TestWhole -seed %d -seeds 1", err, name, seed)
+	test := map[bool]string{false: "TestWhole", true: "TestBank"}[bank]
+	t.Fatalf("%v\nthe full trace is in %s; to reproduce, possibly in several attempts: go test ./internal/sim/whole -run %s -seed %d -seeds 1", err, name, test, seed)
 	return stats
 }
 
@@ -86,6 +99,8 @@ func (s *Stats) add(o Stats) {
 	s.Joined += o.Joined
 	s.Removed += o.Removed
 	s.Lost += o.Lost
+	s.Deposits += o.Deposits
+	s.Refunds += o.Refunds
 }
 
 // seeds returns the number of seeds to run for each scenario.

@@ -22,6 +22,8 @@ type Config struct {
 	Seed uint64
 	// Lasts is the duration of the fault phase in virtual time.
 	Lasts time.Duration
+	// Bank replaces the appends and reads with transfers between entities; see bank.go.
+	Bank bool
 	// Trace, if not nil, receives a log of the run.
 	Trace io.Writer
 }
@@ -31,7 +33,7 @@ type Stats struct {
 	Acked, Repeated, Conflicts, Unknown, Refused, Reads, Followed int
 	Crashes, Doomed, PowerCuts, Restarts, Cuts, Resets, Jumps     int
 	Transfers, Moves, Drains, Shards, Joined, Removed, Lost       int
-	Replicated                                                    int
+	Replicated, Deposits, Refunds                                 int
 }
 
 // world is the state of one run. Its fields belong to the driver goroutine unless noted otherwise.
@@ -47,6 +49,8 @@ type world struct {
 	readers       []*reader
 	running       sync.WaitGroup // all goroutines of the run
 	acts          sync.WaitGroup // administrative actions in progress
+	tellers       sync.WaitGroup // the clients of the bank
+	bankOpen      atomic.Bool    // the topic of the accounts exists
 	record        record
 	faultsStopped atomic.Bool   // the fault phase is over
 	stop          chan struct{} // closed to stop the clients
@@ -141,6 +145,10 @@ func (w *world) bootstrap() {
 	for _, name := range w.founders {
 		w.newMachine(name, false).start()
 	}
+	if w.cfg.Bank {
+		w.openBank()
+		return
+	}
 	for i := range 4 {
 		w.clients = append(w.clients, newClient(w, i))
 	}
@@ -197,6 +205,9 @@ func (w *world) settle() {
 	w.until(60*time.Second, "all clients have received a response", func() bool {
 		return !slices.ContainsFunc(w.clients, func(c *client) bool { return !c.ended.Load() })
 	})
+	if w.cfg.Bank {
+		w.auditBank()
+	}
 	if !w.hasFailed() {
 		w.compare()
 	}
