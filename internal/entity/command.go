@@ -94,6 +94,15 @@ type write struct {
 	resolved bool // the log has reported the outcome
 }
 
+// lastRevision returns the revision of a stored write's last event. It is higher than expected if the write starts a stream
+// in a topic from which retention has deleted whole streams, because revisions never restart.
+func (w *write) lastRevision() uint64 {
+	if streams := w.call.Outcome.Streams; len(streams) > 0 {
+		return max(w.cmd.revision, streams[0].LastRevision)
+	}
+	return w.cmd.revision
+}
+
 // lastEventID returns the ID of the write's last event.
 func (w *write) lastEventID() []byte {
 	events := w.append[0].Events

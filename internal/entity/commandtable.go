@@ -94,7 +94,7 @@ func (t *commandTable) endCommitted(e *entity, cmd *command) {
 	if len(cmd.write.commit.Streams) > 1 {
 		e.durable.Offset = cmd.write.call.Outcome.Streams[0].LastOffset // the commit ends with actions or a receipt
 	}
-	t.end(cmd, Outcome{Reply: cmd.reply, Revision: cmd.revision, Position: e.durable, State: cmd.state, Events: cmd.events}, nil)
+	t.end(cmd, Outcome{Reply: cmd.reply, Revision: cmd.write.lastRevision(), Position: e.durable, State: cmd.state, Events: cmd.events}, nil)
 }
 
 // endDuplicate answers a command whose ID the log has already stored. o and digest are the outcome and the content hash

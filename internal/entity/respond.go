@@ -27,8 +27,8 @@ func (x *executor) respond(e *entity) {
 	}
 }
 
-// committed processes the log's outcome for a write. If the write failed, was a duplicate or was interleaved with
-// another producer's, the entity's state is invalid and must be reloaded.
+// committed processes the log's outcome for a write. If the write failed, was a duplicate, was interleaved with
+// another producer's or got other revisions than expected, the entity's state is invalid and must be reloaded.
 func (x *executor) committed(call *event.Call) {
 	w := call.User.(*write)
 	w.resolved = true
@@ -36,7 +36,7 @@ func (x *executor) committed(call *event.Call) {
 	if e.pendingWrites--; e.lastWrite == w.cmd {
 		e.lastWrite = nil
 	}
-	if !e.broken && (call.Err != nil || call.Outcome.Repeated || call.Outcome.Overtaken) {
+	if !e.broken && (call.Err != nil || call.Outcome.Repeated || call.Outcome.Overtaken || w.lastRevision() != w.cmd.revision) {
 		x.invalidate(e) // immediately, so that nothing more is decided on the invalid state
 	} else {
 		x.respond(e)
