@@ -81,7 +81,7 @@ func BenchmarkActions(b *testing.B) {
 		}
 		return float64(commands) / time.Since(began).Seconds()
 	}
-	rate(min(b.N, entities), true) // loads the entities
+	rate(min(b.N, 2*entities), true) // warms the caches
 	b.ResetTimer()
 	plain, sending := rate(b.N, false), rate(b.N, true)
 	b.ReportMetric(plain, "plain/s")

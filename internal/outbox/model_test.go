@@ -72,11 +72,14 @@ func newAttempt(n int, abandons bool, responses []response) *attempt {
 	s := &script{attempt: a, left: responses}
 	o := New(Options{Execute: s.execute, Receipts: s, Logger: slog.New(slog.DiscardHandler)})
 	e := &Entry{Action: action.Action{ID: fmt.Sprint(n), OnFailure: "Failed"}, Sequence: inbox.Sequence{Recorded: 1, Revision: uint64(n)}}
+	if n == 1 {
+		e.previous = &storedReceipt{}
+	}
 	var err error
 	if abandons {
 		_, err = o.Abandon(context.Background(), e)
 	} else {
-		err = o.Deliver(context.Background(), e)
+		_, err = o.deliver(context.Background(), e)
 	}
 	if a.step.call == "" {
 		a.step.call = map[bool]string{true: "done", false: "failed"}[err == nil]

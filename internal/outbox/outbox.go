@@ -60,6 +60,15 @@ type Entry struct {
 	Stream   string
 	Offset   uint64
 	Sequence inbox.Sequence
+
+	// previous, if not nil, is probably the pair's newest receipt; see deliver.
+	previous *storedReceipt
+}
+
+// storedReceipt is a receipt's revision and data. The zero value stands for a pair without receipts.
+type storedReceipt struct {
+	revision uint64
+	data     []byte
 }
 
 // Read returns the entry for an event of a shard's outbox. The result aliases the event.
@@ -68,9 +77,11 @@ func Read(shard uint32, v *eventwire.View) (*Entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Entry{
-		Action: *a, Shard: shard, Stream: string(v.Key), Offset: v.Offset, Sequence: inbox.Sequence{Recorded: v.Recorded, Revision: v.Revision},
-	}, nil
+	e := &Entry{Action: *a, Shard: shard, Stream: string(v.Key), Offset: v.Offset, Sequence: inbox.Sequence{Recorded: v.Recorded, Revision: v.Revision}}
+	if v.Revision == 1 || v.Begins {
+		e.previous = &storedReceipt{}
+	}
+	return e, nil
 }
 
 // command returns the entry as a command for package inbox, without its functions. The sender includes the shard, because
@@ -85,17 +96,25 @@ func (o *Outbox) Done(ctx context.Context, e *Entry) (bool, error) {
 	return inbox.Done(ctx, o.o.Receipts, e.command())
 }
 
-// Deliver sends an action's command unless the action has an outcome. It returns nil once an outcome is recorded, even if
-// that is a failure. The pair's earlier actions must have their outcomes.
-func (o *Outbox) Deliver(ctx context.Context, e *Entry) error {
-	_, err := o.finish(ctx, e, func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
+// deliver sends an action's command unless the action has an outcome. It succeeds once an outcome is recorded, even if that
+// is a failure, and returns the receipt if this call wrote it. The pair's earlier actions must have their outcomes.
+//
+// If the previous receipt is known, the first attempt does not read it. That is as safe as a read that has become outdated,
+// because the next receipt expects its revision.
+func (o *Outbox) deliver(ctx context.Context, e *Entry) (*event.Receipt, error) {
+	written, err := o.finish(ctx, e, e.previous, func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
 		// An attempt that has timed out may still refer to its call, so each has its own.
 		out, err := o.o.Execute(ctx, &entity.Call{
 			Kind: e.To.Kind, Key: e.To.Key, Command: e.Command, Payload: e.Payload, ID: e.ID, Metadata: e.Metadata, Hops: e.Hops, Receipt: r,
 		})
 		return err == nil && out.Events > 0 && !out.Repeated, err
 	})
-	return err
+	if err != nil && e.previous != nil {
+		if done, _ := o.Done(ctx, e); done { // for example, it was abandoned because it keeps failing
+			return nil, nil
+		}
+	}
+	return written, err
 }
 
 // errAbandoned is the failure of an abandoned action.
@@ -104,22 +123,26 @@ var errAbandoned = errs.New(errs.Rejected, "an operator abandoned the action")
 // Abandon gives up on an action, so that no attempt in flight can deliver it. It returns false if the action already had
 // an outcome. The pair's earlier actions must have theirs.
 func (o *Outbox) Abandon(ctx context.Context, e *Entry) (abandoned bool, err error) {
-	return o.finish(ctx, e, func(context.Context, *event.Receipt) (bool, error) { return false, errAbandoned })
+	written, err := o.finish(ctx, e, nil, func(context.Context, *event.Receipt) (bool, error) { return false, errAbandoned })
+	return written != nil, err
 }
 
 // finish records the result of execute as an action's outcome, unless the action has one or the result is not final. It
-// reports whether it recorded a failure.
-func (o *Outbox) finish(ctx context.Context, e *Entry, execute func(context.Context, *event.Receipt) (bool, error)) (failed bool, err error) {
-	store := &watchedStore{Store: o.o.Receipts}
+// returns the receipt if it wrote one. assumed, if not nil, replaces the first read of the pair's receipt.
+func (o *Outbox) finish(ctx context.Context, e *Entry, assumed *storedReceipt, execute func(context.Context, *event.Receipt) (bool, error)) (*event.Receipt, error) {
+	store := &deliveryStore{Store: o.o.Receipts, assumed: assumed}
 	c := e.command()
 	c.Execute = func(ctx context.Context, r *event.Receipt) (stored bool, err error) {
-		store.recorded, err = execute(ctx, r)
-		return store.recorded, err
+		if stored, err = execute(ctx, r); stored {
+			store.written = r
+		}
+		return stored, err
 	}
 	c.Refuses = func(err error) bool { return outcomeOf(err) != "" }
 	c.OnRefusal = e.failureReport
-	if err = inbox.Deliver(ctx, store, c); !store.recorded {
-		return false, err
+	err := inbox.Deliver(ctx, store, c)
+	if store.written == nil {
+		return nil, err
 	}
 	outcome := outcomeOf(err)
 	if o.o.Finished != nil {
@@ -132,19 +155,31 @@ func (o *Outbox) finish(ctx context.Context, e *Entry, execute func(context.Cont
 		}
 		o.o.Logger.Log(ctx, level, "action failed", "action", e.ID, "from", e.From.Kind, "to", e.To.Kind, "command", e.Command, "outcome", outcome, "code", codeOf(err))
 	}
-	return err != nil, nil
+	return store.written, nil
 }
 
-// watchedStore notes whether one delivery has recorded the outcome itself.
-type watchedStore struct {
+// deliveryStore is the store of one call of finish.
+type deliveryStore struct {
 	inbox.Store
-	recorded bool
+	assumed *storedReceipt // the result of the next read, or nil
+	written *event.Receipt // the receipt that the call has stored, or nil
+}
+
+// Newest implements inbox.Store.
+func (s *deliveryStore) Newest(ctx context.Context, to inbox.Target, key string) (revision uint64, data []byte, err error) {
+	if r := s.assumed; r != nil {
+		s.assumed = nil
+		return r.revision, r.data, nil
+	}
+	return s.Store.Newest(ctx, to, key)
 }
 
 // Append implements inbox.Store.
-func (s *watchedStore) Append(ctx context.Context, to inbox.Target, c *event.Commit) error {
+func (s *deliveryStore) Append(ctx context.Context, to inbox.Target, c *event.Commit) error {
 	err := s.Store.Append(ctx, to, c)
-	s.recorded = err == nil
+	if err == nil {
+		s.written = c.Receipt()
+	}
 	return err
 }
 

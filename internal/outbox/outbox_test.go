@@ -25,6 +25,7 @@ type target struct {
 	result   error            // of every command
 	attempts []*event.Receipt // those of the commands that were executed
 	outcomes []string
+	reads    int
 }
 
 func newTarget(result error) *target {
@@ -40,6 +41,7 @@ func newTarget(result error) *target {
 }
 
 func (x *target) Newest(context.Context, inbox.Target, string) (uint64, []byte, error) {
+	x.reads++
 	return x.revision, x.receipt.Data, nil
 }
 
@@ -117,6 +119,34 @@ func TestDelayedAttemptIsFenced(t *testing.T) {
 		if err := x.Append(t.Context(), inbox.Target{}, delayed); !event.IsReceiptConflict(err) {
 			t.Errorf("after %v, the delayed commit has the result %v", x.outcomes, err)
 		}
+	}
+}
+
+// A sink that assumes the pair's receipt still notices the outcomes that others have recorded.
+func TestReceiptsAreReadOnlyIfUnknown(t *testing.T) {
+	x := newTarget(nil)
+	sink := x.Sink(1)
+	deliver := func(revisions ...uint64) {
+		for _, revision := range revisions {
+			if err := sink.Deliver(t.Context(), []subscription.Event{{View: charge(revision)}}); err != nil {
+				t.Fatal(revision, err)
+			}
+		}
+	}
+	if deliver(1, 2, 3, 4); x.reads != 1 {
+		t.Errorf("four actions needed %d reads, want 1", x.reads)
+	}
+	v := charge(5)
+	e, _ := Read(1, &v)
+	if _, err := x.Abandon(t.Context(), e); err != nil {
+		t.Fatal(err)
+	}
+	x.result = errs.New(errs.Internal, "a bug")
+	deliver(5, 1)
+	x.result = nil
+	deliver(1, 6)
+	if want := []string{"accepted", "accepted", "accepted", "accepted", "abandoned", "accepted"}; !slices.Equal(x.outcomes, want) {
+		t.Errorf("the outcomes are %v, want %v", x.outcomes, want)
 	}
 }
 

@@ -2,6 +2,7 @@ package outbox
 
 import (
 	"context"
+	"sync"
 
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
@@ -10,23 +11,37 @@ import (
 )
 
 // Sink returns the sink for a lane that reads the outbox of a shard.
-func (o *Outbox) Sink(shard uint32) subscription.Sink { return sink{o, shard} }
+func (o *Outbox) Sink(shard uint32) subscription.Sink {
+	return &sink{outbox: o, shard: shard, recent: map[pairAction]*storedReceipt{}}
+}
 
 // sink delivers the actions of one shard.
 type sink struct {
 	outbox *Outbox
 	shard  uint32
+
+	mu     sync.Mutex
+	recent map[pairAction]*storedReceipt // the receipts that the sink wrote last, by the action that will follow them
 }
 
+// pairAction identifies an action by its stream and revision in the outbox.
+type pairAction struct {
+	stream   string
+	revision uint64
+}
+
+// maxRecent limits the receipts that a sink remembers, at about 200 bytes each.
+const maxRecent = 16 << 10
+
 // Deliver implements subscription.Sink.
-func (s sink) Deliver(ctx context.Context, events []subscription.Event) error {
+func (s *sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	for i := range events {
 		if string(events[i].View.Type) == event.Tombstone { // the sender has been erased
 			continue
 		}
 		e, err := Read(s.shard, &events[i].View)
 		if err == nil {
-			err = s.outbox.Deliver(ctx, e)
+			err = s.deliver(ctx, e)
 		}
 		if err != nil {
 			return failure(err)
@@ -35,8 +50,31 @@ func (s sink) Deliver(ctx context.Context, events []subscription.Event) error {
 	return nil
 }
 
+// deliver delivers one action. It remembers the receipt, so that the pair's next action need not read it.
+func (s *sink) deliver(ctx context.Context, e *Entry) error {
+	at := pairAction{e.Stream, e.Sequence.Revision}
+	s.mu.Lock()
+	if r := s.recent[at]; r != nil {
+		e.previous = r
+		delete(s.recent, at)
+	}
+	s.mu.Unlock()
+	written, err := s.outbox.deliver(ctx, e)
+	if written == nil || written.Expected == 0 { // a stream's first revision is not known, and most pairs have one action
+		return err
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.recent) == maxRecent {
+		clear(s.recent)
+	}
+	at.revision++
+	s.recent[at] = &storedReceipt{written.Expected + 1, written.Data}
+	return nil
+}
+
 // Close does nothing.
-func (sink) Close() {}
+func (*sink) Close() {}
 
 // failure classifies the error of an action that has no outcome yet. An outage is retried without limit. A fault of the
 // handler parks the pair once its retries are exhausted, and a loop parks it at once.

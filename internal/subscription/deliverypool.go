@@ -7,10 +7,11 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// deliveryPool runs deliveries outside the worker's loop. It keeps one idle goroutine for reuse: when events are
-// delivered one at a time, growing the stack of a new goroutine would take longer than the delivery itself.
+// deliveryPool runs deliveries outside the worker's loop. It reuses its goroutines, because growing the stack of a new one
+// can take longer than the delivery itself. When no delivery is in flight, it keeps only one.
 type deliveryPool struct {
-	idle chan deliveryTask // input of the idle goroutine, or nil if there is none
+	idle []chan deliveryTask // the inputs of the idle goroutines
+	busy int
 }
 
 // deliveryTask is a delivery and its context.
@@ -21,28 +22,30 @@ type deliveryTask struct {
 
 // submit starts a delivery. Like all methods of the pool, it must be called from the worker's loop.
 func (h *deliveryPool) submit(w *worker, e deliveryTask) {
-	next := h.idle
-	if h.idle = nil; next == nil {
-		next = make(chan deliveryTask, 1)
+	if h.busy++; len(h.idle) == 0 {
+		next := make(chan deliveryTask, 1)
 		w.spawn(func() { w.runDeliveries(next) })
+		h.idle = append(h.idle, next)
 	}
-	next <- e
+	last := len(h.idle) - 1
+	h.idle[last] <- e
+	h.idle = h.idle[:last]
 }
 
-// release keeps a finished goroutine for reuse, unless one is already idle.
+// release keeps a finished goroutine for reuse.
 func (h *deliveryPool) release(next chan deliveryTask) {
-	if h.idle == nil {
-		h.idle = next
-	} else {
+	if h.busy--; h.busy == 0 {
+		h.stop()
+	}
+	h.idle = append(h.idle, next)
+}
+
+// stop ends the idle goroutines.
+func (h *deliveryPool) stop() {
+	for _, next := range h.idle {
 		close(next)
 	}
-}
-
-// stop ends the idle goroutine.
-func (h *deliveryPool) stop() {
-	if h.idle != nil {
-		close(h.idle)
-	}
+	h.idle = h.idle[:0]
 }
 
 // runDeliveries performs the tasks from next until it is closed.
