@@ -120,7 +120,7 @@ func (o *Outbox) deliver(ctx context.Context, e *Entry) (*event.Receipt, error) 
 // errAbandoned is the failure of an abandoned action.
 var errAbandoned = errs.New(errs.Rejected, "an operator abandoned the action")
 
-// Abandon gives up on an action, so that no attempt in flight can deliver it. It returns false if the action already had
+// Abandon records that an action is abandoned, so that no attempt in flight can deliver it. It returns false if the action already had
 // an outcome. The pair's earlier actions must have theirs.
 func (o *Outbox) Abandon(ctx context.Context, e *Entry) (abandoned bool, err error) {
 	written, err := o.finish(ctx, e, nil, func(context.Context, *event.Receipt) (bool, error) { return false, errAbandoned })

@@ -134,10 +134,13 @@ func testActionsInACluster(t *testing.T) {
 	c.with["n3"] = node.WithFeatureLevel(meta.FeatureMirrors)
 	c.start("n1", "n2", "n3")
 	c.addShards("n1", 2, 3)
-	err := attachSender(t, c.nodes["n1"], gateway.Caller{}, "order", drained{}, "payment")
-	if errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "node n3") || c.host("n1").FeatureLevel() > meta.FeatureAutomatic {
-		t.Fatalf("with an older member, the cluster is at level %d after %v", c.host("n1").FeatureLevel(), err)
-	}
+	c.until("the older member is named", func() bool { // the others may not have reported their levels yet
+		err := attachSender(t, c.nodes["n1"], gateway.Caller{}, "order", drained{}, "payment")
+		if err == nil || c.host("n1").FeatureLevel() > meta.FeatureAutomatic {
+			t.Fatalf("with an older member, the cluster is at level %d after %v", c.host("n1").FeatureLevel(), err)
+		}
+		return errs.CodeOf(err) == errs.Unsupported && strings.Contains(err.Error(), "node n3")
+	})
 	closeNode(t, c.nodes["n3"])
 	delete(c.nodes, "n3")
 	delete(c.with, "n3")
