@@ -118,9 +118,11 @@ func (c *Client) pauseTimers(ctx context.Context, paused bool) error {
 }
 
 // AdvanceTime moves the test clock of a development cluster forward and returns its new time. It waits until the timers
-// that became due have fired and their commands have been decided. Errors: CodeUnsupported if the server has no test
-// clock, CodeInvalid, CodeUnknownOutcome.
+// that became due have fired and their commands have been decided, for at least a minute unless ctx has a deadline.
+// Errors: CodeUnsupported if the server has no test clock, CodeInvalid, CodeUnknownOutcome.
 func (c *Client) AdvanceTime(ctx context.Context, d time.Duration) (time.Time, error) {
+	ctx, cancel := timeout(ctx, max(c.opts.Timeout, time.Minute))
+	defer cancel()
 	m, err := unary(ctx, c, writeCall, func(ctx context.Context, conn Conn) (*gestav1.AdvanceTimeResponse, error) {
 		return gestav1.NewActionsClient(conn).AdvanceTime(ctx, &gestav1.AdvanceTimeRequest{Duration: durationpb.New(d)})
 	})

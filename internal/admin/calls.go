@@ -88,6 +88,16 @@ var callSpecs = []callSpec{
 	{rpc: gestav1.Sources_ResumeSource_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SourceTarget, http: "POST /v1/sources/{name}/resume"},
 	{rpc: gestav1.Sources_ResyncSource_FullMethodName, needs: authz.Operate, topic: "name", prefix: authz.SourceTarget, http: "POST /v1/sources/{name}/resync"},
 
+	// The server checks Read for each kind whose timers or actions it lists.
+	{rpc: gestav1.Actions_ListTimers_FullMethodName, needs: authz.Find, http: "GET /v1/timers"},
+	{rpc: gestav1.Actions_FireTimer_FullMethodName, needs: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/timers/{kind}/{key}/fire"},
+	{rpc: gestav1.Actions_CancelTimer_FullMethodName, needs: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/timers/{kind}/{key}/cancel"},
+	{rpc: gestav1.Actions_PauseTimers_FullMethodName, needs: authz.Operate, http: "POST /v1/timers/pause paused=true"},
+	{rpc: gestav1.Actions_PauseTimers_FullMethodName, needs: authz.Operate, http: "POST /v1/timers/resume paused=false"},
+	{rpc: gestav1.Actions_AdvanceTime_FullMethodName, needs: authz.Operate, http: "POST /v1/timers/advance"},
+	{rpc: gestav1.Actions_ListActions_FullMethodName, needs: authz.Find, http: "GET /v1/actions"},
+	{rpc: gestav1.Actions_AbandonAction_FullMethodName, needs: authz.Operate, topic: "kind", prefix: authz.TopicTarget, http: "POST /v1/actions/{kind}/{key}/abandon"},
+
 	{rpc: gestav1.Backups_ListBackups_FullMethodName, needs: authz.Observe, http: "GET /v1/backups"},
 	{rpc: gestav1.Backups_ListTimelines_FullMethodName, needs: authz.Observe, http: "GET /v1/backups/{name}/timelines"},
 	{rpc: gestav1.Backups_DeleteTimeline_FullMethodName, needs: authz.Admin, http: "DELETE /v1/backups/{name}/timelines/{timeline}"},

@@ -8,7 +8,7 @@ import (
 )
 
 // RecoveryNotice describes the state of a cluster after a forced recovery or a restore.
-const RecoveryNotice = "subscriptions, sources, retention and backups stay paused until you resume them; \"gesta status\" shows what is still paused"
+const RecoveryNotice = "subscriptions, timers, sources, retention and backups stay paused until you resume them; \"gesta status\" shows what is still paused"
 
 // pauseWarnings counts what a recovery, a restore or --paused has paused, and names the commands that resume it. It reports
 // paused timers regardless of the cause. It also warns if no backup is running, provided that the cluster has a backup or

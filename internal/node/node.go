@@ -170,7 +170,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.startSources(o)
 	n.startSubscriptions(o) // after sources, which subscriptions wait for
 	n.startTimers(o)
-	n.startRetention(o)
+	n.startRetention(o, n.serveActions(o).CountPending)
 	n.startSchemas()
 	if err := n.repeatErasures(ctx); err != nil {
 		return err

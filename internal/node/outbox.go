@@ -17,6 +17,7 @@ func (n *Node) newOutbox() *outbox.Outbox {
 			return n.gate.ExecuteOne(ctx, subscriptionCaller, c)
 		},
 		Receipts: actionReceipts{receiptStore{n.engine.router, n.engine.host.FeatureLevel}, topicStore{n.engine.host.Meta()}},
+		Finished: n.metrics.actionMetrics(),
 		Logger:   n.log.With("part", "actions"),
 	})
 }

@@ -93,6 +93,7 @@ func metricsPage() string {
 	m.expiryGauge(nil)
 	m.subscriptionMetrics(nil)
 	m.sinkUsageMetrics(nil)
+	m.actionMetrics()
 	m.sourceMetrics(nil)
 	m.backupMetrics(nil, nil)
 	m.retentionMetrics(nil)

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
@@ -17,12 +18,12 @@ import (
 )
 
 // startRetention starts enforcing retention policies on the shards that this node leads.
-func (n *Node) startRetention(o *options) {
+func (n *Node) startRetention(o *options, countActions func(context.Context, action.Entity) (uint64, error)) {
 	group := n.engine.host.Meta()
 	rules := &retentionRules{meta: group}
 	with := retention.Options{
 		Rules: rules.forShard, Refresh: group.Refresh, Ready: func() bool { return group.Feature() >= meta.FeatureRemovals }, Readers: n.pendingReaders, Carry: carryCursor, Forgets: rules.isOrphaned,
-		Dropped: group.Dropped, Closed: group.TopicClosed,
+		Dropped: group.Dropped, Closed: group.TopicClosed, CountActions: countActions,
 		AllowExpiry: func(ctx context.Context) error {
 			return group.Require(ctx, meta.FeatureMirrors, "deleting expired events from segments that other topics still use")
 		},

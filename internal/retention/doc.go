@@ -4,7 +4,7 @@
 //
 // Start with [Retention.Lead] in retention.go and the job list in jobs.go. plan.go decides which events have expired,
 // and trim.go and expire.go delete them. compaction.go deletes superseded events, and erasureservice.go, erase.go and
-// erasejob.go implement erasure.
+// erasejob.go implement erasure, and eraseactions.go extends it to an entity's timers and actions.
 //
 // # Terms
 //

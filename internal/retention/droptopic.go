@@ -22,6 +22,9 @@ func newDropTopicsJob(w *Worker) func(context.Context) error {
 			if err := w.Shard.CloseTopic(ctx, []byte(topic), maxSelected); err != nil {
 				return err
 			}
+			if err := w.dropActions(ctx, topic); err != nil {
+				return err
+			}
 			if err := w.Closed(ctx, topic, w.Number); err != nil {
 				return err
 			}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/shard"
@@ -38,6 +39,7 @@ type eraseRequest struct {
 
 	duplicate bool     // set if an earlier attempt of this request succeeded
 	reimport  []string // the value for Erasure.Reimport
+	actions   uint64   // the value for Erasure.Actions
 }
 
 // erasesStream reports whether the request erases all events of a stream.
@@ -45,6 +47,9 @@ func (q *eraseRequest) erasesStream() bool { return q.Erase && q.Event == "" && 
 
 // execute records an erasure in the log and returns it with its offset. The offset is 0 if nothing was written.
 func (w *Worker) execute(ctx context.Context, q *eraseRequest) (e event.Erasure, offset uint64, err error) {
+	if q.Event == "" && !q.Expedite {
+		q.actions = w.countActions(ctx, action.Entity{Kind: q.Topic, Key: q.Key})
+	}
 	for range maxAppendAttempts {
 		if q.Event != "" {
 			e, offset, err = w.eraseEvent(ctx, q)
@@ -55,7 +60,7 @@ func (w *Worker) execute(ctx context.Context, q *eraseRequest) (e event.Erasure,
 			return e, offset, err
 		}
 	}
-	return e, 0, errs.New(errs.Busy, "cannot delete %s/%s because of concurrent writes; nothing was deleted, retry later", q.Topic, q.Key)
+	return e, 0, errs.New(errs.Busy, "cannot delete %s/%s because of concurrent writes; no event was deleted, retry later", q.Topic, q.Key)
 }
 
 // maxAppendAttempts limits the attempts to delete a stream that is being written concurrently.
@@ -288,6 +293,11 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 	if e.Reimport = q.reimport; before != nil && !q.erasesStream() {
 		e.Reimport = before.Reimport
 	}
+	if commit != nil {
+		e.Actions = q.actions
+	} else if before != nil {
+		e.Actions = before.Actions
+	}
 	if q.Dry {
 		return e, 0, nil
 	}
@@ -298,6 +308,9 @@ func (w *Worker) writeErasure(ctx context.Context, q *eraseRequest, e event.Eras
 		commit = event.NewErasure(newID(), &e)
 	} else {
 		commit.With(event.NewErasure(string(commit.Streams[0].Events[0].ID), &e))
+		if err := w.endActionStreams(ctx, action.Entity{Kind: q.Topic, Key: q.Key}, commit); err != nil {
+			return e, 0, err
+		}
 	}
 	o, err := w.Log.Append(ctx, commit)
 	if errs.CodeOf(err) == errs.Invalid && errs.As(err).Details["field"] == "id" {

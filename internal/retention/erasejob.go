@@ -255,15 +255,12 @@ func (e *eraseJob) remove(ctx context.Context, all []*event.Erasure, erase bool)
 		return err
 	}
 	for _, one := range all {
-		p := shard.Span{Topic: []byte(one.Topic), Key: []byte(one.Key), First: one.First, End: one.End, ID: []byte(one.Event)}
-		for p.First < p.End {
-			var err error
-			if p.First, err = s.SelectSpan(&x, p, maxSelected); err == nil && x.Len() >= maxSelected {
-				err = flush()
-			}
-			if err != nil {
-				return err
-			}
+		spans, err := e.w.spansOf(ctx, one)
+		if err == nil {
+			err = e.w.selectSpans(&x, spans, flush)
+		}
+		if err != nil {
+			return err
 		}
 	}
 	if erase {

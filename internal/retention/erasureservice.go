@@ -423,6 +423,9 @@ func erasureMessage(f *eraseResult, state string, holders []Holder) *gestav1.Era
 		Topic: f.Topic, Key: f.Key, EventId: f.Event, State: state, Events: f.Events, Since: timeMessage(f.Since),
 		Due: timeMessage(f.Due), Before: f.Before,
 	}
+	if f.Actions > 0 {
+		m.UndeliveredActions = &f.Actions
+	}
 	for _, h := range holders {
 		m.Holders = append(m.Holders, &gestav1.ErasureHolder{Kind: h.Kind, Name: h.Name, Reason: h.Reason})
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/shard"
@@ -44,8 +45,10 @@ type Options struct {
 	// records that a shard has none left.
 	Dropped func() map[string][]uint32
 	Closed  func(ctx context.Context, topic string, shard uint32) error
-	Clock   clock.Clock
-	Logger  *slog.Logger
+	// CountActions returns the number of an entity's pending timers and undelivered actions. It may be nil.
+	CountActions func(ctx context.Context, sender action.Entity) (uint64, error)
+	Clock        clock.Clock
+	Logger       *slog.Logger
 }
 
 // Retention enforces the retention policies on the shards that this node leads.

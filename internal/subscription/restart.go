@@ -91,7 +91,7 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 			if noRewind != nil && c.ahead == nil && at.Offset < c.cursor.Reached {
 				return noRewind
 			}
-			err := c.Rewind(time.Now(), at, to.Emptied && r.sub.paused, to.Dry)
+			err := c.Rewind(time.Now(), c.limitRestart(at), to.Emptied && r.sub.paused, to.Dry)
 			if err == nil && !to.Dry {
 				c.cursor.Accepted = accepted
 			}

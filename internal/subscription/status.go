@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/usertext"
@@ -174,6 +175,9 @@ func (h *health) unprovenReason(name string) string {
 
 // skipCommand returns the CLI command that skips an event.
 func skipCommand(name string, at HoldKey, revision uint64) string {
+	if _, ok := action.KindOf(name); ok {
+		return "`gesta actions abandon`"
+	}
 	return fmt.Sprintf("`gesta subscriptions skip %s %s %d`", name, usertext.ShellWord(at.Stream().String()), revision)
 }
 

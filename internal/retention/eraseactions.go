@@ -1,0 +1,222 @@
+package retention
+
+import (
+	"context"
+	"errors"
+	"io"
+	"maps"
+	"slices"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/shard"
+)
+
+// An entity's timers and actions are its data, and are removed with its events. A stream's newest event cannot be
+// removed, so each of the entity's streams in @timers and @outbox is first ended with an empty marker. The markers are
+// written no later than the entity's tombstone, which is also the record from which the erase job finds those streams.
+
+// actionTopics lists the topics that hold actions. Timers come first, because a timer that fires appends to the outbox.
+var actionTopics = [...]string{event.Timers, event.Outbox}
+
+// maxMarkersPerCommit limits the action streams that one commit ends.
+const maxMarkersPerCommit = 100
+
+// newMarker returns the commit that ends a stream of one of the actionTopics.
+func (w *Worker) newMarker(topic, key string, expect event.Expect) *event.Commit {
+	e := event.Event{ID: newID(), Type: event.Tombstone, Time: w.Clock.Now(), Metadata: map[string]string{event.RemovesHistoryName: "true"}}
+	c := event.NewSystem(topic, key, expect, &e, nil)
+	c.FreesSpace = true
+	return c
+}
+
+// eachActionStream calls visit for each stream of an entity in the actionTopics.
+func (w *Worker) eachActionStream(sender action.Entity, visit func(topic string, s event.StreamHead) error) error {
+	prefix := []byte(action.Prefix(sender))
+	for _, topic := range actionTopics {
+		var after []byte
+		for more := true; more; {
+			var page []event.StreamHead
+			var err error
+			if page, more, err = w.Log.Streams([]byte(topic), prefix, after, after != nil, maxMarkersPerCommit); err != nil {
+				return err
+			}
+			for _, s := range page {
+				if err := visit(topic, s); err != nil {
+					return err
+				}
+				after = s.Key
+			}
+		}
+	}
+	return nil
+}
+
+// countActions returns the number of an entity's pending timers and undelivered actions. An erasure does not depend on
+// the shards of their targets, so the result is a lower bound if one is unavailable.
+func (w *Worker) countActions(ctx context.Context, sender action.Entity) uint64 {
+	errFound := errors.New("the entity has actions")
+	if w.CountActions == nil || !errors.Is(w.eachActionStream(sender, func(string, event.StreamHead) error { return errFound }), errFound) {
+		return 0
+	}
+	ctx, cancel := context.WithTimeout(ctx, refreshWait)
+	defer cancel()
+	n, err := w.CountActions(ctx, sender)
+	if err != nil {
+		w.Logger.Warn("cannot count all undelivered actions; the erasure receipt may report too few", "topic", sender.Kind, "error", err)
+	}
+	return n
+}
+
+// endActionStreams adds the markers for an entity's action streams to the commit of its tombstone. If there are too many
+// for one commit, it appends the others first. Each marker expects its stream's revision, and the tombstone expects the
+// entity's, so a concurrent decision or firing causes a conflict.
+func (w *Worker) endActionStreams(ctx context.Context, sender action.Entity, tombstone *event.Commit) error {
+	var markers *event.Commit
+	err := w.eachActionStream(sender, func(topic string, s event.StreamHead) error {
+		newest, err := w.newest(ctx, topic, string(s.Key))
+		if err != nil || removesHistory(newest) {
+			return err
+		}
+		marker := w.newMarker(topic, string(s.Key), event.Expect{Kind: event.Exact, Revision: s.Revision})
+		if markers != nil && len(markers.Streams) < maxMarkersPerCommit {
+			markers.With(marker)
+			return nil
+		}
+		if markers != nil {
+			_, err = w.Log.Append(ctx, markers)
+		}
+		markers = marker
+		return err
+	})
+	if err == nil && markers != nil {
+		tombstone.With(markers)
+	}
+	return err
+}
+
+// spansOf returns the events that an erasure removes. For a whole stream, they include the actions up to its tombstone.
+func (w *Worker) spansOf(ctx context.Context, e *event.Erasure) ([]shard.Span, error) {
+	spans := []shard.Span{{Topic: []byte(e.Topic), Key: []byte(e.Key), First: e.First, End: e.End, ID: []byte(e.Event)}}
+	if e.Event != "" {
+		return spans, nil
+	}
+	err := w.eachActionStream(action.Entity{Kind: e.Topic, Key: e.Key}, func(topic string, s event.StreamHead) error {
+		span := shard.Span{Topic: []byte(topic), Key: s.Key, First: 1, End: s.Revision}
+		spec := event.ReadSpec{Scope: event.ScopeStream, Topic: span.Topic, Key: s.Key, From: event.Point{Kind: event.End}, Backwards: true}
+		err := w.scan(ctx, spec, func(v *eventwire.View) (more bool, err error) {
+			if v.Offset > e.Offset { // the marker, or an action of the recreated entity
+				span.End = min(span.End, v.Revision)
+			}
+			return v.Offset > e.Offset, nil
+		})
+		spans = append(spans, span)
+		return err
+	})
+	return spans, err
+}
+
+// scan calls visit for each event of a read, until it returns false or an error.
+func (w *Worker) scan(ctx context.Context, spec event.ReadSpec, visit func(*eventwire.View) (more bool, err error)) error {
+	r, err := w.Log.Read(ctx, spec)
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	for {
+		batch, err := r.Next(ctx)
+		if errors.Is(err, io.EOF) {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		for _, recorded := range batch.Events {
+			var v eventwire.View
+			if err := eventwire.ViewRecorded(recorded, &v); err != nil {
+				return err
+			}
+			if more, err := visit(&v); !more || err != nil {
+				return err
+			}
+		}
+	}
+}
+
+// maxDroppedStreams limits the action streams of a deleted topic that are held in memory and removed together.
+const maxDroppedStreams = 100_000
+
+// dropActions removes the timers and actions of all entities of a deleted topic. Stream keys do not reveal the sender's
+// kind, so it reads all actions of the shard.
+func (w *Worker) dropActions(ctx context.Context, kind string) error {
+	for _, topic := range actionTopics {
+		keys := map[string]bool{}
+		err := w.scan(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: []byte(topic)}, func(v *eventwire.View) (more bool, err error) {
+			if _, _, data := eventwire.ViewPayload(v.Event); len(data) == 0 { // a marker, a firing or a cancellation
+				return true, nil
+			}
+			a, err := action.Decode(v.Event)
+			if err == nil && a.From.Kind == kind {
+				if keys[string(v.Key)] = true; len(keys) == maxDroppedStreams {
+					err = w.dropStreams(ctx, topic, keys)
+					clear(keys)
+				}
+			}
+			return true, err
+		})
+		if err == nil {
+			err = w.dropStreams(ctx, topic, keys)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// dropStreams ends streams of one of the actionTopics, and removes their earlier events.
+func (w *Worker) dropStreams(ctx context.Context, topic string, keys map[string]bool) error {
+	var spans []shard.Span
+	for some := range slices.Chunk(slices.Sorted(maps.Keys(keys)), maxMarkersPerCommit) {
+		markers := w.newMarker(topic, some[0], event.Expect{})
+		for _, key := range some[1:] {
+			markers.With(w.newMarker(topic, key, event.Expect{}))
+		}
+		o, err := w.Log.Append(ctx, markers)
+		if err != nil {
+			return err
+		}
+		for i, key := range some {
+			spans = append(spans, shard.Span{Topic: []byte(topic), Key: []byte(key), First: 1, End: o.Streams[i].LastRevision})
+		}
+	}
+	var x shard.Selection
+	flush := func() (err error) {
+		if x.Len() > 0 {
+			err = w.Shard.RemoveSelected(ctx, &x, true)
+		}
+		x = shard.Selection{}
+		return err
+	}
+	if err := w.selectSpans(&x, spans, flush); err != nil {
+		return err
+	}
+	return flush()
+}
+
+// selectSpans adds the events of spans to a selection. It calls flush, which must empty the selection, whenever that is
+// full.
+func (w *Worker) selectSpans(x *shard.Selection, spans []shard.Span, flush func() error) (err error) {
+	for _, p := range spans {
+		for p.First < p.End {
+			if p.First, err = w.Shard.SelectSpan(x, p, maxSelected); err == nil && x.Len() >= maxSelected {
+				err = flush()
+			}
+			if err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
