@@ -63,6 +63,8 @@ type commands struct {
 	Send     sendCmd     `cmd:"" name:"send" group:"entities" help:"Send a command to an entity (aggregate)."`
 	State    stateCmd    `cmd:"" name:"state" group:"entities" help:"Show an entity's current state, or its state at a past revision or time."`
 	Entities entitiesCmd `cmd:"" name:"entities" group:"entities" help:"List entity kinds and their handlers, and verify snapshots."`
+	Timers   timersCmd   `cmd:"" name:"timers" group:"entities" help:"List, fire, cancel and pause the durable timers of entities."`
+	Actions  actionsCmd  `cmd:"" name:"actions" group:"entities" help:"List and abandon undelivered commands between entities."`
 	Conform  conformCmd  `cmd:"" name:"conform" group:"entities" help:"Run the protocol conformance tests against a command handler or a client library."`
 
 	Login      loginCmd      `cmd:"" name:"login" group:"other" help:"Save an authentication token for a server."`

@@ -44,7 +44,7 @@ it is interrupted, run it again; no node starts in the directory until it has co
 
 - Tokens, blocked subjects, access rules and issuers come from the newest checkpoint, so a revoked token stays revoked.
 
-- Subscriptions, sources, retention and backups stay paused until you resume them.
+- Subscriptions, timers, sources, retention and backups stay paused until you resume them.
 
 Secrets, TLS keys and admin.token are not part of a backup.
 

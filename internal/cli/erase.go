@@ -76,6 +76,9 @@ func (c *streamsDeleteCmd) Run(a *app) error {
 	if err != nil {
 		return a.topicHint(server, t.topic, err)
 	}
+	if !c.json() {
+		a.noteDiscardedActions([]client.Erasure{e})
+	}
 	if !c.Yes && !e.Before {
 		return errs.New(errs.Invalid, "%s would be permanently deleted; add --yes to confirm", deletionPreview(&e))
 	}
@@ -123,6 +126,7 @@ func (c *eraseCmd) Run(a *app) error {
 	if err := a.printErasures(c.output, all); err != nil {
 		return err
 	}
+	a.noteDiscardedActions(all)
 	a.noteHolders(all)
 	a.noteMissing(all)
 	some := slices.DeleteFunc(all, isMissing)
@@ -325,8 +329,20 @@ func (c *erasuresCmd) print(a *app, all []client.Erasure) error {
 	if err := a.printErasures(c.output, all); err != nil || c.json() {
 		return err
 	}
+	a.noteDiscardedActions(all)
 	a.noteHolders(all)
 	return nil
+}
+
+// noteDiscardedActions reports the pending timers and undelivered actions that the erasures discard, if there are any.
+func (a *app) noteDiscardedActions(all []client.Erasure) {
+	var n uint64
+	for _, e := range all {
+		n += e.UndeliveredActions
+	}
+	if n > 0 {
+		a.note("pending timers and undelivered actions that are discarded with the events: %s", thousands(n))
+	}
 }
 
 // noteHolders prints each place where a copy of the erased data may remain.

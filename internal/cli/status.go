@@ -27,6 +27,9 @@ func (c *statusCmd) Run(a *app) error {
 	if s.Version != a.Version {
 		a.note("server version %s differs from client version %s", s.Version, a.Version)
 	}
+	if s.Ready && s.Uptime > 0 {
+		s.Reasons = append(s.Reasons, a.actionWarnings(server)...)
+	}
 	if c.json() {
 		return a.printJSON(statusJSON{s, shardsJSON(s.Shards)})
 	}

@@ -59,6 +59,7 @@ func TestScripts(t *testing.T) {
 			"server":   scriptServer,
 			"bytes":    scriptBytes,
 			"handler":  scriptHandler,
+			"alarms":   scriptAlarms,
 			"freeport": scriptFreePort,
 			"ready":    scriptReady,
 			"flip":     scriptFlip,
@@ -149,13 +150,16 @@ func scriptPost(ts *testscript.TestScript, _ bool, args []string) {
 }
 
 // scriptHandler implements "handler", which attaches the account handler for the rest of the script.
-func scriptHandler(ts *testscript.TestScript, _ bool, _ []string) {
+func scriptHandler(ts *testscript.TestScript, _ bool, _ []string) { serveKind(ts, account.Entity) }
+
+// serveKind attaches a handler for an entity kind until the script ends.
+func serveKind(ts *testscript.TestScript, kind client.Kind) {
 	c, err := client.New(client.Options{Addrs: []string{ts.Getenv("GESTA_ADDR")}})
 	ts.Check(err)
 	ctx, stop := context.WithCancel(context.Background())
 	attached, served := make(chan string, 1), make(chan error, 1)
 	go func() {
-		served <- c.Serve(ctx, client.Service{Name: "bank", Kinds: []client.Kind{account.Entity}, OnAttach: func(node string) { attached <- node }})
+		served <- c.Serve(ctx, client.Service{Name: "bank", Kinds: []client.Kind{kind}, OnAttach: func(node string) { attached <- node }})
 	}()
 	ts.Defer(func() {
 		stop()
