@@ -231,7 +231,7 @@ groups:
           description: "{{ $labels.subscription }} is retrying because its sink is unavailable or rejects all events."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasubscriptionretrying
       - alert: GestaSubscriptionBehind
-        expr: 'max by (subscription) (gesta_subscription_lag_seconds) > 900'
+        expr: 'max by (subscription) (gesta_subscription_lag_seconds{subscription!~"@actions.+"}) > 900'
         for: 5m
         labels: {severity: ticket}
         annotations:
@@ -239,7 +239,7 @@ groups:
           description: "The oldest undelivered event of {{ $labels.subscription }} is {{ $value | humanizeDuration }} old."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasubscriptionbehind
       - alert: GestaSubscriptionParked
-        expr: 'sum by (subscription) (gesta_subscription_parked) > 0'
+        expr: 'sum by (subscription) (gesta_subscription_parked{subscription!~"@actions.+"}) > 0'
         for: 0m
         labels: {severity: ticket}
         annotations:
@@ -254,6 +254,38 @@ groups:
           summary: "Subscription filter is failing"
           description: "The filter of {{ $labels.subscription }} failed on {{ $value | humanize }} events in the last hour. They were not delivered."
           runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestasubscriptionunanswered
+      - alert: GestaActionsParked
+        expr: 'sum by (subscription) (gesta_subscription_parked{subscription=~"@actions.+"}) > 0'
+        for: 0m
+        labels: {severity: page}
+        annotations:
+          summary: "Commands between entities are parked"
+          description: "{{ $value }} pairs of entities wait in {{ $labels.subscription }} until their actions are replayed or abandoned."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestaactionsparked
+      - alert: GestaActionsDelayed
+        expr: 'max by (subscription) (gesta_subscription_lag_seconds{subscription=~"@actions.+"}) > 60'
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Commands between entities are delayed"
+          description: "The oldest undelivered action of {{ $labels.subscription }} is {{ $value | humanizeDuration }} old."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestaactionsdelayed
+      - alert: GestaTimersLate
+        expr: 'gesta_timers_overdue_seconds > 60 and gesta_timers_paused == 0'
+        for: 5m
+        labels: {severity: page}
+        annotations:
+          summary: "Timers are late"
+          description: "A timer on {{ $labels.instance }} has been due for {{ $value | humanizeDuration }} and has not fired."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestatimerslate
+      - alert: GestaTimersPaused
+        expr: 'max(gesta_timers_paused) > 0'
+        for: 15m
+        labels: {severity: page}
+        annotations:
+          summary: "Timers are paused"
+          description: "No timer fires until an operator resumes them."
+          runbook_url: https://github.com/gesta-db/gesta/blob/main/docs/operations/runbook.md#gestatimerspaused
       - alert: GestaSourceStopped
         expr: 'sum by (source) (gesta_source_state{state="stopped"}) > 0'
         for: 1m
