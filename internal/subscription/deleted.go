@@ -38,7 +38,9 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 	checked := map[string]bool{} // Retention deletes a topic's oldest events first, so one check per topic suffices.
 	for i := range events {
 		e := &events[i]
-		if waited(*e) && !e.isDefinition() && (e.View.Offset < erased || !checked[string(e.View.Topic)]) {
+		// An action is also deleted with its sender's topic, which leaves no erasure record.
+		mayBeDeleted := e.View.Offset < erased || string(e.View.Topic) == event.Outbox
+		if waited(*e) && !e.isDefinition() && (mayBeDeleted || !checked[string(e.View.Topic)]) {
 			checked[string(e.View.Topic)] = true
 			offset, err := firstLocalOffset(ctx, log, event.ReadSpec{
 				Scope: event.ScopeStream, Topic: e.View.Topic, Key: e.View.Key, From: event.Point{Kind: event.Number, Number: e.View.Revision},
@@ -50,7 +52,7 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 				if err := checkEventTrimmed(ctx, log, e, table); err != nil {
 					return nil, err
 				}
-				if e.View.Offset < erased { // otherwise, compaction removed it
+				if mayBeDeleted { // otherwise, compaction removed it
 					continue
 				}
 			}
