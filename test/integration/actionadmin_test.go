@@ -213,10 +213,15 @@ func TestActionsAPIThroughAnyNode(t *testing.T) {
 		notes.serve(t, c.nodes["n1"], "writer", "reader")
 		for i, db := range nodes {
 			testTimerCalls(t, db, notes, fmt.Sprint("t", i))
-			testParkedActions(t, db, notes, fmt.Sprint("p", i))
 		}
+		// Parking takes long even in virtual time, so use only a node that has no replica of the shard.
+		name := "n1"
+		if c.host(name).Local(shard.Shard) != nil {
+			name = "n2"
+		}
+		n := c.nodes[name]
+		testParkedActions(t, clientOf(t, n), notes, "p")
 
-		n := c.nodes["n2"]
 		postNote(t, nodes[0], "writer/a/b", postNotes{To: "http", Notes: []string{"x"}, After: time.Hour})
 		expectContains(t, virtualRequest(t, n, "GET", "/v1/timers?kind=writer&key=a%2Fb", ""), `200 {"timers":[{"kind":"writer","key":"a/b","name":"x0","due":"`,
 			`"command":{"kind":"reader","key":"http","name":"Take",`, `"payload":{"Text":"x"},"on_failure":"Returned"}}],"truncated":false,"now":"`, `"paused":""}`)
