@@ -129,6 +129,11 @@ var plan = map[string]rule{
 	"internal/subscription": {layer: layerServices, imports: []string{"internal/action", "internal/resource", "internal/event"}},
 	// inbox records the outcomes of commands that are delivered to entities.
 	"internal/inbox": {layer: layerServices, imports: []string{"internal/event"}},
+	// timers fires the timers of entities.
+	"internal/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event"}},
+	// actionadmin serves the admin API for timers and actions.
+	"internal/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/authz", "internal/event", "internal/gateway", "internal/meta",
+		"internal/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/timers"}},
 	// outbox delivers the actions of entities.
 	"internal/outbox": {layer: layerServices, imports: []string{"internal/action", "internal/entity", "internal/event", "internal/inbox", "internal/subscription"}},
 	// The built-in sink that delivers events to entities as commands. The node registers it.
@@ -149,7 +154,7 @@ var plan = map[string]rule{
 	"internal/backup": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/objects", "internal/meta", "internal/seglog", "internal/event", "internal/resource"}},
 
 	// retention deletes expired events. It operates on the segments of the leader's replica.
-	"internal/retention": {layer: layerServices, imports: []string{"internal/shard", "internal/index", "internal/event", "internal/resource"}},
+	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/timers", "internal/shard", "internal/index", "internal/event", "internal/resource"}},
 
 	"test/servers":     {layer: layerFoundation, imports: []string{"internal/ports"}}, // third-party servers for tests
 	"internal/testkit": {layer: layerFoundation, imports: []string{"internal/ports"}},
@@ -228,7 +233,7 @@ var plan = map[string]rule{
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
 	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/clusteradmin", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
-		"internal/apply", "internal/inbox", "internal/outbox", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+		"internal/action", "internal/actionadmin", "internal/apply", "internal/inbox", "internal/outbox", "internal/timers", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/objects"}},
 	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
 	"internal/backup/restore": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/node", "internal/inspect", "internal/retention",
@@ -240,7 +245,7 @@ var plan = map[string]rule{
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
 	"internal/cli": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/backup/restore",
 		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/console", "client", "client/conformance", "internal/entity/handler/webhook",
-		"internal/authz", "internal/schema", "internal/schema/registry",
+		"internal/action", "internal/authz", "internal/schema", "internal/schema/registry",
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/redact", "internal/compat/...",
 		"internal/objects", "internal/objects/s3"}},
 	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
