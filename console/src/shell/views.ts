@@ -1,4 +1,5 @@
 import type { ComponentType } from "preact";
+import { Cluster, Flows, Overview, Resources } from "../ops";
 import { Topics } from "../topics";
 
 export interface View {
@@ -10,4 +11,10 @@ export interface View {
 }
 
 /** The views, in the order of the navigation bar. */
-export const views: [View, ...View[]] = [{ path: "topics", label: "Topics", component: Topics }];
+export const views: [View, ...View[]] = [
+  { path: "", label: "Overview", component: Overview },
+  { path: "topics", label: "Topics", component: Topics },
+  { path: "flows", label: "Flows", component: Flows },
+  { path: "cluster", label: "Cluster", component: Cluster },
+  { path: "resources", label: "Resources", component: Resources },
+];

@@ -5,6 +5,7 @@ import { formatDuration, formatNumber, plural, zoneLabel } from "../lib/format";
 import { absolute, href, hrefWith, navigate, topicLink, useRoute } from "../lib/router";
 import { useStore } from "../lib/store";
 import { keyLabel, visible } from "../lib/text";
+import { PendingTimers } from "../ops/actions";
 import { Async, Badge, Button, CopyButton, Empty, ErrorNotice, Notice, Page, Panel, Time, VirtualTable } from "../ui";
 import { EventDetails, useEvent } from "./details";
 import { parseRevision, preview, type StreamId } from "./events";
@@ -48,6 +49,7 @@ export function StreamPage({ stream }: { stream: StreamId }) {
   ];
   return (
     <Page title={keyLabel(key)} crumbs={crumbs} meta={meta} actions={action} fill>
+      {key !== "" && first > 0 && <PendingTimers kind={topic} entityKey={key} head={head} />}
       {bounds.data && first > 0 ? (
         <Async query={bounds}>{(data) => <TimeTravel stream={stream} bounds={data} attached={kind !== undefined} />}</Async>
       ) : (

@@ -1,0 +1,236 @@
+import { ChevronRight, CircleCheck } from "lucide";
+import type { ComponentChildren } from "preact";
+import { useMemo, useRef } from "preact/hooks";
+import type { Result } from "../api/client";
+import { useGet, type Loaded } from "../api/hooks";
+import { useSession } from "../api/session";
+import { dash, formatAgo, formatDuration, formatNumber, formatRate, plural } from "../lib/format";
+import { href, topicLink } from "../lib/router";
+import { Async, Command, Empty, ErrorNotice, Icon, Loading, Notice, Page, Panel, Sparkline, Table, toneIcons } from "../ui";
+import { flowLink, needsAttention, sum, typeName, type Backup, type ClusterStatus, type Subscription } from "./model";
+import { Message, Requires, Status } from "./parts";
+import { backupHealth, backupProblems, bySeverity, clusterProblems, schemaProblems, sourceProblems, subscriptionProblems, type Problem } from "./problems";
+import { live, useActivity, useFlows, useIfObserver, type FlowList } from "./queries";
+import { faultTolerance } from "./tolerance";
+
+type Topic = Result<"/v1/topics">["topics"][number];
+
+const listed = 8;
+const samples = 30;
+
+export function Overview() {
+  const observer = useIfObserver();
+  const { status } = useSession();
+  const cluster = useGet("/v1/cluster", observer, live);
+  const backups = useGet("/v1/backups", observer, live);
+  const schemas = useGet("/v1/schemas", observer, live);
+  const flows = useFlows();
+  const topics = useActivity();
+
+  const now = Date.now();
+  const problems = bySeverity([
+    ...(cluster.data ? clusterProblems(cluster.data, now) : []),
+    ...(flows.data?.sources.flatMap(sourceProblems) ?? []),
+    ...(flows.data?.subscriptions.flatMap(subscriptionProblems) ?? []),
+    ...(backups.data?.backups.flatMap((backup) => backupProblems(backup, now)) ?? []),
+    ...(schemas.data?.schemas.flatMap((schema) => schemaProblems(schema, now)) ?? []),
+  ]);
+  return (
+    <Page title="Overview" meta={status && `Connected to node ${status.node_id}`}>
+      {observer ? (
+        <>
+          <Problems problems={problems} checks={{ nodes: cluster, "sources and subscriptions": flows, backups, schemas }} />
+          <div class="tiles">
+            <Throughput topics={topics.data?.topics} />
+            <Lag flows={flows.data} />
+            <LastBackup backups={backups.data?.backups} />
+            <Nodes cluster={cluster.data} />
+          </div>
+        </>
+      ) : (
+        <Notice tone="info">Problems, lag and backups are hidden, because viewing them requires the observe permission.</Notice>
+      )}
+      <div class="columns">
+        <Panel title="Busiest topics" flush actions={<a href={href(["topics"])}>All topics</a>}>
+          <Async query={topics}>{(data) => <BusiestTopics topics={data.topics} />}</Async>
+        </Panel>
+        <Requires action="observe">
+          <Panel title="Subscriptions" flush actions={<a href={href(["flows"])}>All flows</a>}>
+            <Async query={flows}>{(data) => <Subscriptions subscriptions={data.subscriptions} />}</Async>
+          </Panel>
+        </Requires>
+      </div>
+    </Page>
+  );
+}
+
+/** Lists the problems. It reports that there are none only if every check has succeeded. */
+function Problems({ problems, checks }: { problems: Problem[]; checks: Record<string, Loaded<unknown>> }) {
+  const queries = Object.entries(checks);
+  const failed = queries.filter(([, { error, data }]) => error && (error.code !== "unreachable" || !data));
+  const complete = queries.every(([, query]) => query.data && !query.error);
+  if (complete && problems.length === 0) {
+    return (
+      <section class="verdict tone-ok" aria-label="Problems">
+        <Icon icon={CircleCheck} />
+        <div>
+          <h2>No problems found</h2>
+          <p class="muted">Nodes, disks, sources, subscriptions, backups and schemas were checked.</p>
+        </div>
+      </section>
+    );
+  }
+  return (
+    <Panel title="Problems" meta={problems.length > 0 && `${formatNumber(problems.length)} ${problems.length === 1 ? "needs" : "need"} attention`} flush>
+      {failed.map(([name, { error, refresh }]) => (
+        <div key={name} class="failed-check">
+          <strong>Cannot check {name}</strong>
+          <ErrorNotice error={error} retry={refresh} />
+        </div>
+      ))}
+      {problems.length > 0 ? (
+        <ul class="problems">
+          {problems.map((problem, index) => (
+            <li key={index} class={`tone-${problem.tone}`}>
+              <a href={problem.link}>
+                <span class="problem-tone">
+                  <Icon icon={toneIcons[problem.tone]} />
+                  {problem.tone === "error" ? "Error" : "Warning"}
+                </span>
+                <span class="problem-subject truncate">
+                  <span class="muted">{problem.area}</span> <strong>{problem.name}</strong>
+                </span>
+                <span class="problem-text">
+                  <Message text={problem.text} />
+                </span>
+                <Icon icon={ChevronRight} class="problem-arrow" />
+              </a>
+            </li>
+          ))}
+        </ul>
+      ) : (
+        failed.length === 0 && <Loading rows={1} />
+      )}
+    </Panel>
+  );
+}
+
+function Tile({ label, link, value, unit, chart, children }: { label: string; link: string; value: string; unit?: string | false; chart?: number[]; children: ComponentChildren }) {
+  return (
+    <a class="tile" href={link}>
+      <span class="label">{label}</span>
+      <span class="tile-figure">
+        <span class="tile-value">{value}</span> {unit && <span class="muted">{unit}</span>}
+        {chart && <Sparkline values={chart} />}
+      </span>
+      <span class="tile-note">{children}</span>
+    </a>
+  );
+}
+
+function Throughput({ topics }: { topics?: Topic[] }) {
+  const active = topics?.flatMap((topic) => topic.activity ?? []);
+  const known = topics && active?.length === topics.length;
+  const counts = active && Array.from({ length: samples }, (_, bucket) => sum(active, (activity) => activity.counts[bucket] ?? 0));
+  const rate = known && active ? formatRate(sum(active, (activity) => activity.events_per_second)).replace("/s", "") : dash;
+  return (
+    <Tile label="Throughput" link={href(["topics"])} value={rate} unit={known && (rate === "1" ? "event/s" : "events/s")} chart={known ? counts : undefined}>
+      {known && counts ? `${plural(sum(counts, Number), "event")} in 5 minutes` : topics && "Some shards did not respond"}
+    </Tile>
+  );
+}
+
+function Lag({ flows }: { flows?: FlowList }) {
+  const subscriptions = flows?.subscriptions ?? [];
+  const lag = flows && subscriptions.every((one) => one.lag !== undefined) ? sum(subscriptions, (one) => one.lag ?? 0) : undefined;
+  const history = useRef(Array<number>(samples).fill(0));
+  const chart = useMemo(() => (lag === undefined ? undefined : (history.current = [...history.current.slice(1), lag])), [flows]);
+  const [slowest] = subscriptions.toSorted((a, b) => b.lagSeconds - a.lagSeconds);
+  const behind = slowest && slowest.lagSeconds >= 1 ? slowest : undefined;
+
+  let note = "";
+  if (flows && !slowest) note = "No subscriptions";
+  else if (behind) note = `${behind.name} is ${formatDuration(Math.floor(behind.lagSeconds))} behind`;
+  else if (flows) note = lag === undefined ? "Some shards did not respond" : "No backlog is older than 1 s";
+  return (
+    <Tile label="Subscription lag" link={behind ? flowLink("subscription", behind.name) : href(["flows"])} value={formatNumber(lag)} unit={lag !== undefined && (lag === 1 ? "event" : "events")} chart={chart}>
+      <span class="wrap">{note}</span>
+    </Tile>
+  );
+}
+
+function LastBackup({ backups }: { backups?: Backup[] }) {
+  const [newest] = backups?.toSorted((a, b) => Date.parse(b.recovery_point ?? "1970") - Date.parse(a.recovery_point ?? "1970")) ?? [];
+  return (
+    <Tile label="Last backup" link={href(["cluster"], { backup: newest?.name })} value={backups && !newest ? "None" : formatAgo(newest?.recovery_point)}>
+      {newest ? (
+        <>
+          <Status health={backupHealth(newest, Date.now())} /> <span class="truncate">{newest.name}</span>
+        </>
+      ) : (
+        backups && "No backup is configured"
+      )}
+    </Tile>
+  );
+}
+
+function Nodes({ cluster }: { cluster?: ClusterStatus }) {
+  const ready = cluster?.nodes.filter((node) => node.state === "ready").length;
+  return (
+    <Tile label="Nodes" link={href(["cluster"])} value={formatNumber(ready)} unit={cluster && `of ${cluster.nodes.length} ready`}>
+      {cluster && <Status health={faultTolerance(cluster)} />}
+    </Tile>
+  );
+}
+
+function BusiestTopics({ topics }: { topics: Topic[] }) {
+  if (topics.length === 0) {
+    return (
+      <Empty title="No topics yet">
+        <p>Appending an event creates its topic.</p>
+        <Command gesta={`gesta append orders/o-1 OrderPlaced '{"total": 120}'`} />
+      </Empty>
+    );
+  }
+  const recent = (topic: Topic) => sum(topic.activity?.counts ?? [], Number);
+  return (
+    <Table
+      label="Busiest topics"
+      rows={topics.toSorted((a, b) => recent(b) - recent(a) || b.events - a.events).slice(0, listed)}
+      rowKey={(topic) => topic.name}
+      href={(topic) => topicLink(topic.name)}
+      columns={[
+        { title: "Topic", grow: true, cell: (topic) => topic.name },
+        { title: "Last 5 minutes", optional: true, cell: (topic) => (topic.activity ? <Sparkline values={topic.activity.counts} /> : dash) },
+        { title: "Rate", numeric: true, cell: (topic) => formatRate(topic.activity?.events_per_second) },
+        { title: "Events", numeric: true, cell: (topic) => formatNumber(topic.events) },
+      ]}
+    />
+  );
+}
+
+function Subscriptions({ subscriptions }: { subscriptions: Subscription[] }) {
+  if (subscriptions.length === 0) {
+    return (
+      <Empty title="No subscriptions yet">
+        <p>A subscription delivers a topic's events to a SQL table, Kafka, a webhook or a consumer group.</p>
+      </Empty>
+    );
+  }
+  const urgency = (one: Subscription) => Number(needsAttention(one.health));
+  return (
+    <Table
+      label="Subscriptions"
+      rows={subscriptions.toSorted((a, b) => urgency(b) - urgency(a)).slice(0, listed)}
+      rowKey={(one) => one.name}
+      href={(one) => flowLink("subscription", one.name)}
+      columns={[
+        { title: "Name", grow: true, cell: (one) => one.name },
+        { title: "Target", optional: true, cell: typeName },
+        { title: "Status", cell: (one) => <Status health={one.health} /> },
+        { title: "Rate", numeric: true, optional: true, cell: (one) => formatRate(one.rate) },
+        { title: "Lag", numeric: true, cell: (one) => formatNumber(one.lag) },
+      ]}
+    />
+  );
+}
