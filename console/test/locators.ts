@@ -31,3 +31,6 @@ export function setHidden(page: Page, hidden: boolean): Promise<void> {
     document.dispatchEvent(new Event("visibilitychange"));
   }, hidden);
 }
+
+/** Waits until the rendered text of an element matches. */
+export const shows = (element: Locator, pattern: RegExp): Promise<void> => eventually(async () => assert.match(await element.innerText(), pattern));
