@@ -76,10 +76,11 @@ type timerCluster struct {
 	names   []string
 	args    [][]string
 	servers []*server
+	clients []*client.Client // each prefers another node
 	db      *client.Client
 }
 
-func newTimerCluster(t testing.TB, kinds ...client.Kind) *timerCluster {
+func newTimerCluster(t testing.TB) *timerCluster {
 	if runtime.GOOS == "windows" {
 		t.Skip("requires SIGKILL")
 	}
@@ -97,25 +98,28 @@ func newTimerCluster(t testing.TB, kinds ...client.Kind) *timerCluster {
 		running.Go(func() { c.start(i) })
 	}
 	running.Wait()
-	ctx, cancel := context.WithCancel(context.Background())
 	for i := range c.names {
 		db, err := client.New(client.Options{Addrs: slices.Concat(addrs[i:], addrs[:i])})
 		if err != nil {
 			t.Fatal(err)
 		}
 		t.Cleanup(func() { _ = db.Close() })
-		c.db = db
+		c.db, c.clients = db, append(c.clients, db)
+	}
+	return c
+}
+
+// attach runs a handler for each node until the test ends.
+func (c *timerCluster) attach(kinds ...client.Kind) {
+	var running sync.WaitGroup
+	for _, db := range c.clients {
 		running.Go(func() {
-			if err := db.Serve(ctx, client.Service{Name: "timers", Kinds: kinds}); err != nil {
-				t.Errorf("serve: %v", err)
+			if err := db.Serve(c.Context(), client.Service{Name: "timers", Kinds: kinds}); err != nil {
+				c.Errorf("serve: %v", err)
 			}
 		})
 	}
-	t.Cleanup(func() {
-		cancel()
-		running.Wait()
-	})
-	return c
+	c.Cleanup(running.Wait)
 }
 
 func (c *timerCluster) start(i int) {
@@ -195,14 +199,18 @@ func (c *timerCluster) histories(kind *client.Entity[step, step, step]) map[stri
 // with the reply to its payment and reaches the ledger once.
 func TestReservationsArePaidOrExpiredOnce(t *testing.T) {
 	testkit.Chaos(t)
-	c, total := newTimerCluster(t, reservations, ledger), *reservationCount
+	c, total := newTimerCluster(t), *reservationCount
 	testkit.Eventually(t, "the reservations are spread over two shards", func() bool {
 		_, _, err := c.db.Apply(t.Context(), []client.Declarations{{Text: []byte("kind: topic\nname: reservations\npartitions: 2\n")}})
 		if shards, _ := c.db.Shards(t.Context()); len(shards) == 1 {
 			_, _ = c.db.AddShard(t.Context(), 3) // retried if it fails
 		}
+		if err != nil {
+			t.Log(err)
+		}
 		return err == nil
 	})
+	c.attach(reservations, ledger)
 	paid := make([]bool, total)
 	var clients sync.WaitGroup
 	defer clients.Wait()

@@ -48,7 +48,8 @@ func newTimerLoad(b *testing.B) *timerLoad {
 		}
 		return d, nil
 	})
-	l.timerCluster = newTimerCluster(b, alarms)
+	l.timerCluster = newTimerCluster(b)
+	l.attach(alarms)
 	l.send(alarms, "ready", step{What: "check"})
 	l.first = time.Now().Add(3*time.Second + time.Duration(l.total)*time.Second/2000).UTC()
 	inParallel(0, l.total, func(i int) {
