@@ -238,9 +238,12 @@ func TestReservationsArePaidOrExpiredOnce(t *testing.T) {
 			inParallel(round*total/rounds, (round+1)*total/rounds, reserve)
 		})
 		<-time.After(time.Duration(testkit.Random.Int64N(int64(holdTime * 3 / 2))))
+		killed := time.Now()
 		c.servers[victim].end(t, os.Kill)
 		c.start(victim)
+		restarted := time.Since(killed)
 		<-reserved
+		t.Logf("%s: killed %s; it restarted in %s, and the round ended after %s", killed.Format(time.TimeOnly), c.names[victim], restarted, time.Since(killed))
 	}
 	clients.Wait()
 
