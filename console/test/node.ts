@@ -92,6 +92,7 @@ export class GestaNode {
     });
     this.#process = child;
     running.add(child);
+    child.on("close", (code, signal) => running.delete(child) && console.error(`gesta exited unexpectedly with ${signal ?? code}:\n${this.output.slice(-8000)}`));
     await new Promise<void>((resolve, reject) => {
       const fail = (reason: string) => reject(new Error(`gesta ${args.join(" ")} ${reason}:\n${this.output}`));
       setTimeout(() => fail("did not start"), 3 * timeout).unref();
@@ -104,6 +105,10 @@ export class GestaNode {
 
   async ready(): Promise<void> {
     await eventually(() => this.api("GET", "/ready"));
+  }
+
+  signal(name: NodeJS.Signals): void {
+    this.#process?.kill(name);
   }
 
   /** Kills the process and keeps its data. */

@@ -7,7 +7,10 @@ import { checkScreen, open, startDemo, type GestaNode } from "./harness";
 import { button, copied, expectTexts, link, rows, see } from "./locators";
 
 let demo: GestaNode;
-before(async () => void (demo = await startDemo()));
+before(async () => {
+  demo = await startDemo();
+  demo.signal("SIGPIPE"); // leaving a live view can raise this signal, which must not stop the demo
+});
 after(() => demo?.stop());
 
 const state = (page: Page, revision: number) => page.getByRole("region", { name: `State after #${revision}`, exact: true });
@@ -22,8 +25,10 @@ test("the console shows how an account reached its balance", async (t) => {
   await checkScreen(page, "topics");
   await link(page, "account").click();
   await see(page, /^Live$/);
+  await button(page, "Pause").click();
   await checkScreen(page, "events");
   await link(page, "Streams").click();
+  await page.getByRole("table", { name: "Streams" }).waitFor();
   await page.getByLabel("Key prefix").fill("ali");
   await link(page, "alice").click();
 
@@ -40,7 +45,7 @@ test("the console shows how an account reached its balance", async (t) => {
   await see(page.getByRole("img", { name: "balance by revision" }), "1388");
   await checkScreen(page, "time-travel");
 
-  await button(page, "Raw").click();
+  await button(state(page, 4), "Raw").click();
   const shared = await open(t, demo, new URL(await copied(button(page, "Copy link"))).hash);
   await see(state(shared, 4), '"balance":1388');
 

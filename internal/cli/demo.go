@@ -56,6 +56,7 @@ type demoRun struct {
 	tables string // directory of the SQLite files
 	files  map[string]demo.File
 	detach func() // stops the command handler; nil until it is attached
+	cancel context.CancelFunc
 }
 
 func (c *demoCmd) Run(a *app) error {
@@ -64,8 +65,8 @@ func (c *demoCmd) Run(a *app) error {
 		return errs.New(errs.NoSpace, "cannot create a temporary directory for the demo: %w", err)
 	}
 	defer os.RemoveAll(dir)
-	defer a.handleDemoSignals(dir)()
-	d := &demoRun{app: a, tables: filepath.Join(dir, "sqlite")}
+	d := &demoRun{app: a, tables: filepath.Join(dir, "sqlite"), cancel: a.handleDemoSignals(dir)}
+	defer d.cancel()
 	d.title("Gesta demo: the Git history of a public repository, %s events in %d streams, one per file", thousands(demo.Events), demo.Streams)
 	running, err := c.startNode(a, dir, d.tables)
 	if err != nil {
@@ -122,10 +123,12 @@ func closeQuickly(n *node.Node) {
 	_ = n.Close(soon)
 }
 
-// handleDemoSignals cancels the demo when its output pipe is closed, as with "| head". It also makes a second interrupt
-// remove the data directory before the process exits. The returned function undoes both.
+// handleDemoSignals makes a second interrupt remove the data directory before the process exits. It ignores SIGPIPE,
+// which a write to any closed client connection raises too; printf detects a closed output instead. The returned
+// function cancels the demo.
 func (a *app) handleDemoSignals(dir string) context.CancelFunc {
-	ctx, release := signal.NotifyContext(a.ctx, syscall.SIGPIPE)
+	signal.Ignore(syscall.SIGPIPE)
+	ctx, release := context.WithCancel(a.ctx)
 	stop := context.AfterFunc(a.ctx, func() {
 		again := make(chan os.Signal, 1)
 		signal.Notify(again, os.Interrupt, syscall.SIGTERM)
@@ -380,8 +383,11 @@ func (d *demoRun) step(name, format string, values ...any) {
 	d.printf("  %s  %s", d.bold(pad(name, 26, false)), fmt.Sprintf(format, values...))
 }
 
+// printf prints a line. It cancels the demo if the output is closed, as with "| head".
 func (d *demoRun) printf(format string, values ...any) {
-	fmt.Fprintf(d.Out, format+"\n", values...)
+	if _, err := fmt.Fprintf(d.Out, format+"\n", values...); err != nil {
+		d.cancel()
+	}
 }
 
 func (d *demoRun) bold(s string) string {
