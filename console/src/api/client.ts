@@ -83,6 +83,8 @@ export interface Options {
   headers?: Record<string, string>;
   /** Makes a retry safe. useAction supplies it. */
   idempotencyKey?: string;
+  /** A token to try instead of the current one. Its rejection is not counted. */
+  token?: string;
 }
 
 /** The time after which a request counts as unanswered. It does not limit a streamed response. */
@@ -92,6 +94,7 @@ const responseTimeout = 60_000;
 export async function request(method: string, address: string, body: string | undefined, options: Options = {}): Promise<Response> {
   const timeout = new AbortController();
   const timer = setTimeout(() => timeout.abort(), responseTimeout);
+  const bearer = options.token ?? token.value;
   let response: Response;
   try {
     response = await fetch(apiBase + address, {
@@ -102,7 +105,7 @@ export async function request(method: string, address: string, body: string | un
       headers: {
         Accept: "application/json",
         ...(body !== undefined && { "Content-Type": "application/json" }),
-        ...(token.value && { Authorization: `Bearer ${token.value}` }),
+        ...(bearer && { Authorization: `Bearer ${bearer}` }),
         ...(options.idempotencyKey && { "Idempotency-Key": options.idempotencyKey }),
         ...options.headers,
       },
@@ -123,7 +126,7 @@ export async function request(method: string, address: string, body: string | un
   lastResponse = Date.now();
   staleSince.set(undefined);
   if (response.ok) return response;
-  if (response.status === 401) rejections.set(rejections.value + 1);
+  if (response.status === 401 && options.token === undefined) rejections.set(rejections.value + 1);
   if (isProblem) throw ApiError.fromProblem((await readJson(response)) as Schemas["Problem"]);
   throw new ApiError(`The request failed with HTTP status ${response.status}.`, "internal", response.status);
 }

@@ -1,9 +1,9 @@
 import { CloudOff, TriangleAlert } from "lucide";
 import type { ComponentChildren } from "preact";
-import { useEffect, useErrorBoundary, useMemo, useState } from "preact/hooks";
+import { useEffect, useErrorBoundary, useMemo, useRef, useState } from "preact/hooks";
 import { ApiError, get, rejections, staleSince } from "../api/client";
 import { pollInterval, useGet, useQuery } from "../api/hooks";
-import { SessionContext } from "../api/session";
+import { SessionContext, type Identity } from "../api/session";
 import { token } from "../api/token";
 import { useRoute } from "../lib/router";
 import { timeZone } from "../lib/settings";
@@ -14,29 +14,50 @@ import "./shell.css";
 import { SignIn } from "./signin";
 import { views } from "./views";
 
+/** Returns the identity that a token has. For a rejected token, that is the anonymous identity with the problem. */
+async function identify(token: string, signal: AbortSignal): Promise<Identity> {
+  try {
+    return await get("/v1/whoami", {}, { signal, token });
+  } catch (error) {
+    if (!(error instanceof ApiError) || error.code !== "unauthenticated") throw error;
+    return { ...(await get("/v1/whoami", {}, { signal, token: "" })), problem: error.message };
+  }
+}
+
 /** Loads the caller's identity, and reports whether the user must sign in. */
 function useIdentity() {
   const current = useStore(token);
   const rejected = useStore(rejections);
-  const query = useQuery("whoami", async (signal) => ({ token: current, identity: await get("/v1/whoami", {}, { signal }) }), { poll: 5 * pollInterval });
-  useEffect(() => void (rejected > 0 && query.refresh()), [rejected]);
+  const query = useQuery("whoami", async (signal) => ({ token: current, identity: await identify(current, signal) }), { poll: 5 * pollInterval });
+  const checked = useRef<unknown>(undefined);
+  useEffect(() => {
+    // A refresh cancels the request in flight, so there is at most one for each answer.
+    if (rejected === 0 || checked.current === query.data) return;
+    checked.current = query.data;
+    query.refresh();
+  }, [rejected]);
   const identity = query.data?.identity;
-  // An answer for an earlier token says nothing about the current one.
-  const unidentified = query.data?.token === current && identity?.closed && (identity.problem || (!identity.subject && identity.actions.length === 0));
-  return { query, identity, mustSignIn: Boolean(unidentified) };
+  const unidentified = Boolean(identity?.closed && (identity.problem || (!identity.subject && identity.actions.length === 0)));
+  return {
+    query,
+    identity,
+    // An answer for an earlier token says nothing about the current one.
+    mustSignIn: unidentified && query.data?.token === current,
+    // After signing in, this stays true until the permissions of the new token are known.
+    signedOut: unidentified && query.data?.token === "",
+  };
 }
 
 export function App() {
   const { path } = useRoute();
   useStore(timeZone); // every view is rendered again in the new time zone
   const stale = useStore(staleSince);
-  const { query, identity, mustSignIn } = useIdentity();
+  const { query, identity, mustSignIn, signedOut } = useIdentity();
   const status = useGet("/v1/status", {}, { poll: pollInterval }).data;
   const session = useMemo(() => ({ identity, status }), [identity, status]);
   const [signingIn, setSigningIn] = useState(false);
 
   // The view stays behind the sign-in dialog when a token stops working, but is removed on signing out.
-  const signedOut = useStore(token) === "" && mustSignIn;
   const view = path[0] === undefined ? views[0] : views.find((candidate) => candidate.path === path[0]);
   const View = view?.component ?? NotFound;
   return (

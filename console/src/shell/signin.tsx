@@ -11,7 +11,7 @@ export function SignIn({ required, onClose }: { required: boolean; onClose: () =
   const [text, setText] = useState("");
   const signIn = useAction(async (_, candidate: string) => {
     if (!/^[!-~]+$/.test(candidate)) throw new ApiError("A token contains only ASCII characters and no spaces.", "invalid");
-    const { problem, subject } = await get("/v1/whoami", {}, { headers: { Authorization: `Bearer ${candidate}` } });
+    const { problem, subject } = await get("/v1/whoami", {}, { token: candidate });
     if (problem || !subject) throw new ApiError(problem || "The token is not valid.", "unauthenticated");
     setToken(candidate);
     onClose();
