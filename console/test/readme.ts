@@ -7,7 +7,7 @@ import { startDemo } from "./node";
 
 const [demo, browser] = await Promise.all([startDemo(), launch()]);
 try {
-  const { context, faults } = await watchedContext(browser, demo.url, { viewport: { width: 1280, height: 860 }, colorScheme: "light" });
+  const { context, faults } = await watchedContext(browser, demo.url, { viewport: { width: 1280, height: 910 }, colorScheme: "light" });
   const page = await context.newPage();
   await page.goto(`${demo.url}/console/#/topics/account/stream?key=alice&rev=4`);
   for (const text of ["Handler attached", "balance 2400 → 1450", '"amount"']) await see(page, text);

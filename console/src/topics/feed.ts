@@ -127,7 +127,7 @@ export class Feed {
       if (this.older === "end") await this.#findEnd(signal);
       while (this.older !== undefined && found < pageRows && !this.budgetSpent) {
         this.#publish();
-        const page = await this.#readPage(this.older, signal);
+        const page = await this.#readPage(this.older, searchBudget.events - examined, signal);
         found += page.events.length;
         examined += page.scan?.examined ?? 0;
         this.budgetSpent = found < pageRows && (examined >= searchBudget.events || performance.now() > deadline);
@@ -150,9 +150,9 @@ export class Feed {
     this.#connect();
   }
 
-  async #readPage(from: string, signal: AbortSignal): Promise<EventPage> {
+  async #readPage(from: string, maxScan: number, signal: AbortSignal): Promise<EventPage> {
     const until = this.filter.from && startingPoint(this.filter.from);
-    const limits = { limit: pageRows, max_scan: searchBudget.events / 4, max_scan_ms: this.scan.examined === 0 ? 150 : 500 };
+    const limits = { limit: pageRows, max_scan: maxScan, max_scan_ms: this.scan.examined === 0 ? 150 : 500 };
     const page = await getUrl<EventPage>(this.#url({ from, until, direction: "backwards", order: "recorded", ...limits }), { signal });
     signal.throwIfAborted();
     if (this.older !== from) return page; // the rows above this page were dropped meanwhile

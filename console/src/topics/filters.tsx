@@ -8,11 +8,11 @@ import type { Filter } from "./feed";
 import { formatTimeInput, parseTimeInput, timeHelp } from "./timeinput";
 
 const fields = [
-  { name: "where", label: "Where", example: "data.total > 100" },
+  { name: "where", label: "Where", example: "e.g. data.total > 100" },
   { name: "prefix", label: "Key prefix", example: "" },
   { name: "type", label: "Type", example: "" },
   { name: "tag", label: "Tag", example: "" },
-  { name: "from", label: "From", example: "-2h" },
+  { name: "from", label: "From", example: "e.g. -2h" },
   { name: "to", label: "To", example: "now" },
 ] as const;
 
@@ -69,7 +69,8 @@ export function Filters({ topic, filter, invalid }: { topic: string; filter: Fil
       <Suggestions id="event-types" values={types?.map(({ type }) => type)} />
       <div class="filter-actions">
         <span class="filter-toggle">
-          <Button icon={ListFilter} label="More filters" pressed={expanded} onClick={() => setExpanded(!expanded)}>
+          <Button icon={ListFilter} pressed={expanded} onClick={() => setExpanded(!expanded)}>
+            <span class="visually-hidden">More filters </span>
             {active > 0 && active}
           </Button>
         </span>

@@ -80,7 +80,7 @@ export function Timeline({ stream, bounds, revision, history, select }: Timeline
         >
           <label class="filter">
             <span class="label">Go to time</span>
-            <input class="mono" placeholder="14:03 or -2h" spellcheck={false} autocomplete="off" value={time} onInput={(input) => setTime(input.currentTarget.value)} />
+            <input class="mono" placeholder="e.g. 14:03 or -2h" spellcheck={false} autocomplete="off" value={time} onInput={(input) => setTime(input.currentTarget.value)} />
           </label>
         </form>
       </div>
