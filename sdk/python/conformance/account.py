@@ -1,9 +1,10 @@
 """The kind `account` of the conformance scripts, including the commands that make a handler fail."""
 
 from dataclasses import dataclass, field
+from datetime import timedelta
 from typing import Any
 
-from gestadb import Context, Decision, Entity, Rejected
+from gestadb import ActionFailure, Cancel, Context, Decision, Entity, Rejected, Send, Timer
 from pydantic import BaseModel, ConfigDict, Field, create_model
 
 
@@ -26,6 +27,7 @@ def models(**fields_by_name: dict[str, Any]) -> dict[str, type[BaseModel]]:
 
 
 AMOUNT, ID, OWNER = {"amount": (int, ...)}, {"id": (str, ...)}, {"owner": (str, ...), "limit": (int, 0)}
+NAME, TO = {"name": (str, ...)}, {"to": (str, ...)}
 COMMANDS = models(
     Open=OWNER,
     Deposit=AMOUNT,
@@ -36,9 +38,22 @@ COMMANDS = models(
     Close={},
     DepositEach={"amounts": (list[int], ...)},
     Crash={"where": (str, Field(alias="in"))},
+    Transfer=TO | AMOUNT,
+    Schedule=NAME | AMOUNT | {"after_ms": (int, ...), "to": (str, "")},
+    Unschedule={"names": (list[str], ...)},
 )
 EVENTS = models(
-    Opened=OWNER, Deposited=AMOUNT, Withdrawn=AMOUNT, Held=ID | AMOUNT, Captured=ID, Released=ID, Closed={}, Crashed={}
+    Opened=OWNER,
+    Deposited=AMOUNT,
+    Withdrawn=AMOUNT,
+    Held=ID | AMOUNT,
+    Captured=ID,
+    Released=ID,
+    Closed={},
+    Crashed={},
+    TransferReturned=TO | {"code": (str, ...)},
+    Scheduled=NAME,
+    Unscheduled=NAME,
 )
 EVENT_OF = {
     "Open": "Opened",
@@ -58,10 +73,22 @@ def decide(account: Account, command: Any, ctx: Context) -> Decision[Any]:
         if command.where == "decide":
             raise RuntimeError("crashed in decide")
         return Decision([EVENTS["Deposited"](amount=1), EVENTS["Crashed"]()])
+    if name == "TransferFailed":
+        return Decision([EVENTS["TransferReturned"](to=command.key, code=command.code)])
+    if name == "Schedule":
+        at, to = ctx.now + timedelta(milliseconds=command.after_ms), ("account", command.to) if command.to else None
+        timer = Timer(command.name, at, "Deposit", {"amount": command.amount}, to=to)
+        return Decision([EVENTS["Scheduled"](name=command.name)], actions=[timer])
+    if name == "Unschedule":
+        return Decision([EVENTS["Unscheduled"](name=n) for n in command.names], actions=[*map(Cancel, command.names)])
     if code := rejection(account, name, command):
         raise Rejected(code, f"cannot execute {name}", available=account.available())
     if name == "Close":
         return Decision([EVENTS["Closed"]()], delete=True)
+    if name == "Transfer":
+        data = {"amount": command.amount}
+        deposit = Send("account", command.to, "Deposit", data, on_failure="TransferFailed", metadata={"from": ctx.key})
+        return Decision([EVENTS["Withdrawn"](**data)], actions=[deposit])
     event = EVENTS[EVENT_OF[name]](**command.model_dump())
     after = fold(Account(account.owner, account.limit, account.balance, dict(account.holds)), event)
     return Decision([event], reply={"balance": after.balance, "available": after.available()})
@@ -72,9 +99,9 @@ def rejection(account: Account, name: str, command: Any) -> str | None:
         return "already_open" if account.owner else None
     if not account.owner:
         return "not_open"
-    if name in ("Deposit", "Withdraw", "Hold") and command.amount <= 0:
+    if name in ("Deposit", "Withdraw", "Transfer", "Hold") and command.amount <= 0:
         return "invalid_amount"
-    if name in ("Withdraw", "Hold") and command.amount > account.available():
+    if name in ("Withdraw", "Transfer", "Hold") and command.amount > account.available():
         return "insufficient_funds"
     if name == "Hold" and command.id in account.holds:
         return "hold_exists"
@@ -109,7 +136,8 @@ accounts = Entity(
     "account",
     state=Account,
     state_version=1,
-    commands=COMMANDS,
+    sends=["account"],
+    commands={**COMMANDS, "TransferFailed": ActionFailure},
     events={**EVENTS, "Opened": {1: EVENTS["Opened"], 2: EVENTS["Opened"]}},
     decide=decide,
     fold=fold,

@@ -60,9 +60,9 @@ def test_reference(node, tmp_path):
 
 def test_reference_names_every_export_and_argument():
     names = set(gestadb.__all__)
-    for cls in (gestadb.Client, gestadb.Entity, gestadb.testing.When):
+    for cls in (gestadb.Client, gestadb.Entity, gestadb.testing.When, gestadb.testing.World, gestadb.testing.Kind):
         for name, method in inspect.getmembers(cls, inspect.isfunction):
-            if not name.startswith("_") or (name == "__init__" and cls is not gestadb.testing.When):
+            if not name.startswith("_") or (name == "__init__" and cls in (gestadb.Client, gestadb.Entity)):
                 names |= {name, *inspect.signature(method).parameters}
     assert names - set(re.findall(r"\w+", REFERENCE.read_text())) == {"self", "__init__"}
 

@@ -4,6 +4,7 @@
 an entity kind with two pure functions, and `gestadb.testing` tests it.
 """
 
+from gestadb._actions import Action, ActionFailure, Cancel, Send, Timer
 from gestadb._async import AsyncClient, AsyncReader
 from gestadb._credentials import TLS
 from gestadb._entity import Context, Decision, Entity, Envelope
@@ -26,11 +27,14 @@ from gestadb._writes import Append, Event, Expect
 
 __all__ = [
     "TLS",
+    "Action",
+    "ActionFailure",
     "Append",
     "AppendResult",
     "AsyncClient",
     "AsyncReader",
     "Batch",
+    "Cancel",
     "Client",
     "CommitResult",
     "Context",
@@ -50,7 +54,9 @@ __all__ = [
     "RecordedEvent",
     "Rejected",
     "RetryAfter",
+    "Send",
     "Snapshot",
     "StateResult",
     "StreamResult",
+    "Timer",
 ]

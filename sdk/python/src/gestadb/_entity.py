@@ -6,6 +6,7 @@ from dataclasses import KW_ONLY, dataclass
 from datetime import datetime
 from typing import Any, Generic, TypeVar
 
+from gestadb._actions import Action, write_action
 from gestadb._codec import codec_for
 from gestadb._errors import GestaError, Rejected, RetryAfter, invalid
 from gestadb._pb import entities_pb2, event_pb2, runtime_pb2
@@ -38,10 +39,11 @@ class Context:
 
 @dataclass(frozen=True, slots=True)
 class Decision(Generic[E_co]):
-    """An accepted command: the events to append atomically, a reply, and whether to delete the entity afterwards."""
+    """An accepted command: the events and actions to store atomically, a reply, and whether to delete the entity."""
 
     events: Sequence[E_co] = ()
     _: KW_ONLY
+    actions: Sequence[Action] = ()
     reply: object = None
     delete: bool = False
 
@@ -76,6 +78,7 @@ class Entity(Generic[S, C, E]):
     an event. Both are synchronous and pure: they may be called again with the same arguments, in any process.
 
     `commands` and `events` map stored names to classes. An event with schema versions maps to {version: class}.
+    `sends` lists the kinds that its actions may address, including its own for timers.
     """
 
     def __init__(
@@ -88,6 +91,7 @@ class Entity(Generic[S, C, E]):
         decide: Callable[[S, C, Context], Decision[E]],
         fold: Callable[[S, E], S],
         initial: Callable[[], S] | None = None,
+        sends: Collection[str] = (),
         envelope: Callable[[E, Context], Envelope] | None = None,
         ignored: Mapping[str, Collection[int]] | None = None,
         state_type: str | None = None,
@@ -103,6 +107,8 @@ class Entity(Generic[S, C, E]):
         entity_queue: int | None = None,
     ) -> None:
         self.kind = kind
+        if isinstance(sends, str):
+            raise self._invalid("sends", "sends must be a list of kinds, not a string")
         self.decide = decide
         self.fold = fold
         self.initial: Callable[[], S] = initial or state
@@ -120,6 +126,7 @@ class Entity(Generic[S, C, E]):
             ignored=[{"name": name, "versions": versions} for name, versions in self._ignored.items()],
             state={"name": state_type or kind, "version": state_version, "reads": sorted(self._old_states)},
             snapshots={"every": snapshot_every} if snapshot_every else {"never": True},
+            sends=sorted(set(sends)),
             new_life=new_life,
             check_replay=check_replay,
             concurrency=concurrency,
@@ -203,6 +210,17 @@ class Entity(Generic[S, C, E]):
         )
         if self._envelope and context:
             set_attributes(written, self._envelope(event, context))
+        return written
+
+    def _write_actions(self, actions: Sequence[Action], key: str) -> list[runtime_pb2.Action]:
+        """Encode actions and check the kind's own command names, since a typo would otherwise fail only on delivery."""
+        written = [write_action(action, self.kind, key) for action in actions]
+        for action in written:
+            send = action.send
+            if send.kind == self.kind and send.command not in self._commands:
+                raise invalid("actions", f"{self.kind} has no command {send.command!r}; add it to commands")
+            if send.on_failure and send.on_failure not in self._commands:
+                raise invalid("actions", f"{self.kind} has no failure command {send.on_failure!r}; add it to commands")
         return written
 
     def _write_state(self, state: S, revision: int) -> entities_pb2.EntityState:

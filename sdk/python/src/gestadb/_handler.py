@@ -238,6 +238,8 @@ def _decide(session: _Session, key: str, command: pb.Command) -> tuple[pb.Decisi
         decided = entity._decide(session.state, data, context)
         written = [entity._write_event(event, context) for event in decided.events]
         acceptance = pb.Acceptance(events=written, delete=decided.delete)
+        if decided.actions:
+            acceptance.actions.extend(entity._write_actions(decided.actions, key))
         if decided.reply is not None:
             acceptance.reply.content_type, acceptance.reply.data = _codec.encode(decided.reply)
         return pb.Decision(acceptance=acceptance), [entity._read_event(event) for event in written]

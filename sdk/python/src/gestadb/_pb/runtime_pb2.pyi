@@ -67,7 +67,7 @@ class Hello(_message.Message):
     def __init__(self, service: _Optional[str] = ..., build: _Optional[str] = ..., protocol: _Optional[int] = ..., kinds: _Optional[_Iterable[_Union[EntityKind, _Mapping]]] = ..., credit: _Optional[int] = ..., descriptors: _Optional[bytes] = ..., process: _Optional[str] = ...) -> None: ...
 
 class EntityKind(_message.Message):
-    __slots__ = ("name", "commands", "events", "state", "snapshots", "idle", "new_life", "check_replay", "timeout", "concurrency", "queue", "entity_queue", "ignored")
+    __slots__ = ("name", "commands", "events", "state", "snapshots", "idle", "new_life", "check_replay", "timeout", "concurrency", "queue", "entity_queue", "ignored", "sends")
     NAME_FIELD_NUMBER: _ClassVar[int]
     COMMANDS_FIELD_NUMBER: _ClassVar[int]
     EVENTS_FIELD_NUMBER: _ClassVar[int]
@@ -81,6 +81,7 @@ class EntityKind(_message.Message):
     QUEUE_FIELD_NUMBER: _ClassVar[int]
     ENTITY_QUEUE_FIELD_NUMBER: _ClassVar[int]
     IGNORED_FIELD_NUMBER: _ClassVar[int]
+    SENDS_FIELD_NUMBER: _ClassVar[int]
     name: str
     commands: _containers.RepeatedCompositeFieldContainer[CommandType]
     events: _containers.RepeatedCompositeFieldContainer[EventType]
@@ -94,7 +95,8 @@ class EntityKind(_message.Message):
     queue: int
     entity_queue: int
     ignored: _containers.RepeatedCompositeFieldContainer[EventType]
-    def __init__(self, name: _Optional[str] = ..., commands: _Optional[_Iterable[_Union[CommandType, _Mapping]]] = ..., events: _Optional[_Iterable[_Union[EventType, _Mapping]]] = ..., state: _Optional[_Union[StateType, _Mapping]] = ..., snapshots: _Optional[_Union[SnapshotPolicy, _Mapping]] = ..., idle: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., new_life: bool = ..., check_replay: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., concurrency: _Optional[int] = ..., queue: _Optional[int] = ..., entity_queue: _Optional[int] = ..., ignored: _Optional[_Iterable[_Union[EventType, _Mapping]]] = ...) -> None: ...
+    sends: _containers.RepeatedScalarFieldContainer[str]
+    def __init__(self, name: _Optional[str] = ..., commands: _Optional[_Iterable[_Union[CommandType, _Mapping]]] = ..., events: _Optional[_Iterable[_Union[EventType, _Mapping]]] = ..., state: _Optional[_Union[StateType, _Mapping]] = ..., snapshots: _Optional[_Union[SnapshotPolicy, _Mapping]] = ..., idle: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., new_life: bool = ..., check_replay: bool = ..., timeout: _Optional[_Union[_duration_pb2.Duration, _Mapping]] = ..., concurrency: _Optional[int] = ..., queue: _Optional[int] = ..., entity_queue: _Optional[int] = ..., ignored: _Optional[_Iterable[_Union[EventType, _Mapping]]] = ..., sends: _Optional[_Iterable[str]] = ...) -> None: ...
 
 class CommandType(_message.Message):
     __slots__ = ("name", "type", "reply_type")
@@ -274,7 +276,7 @@ class Action(_message.Message):
     def __init__(self, name: _Optional[str] = ..., send: _Optional[_Union[SendCommand, _Mapping]] = ..., cancel: bool = ...) -> None: ...
 
 class SendCommand(_message.Message):
-    __slots__ = ("kind", "key", "command", "payload", "at_unix_nanos", "metadata")
+    __slots__ = ("kind", "key", "command", "payload", "at_unix_nanos", "metadata", "on_failure")
     class MetadataEntry(_message.Message):
         __slots__ = ("key", "value")
         KEY_FIELD_NUMBER: _ClassVar[int]
@@ -288,13 +290,44 @@ class SendCommand(_message.Message):
     PAYLOAD_FIELD_NUMBER: _ClassVar[int]
     AT_UNIX_NANOS_FIELD_NUMBER: _ClassVar[int]
     METADATA_FIELD_NUMBER: _ClassVar[int]
+    ON_FAILURE_FIELD_NUMBER: _ClassVar[int]
     kind: str
     key: str
     command: str
     payload: _entities_pb2.Payload
     at_unix_nanos: int
     metadata: _containers.ScalarMap[str, str]
-    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., command: _Optional[str] = ..., payload: _Optional[_Union[_entities_pb2.Payload, _Mapping]] = ..., at_unix_nanos: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ...) -> None: ...
+    on_failure: str
+    def __init__(self, kind: _Optional[str] = ..., key: _Optional[str] = ..., command: _Optional[str] = ..., payload: _Optional[_Union[_entities_pb2.Payload, _Mapping]] = ..., at_unix_nanos: _Optional[int] = ..., metadata: _Optional[_Mapping[str, str]] = ..., on_failure: _Optional[str] = ...) -> None: ...
+
+class ActionFailure(_message.Message):
+    __slots__ = ("action_id", "name", "kind", "key", "command", "outcome", "code", "message", "details")
+    class DetailsEntry(_message.Message):
+        __slots__ = ("key", "value")
+        KEY_FIELD_NUMBER: _ClassVar[int]
+        VALUE_FIELD_NUMBER: _ClassVar[int]
+        key: str
+        value: str
+        def __init__(self, key: _Optional[str] = ..., value: _Optional[str] = ...) -> None: ...
+    ACTION_ID_FIELD_NUMBER: _ClassVar[int]
+    NAME_FIELD_NUMBER: _ClassVar[int]
+    KIND_FIELD_NUMBER: _ClassVar[int]
+    KEY_FIELD_NUMBER: _ClassVar[int]
+    COMMAND_FIELD_NUMBER: _ClassVar[int]
+    OUTCOME_FIELD_NUMBER: _ClassVar[int]
+    CODE_FIELD_NUMBER: _ClassVar[int]
+    MESSAGE_FIELD_NUMBER: _ClassVar[int]
+    DETAILS_FIELD_NUMBER: _ClassVar[int]
+    action_id: str
+    name: str
+    kind: str
+    key: str
+    command: str
+    outcome: str
+    code: str
+    message: str
+    details: _containers.ScalarMap[str, str]
+    def __init__(self, action_id: _Optional[str] = ..., name: _Optional[str] = ..., kind: _Optional[str] = ..., key: _Optional[str] = ..., command: _Optional[str] = ..., outcome: _Optional[str] = ..., code: _Optional[str] = ..., message: _Optional[str] = ..., details: _Optional[_Mapping[str, str]] = ...) -> None: ...
 
 class Rejection(_message.Message):
     __slots__ = ("code", "message", "details")
