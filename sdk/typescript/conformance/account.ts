@@ -1,6 +1,6 @@
-// The kind "account" of the conformance scripts. It is the bank example with two more commands, DepositEach and Crash.
+// The kind "account" of the conformance scripts. It is the bank example with more commands: DepositEach, Crash, and those for actions.
 
-import { entity, type EntityEvent, type EventInput, reject } from "gestadb";
+import { actionFailure, cancel, entity, type EntityEvent, type EventInput, reject, send, timer } from "gestadb";
 import { z } from "zod";
 
 const state = z.object({
@@ -14,6 +14,7 @@ type Account = z.infer<typeof state>;
 const amount = z.object({ amount: z.int() });
 const holdId = z.object({ id: z.string().refine((id) => id !== "__proto__", "is reserved") });
 const hold = holdId.extend(amount.shape);
+const named = z.object({ name: z.string() });
 const nothing = z.object({});
 
 const commands = {
@@ -26,6 +27,10 @@ const commands = {
   Close: nothing,
   DepositEach: z.object({ amounts: z.array(z.int()) }),
   Crash: z.object({ in: z.string() }),
+  Transfer: amount.extend({ to: z.string() }),
+  TransferFailed: actionFailure,
+  Schedule: amount.extend({ name: z.string(), after_ms: z.int(), to: z.string().optional() }),
+  Unschedule: z.object({ names: z.array(z.string()) }),
 };
 
 const events = {
@@ -38,6 +43,9 @@ const events = {
   Released: holdId,
   Closed: nothing,
   Crashed: nothing,
+  TransferReturned: z.object({ to: z.string(), code: z.string() }),
+  Scheduled: named,
+  Unscheduled: named,
 };
 
 export const accounts = entity({
@@ -47,13 +55,22 @@ export const accounts = entity({
   initial: () => ({ owner: "", limit: 0, balance: 0, holds: {} }),
   commands,
   events,
+  sends: ["account"],
   fold,
-  decide(account, { type, data }) {
+  decide(account, { type, data }, { key, now }) {
     if (type === "DepositEach") return { events: data.amounts.map((amount) => ({ type: "Deposited" as const, data: { amount } })) };
     if (type === "Crash") {
       if (data.in === "decide") throw new Error("crashed in decide");
       return { events: [{ type: "Deposited", data: { amount: 1 } }, { type: "Crashed" }] };
     }
+    if (type === "TransferFailed") return { events: [{ type: "TransferReturned", data: { to: data.key, code: data.code } }] };
+    if (type === "Schedule") {
+      const { name, amount } = data;
+      const to = data.to ? { kind: "account", key: data.to } : undefined;
+      const deposit = timer(name, new Date(now.getTime() + data.after_ms), { type: "Deposit", data: { amount } }, { to });
+      return { events: [{ type: "Scheduled", data: { name } }], actions: [deposit] };
+    }
+    if (type === "Unschedule") return { events: data.names.map((name) => ({ type: "Unscheduled" as const, data: { name } })), actions: data.names.map(cancel) };
     if (type === "Open") {
       if (account.owner) return reject("already_open", `account is already open for ${account.owner}`);
       if (!data.owner || data.limit < 0) return reject("invalid_owner", "an owner and a non-negative limit are required");
@@ -65,6 +82,11 @@ export const accounts = entity({
         return checkPositive(data.amount) ?? accept(account, { type: "Deposited", version: 0, data });
       case "Withdraw":
         return checkCovered(account, data.amount) ?? accept(account, { type: "Withdrawn", version: 0, data });
+      case "Transfer": {
+        const { to, amount } = data;
+        const deposit = send("account", to, { type: "Deposit", data: { amount } }, { onFailure: "TransferFailed", metadata: { from: key } });
+        return checkCovered(account, amount) ?? { events: [{ type: "Withdrawn", data: { amount } }], actions: [deposit] };
+      }
       case "Hold":
         return checkCovered(account, data.amount) ?? checkUnused(account, data.id) ?? accept(account, { type: "Held", version: 0, data });
       case "Capture":
@@ -92,6 +114,9 @@ function fold(account: Account, event: EntityEvent<typeof events>): Account {
     case "Released":
       return release(account, event.data.id);
     case "Closed":
+    case "TransferReturned":
+    case "Scheduled":
+    case "Unscheduled":
       return account;
     case "Crashed":
       throw new Error("crashed in fold");

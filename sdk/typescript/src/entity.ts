@@ -2,6 +2,7 @@
 
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 
+import type { Action } from "./actions.js";
 import type { Encoded, Schema } from "./codec.js";
 import type { Rejection, Retry } from "./errors.js";
 import type { Envelope, RecordedEvent } from "./events.js";
@@ -48,6 +49,8 @@ export type EntityEvent<E> = { [K in keyof E & string]: VersionOutput<K, Version
 /** The effects of an accepted command. They are committed atomically. */
 export interface Decision<E = EventSchemas> {
   events?: readonly EventInput<E>[] | undefined;
+  /** Commands and timers, which are performed after the commit. They need at least one event, or `delete`. */
+  actions?: readonly Action[] | undefined;
   /** The value to return to the caller. */
   reply?: unknown;
   /** Deletes the entity after the events. */
@@ -79,6 +82,8 @@ export interface EntityDefinition<S extends Schema, C extends CommandSchemas, E 
   initial: () => NoInfer<Output<S>>;
   commands: C;
   events: E;
+  /** The kinds that its actions may address. A kind that sets timers for itself must list its own name. */
+  sends?: readonly string[];
   /** Decides a command. It must be synchronous and pure, and must not modify the state. */
   decide: (state: Readonly<Output<S>>, command: Command<C>, context: Context) => D;
   /** Returns the state after an event. It must be synchronous and pure, but may modify the state and return it. */

@@ -1,3 +1,5 @@
+export type { Action, ActionCommand, ActionFailure, ActionFailureInput, SendOptions, TimerOptions } from "./actions.js";
+export { actionFailure, cancel, send, timer } from "./actions.js";
 export type {
   AppendOptions,
   AppendResult,

@@ -1,7 +1,9 @@
 import { create } from "@bufbuild/protobuf";
 import { durationFromMs } from "@bufbuild/protobuf/wkt";
 
-import { checkArray, checkInteger, checkMembers, checkString, decode, decodeAs, difference, encode, normalize, type Payload, type Schema, synchronous } from "./codec.js";
+import type { Action } from "./actions.js";
+import { checkArray, checkInteger, checkMembers, checkString, checkStrings, decode, decodeAs, difference, encode, normalize, type Payload, type Schema, synchronous } from "./codec.js";
+import { encodeAction, type StoredAction } from "./encode-action.js";
 import type { AnyEntity, CommandSchemas, Context, Entity, EntityDefinition, EventSchemas } from "./entity.js";
 import { GestaError, invalid, messageOf, reject, Rejection, Retry } from "./errors.js";
 import { encodeEvent, MAX_UINT32, type NewEvent, type RecordedEvent } from "./events.js";
@@ -13,7 +15,7 @@ import { type EntityKind, EntityKindSchema } from "./gen/gesta/v1/runtime_pb.js"
 const TOMBSTONE = "gesta.deleted";
 
 const definitionMembers = [
-  ...["kind", "state", "initial", "commands", "events", "decide", "fold", "ignored", "stateType", "stateVersion", "oldStates"],
+  ...["kind", "state", "initial", "commands", "events", "sends", "decide", "fold", "ignored", "stateType", "stateVersion", "oldStates"],
   ...["snapshotEvery", "idleMs", "timeoutMs", "newLife", "checkReplay", "concurrency", "queue", "entityQueue"],
 ];
 const eventMembers = ["type", "data", "version", "id", "time", "source", "metadata", "tags"];
@@ -28,6 +30,7 @@ export interface DecodedEvent {
 /** An accepted command. Its events have been encoded and read back, but not folded. */
 export interface Accepted {
   events: { stored: Event; decoded: DecodedEvent }[];
+  actions: StoredAction[];
   reply: Payload | undefined;
   delete: boolean;
 }
@@ -93,6 +96,7 @@ export class Model {
       ...(every !== "never" && every !== undefined && { snapshots: { policy: { case: "every", value: checkInteger(every, "snapshotEvery", 1, MAX_UINT32) } } }),
       ...(d.idleMs !== undefined && { idle: durationFromMs(checkInteger(d.idleMs, "idleMs", 1000)) }),
       ...(d.timeoutMs !== undefined && { timeout: durationFromMs(checkInteger(d.timeoutMs, "timeoutMs", 1, 300_000)) }),
+      sends: [...new Set(checkStrings(d.sends, "sends"))].sort(),
       newLife: Boolean(d.newLife),
       checkReplay: Boolean(d.checkReplay),
       concurrency: uint32(d.concurrency, "concurrency"),
@@ -135,20 +139,32 @@ export class Model {
       if (!(error instanceof Rejection || error instanceof Retry)) throw error;
       result = error;
     }
-    return result instanceof Rejection || result instanceof Retry ? result : this.#accept(result);
+    return result instanceof Rejection || result instanceof Retry ? result : this.#accept(result, context.key);
   }
 
-  #accept(decision: unknown): Accepted {
+  #accept(decision: unknown, key: string): Accepted {
     if (typeof decision !== "object" || decision === null || Array.isArray(decision)) {
       throw invalid("decision", "decide must return an object such as { events: [...] }, or the result of reject()");
     }
-    checkMembers(decision, ["events", "reply", "delete"], "decision");
-    const { events = [], reply, delete: deletes } = decision as { events?: NewEvent[]; reply?: unknown; delete?: boolean };
+    checkMembers(decision, ["events", "actions", "reply", "delete"], "decision");
+    const { events = [], actions = [], reply, delete: deletes } = decision as { events?: NewEvent[]; actions?: Action[]; reply?: unknown; delete?: boolean };
     return {
       events: checkArray(events, "events").map((event, i) => this.writeEvent(event, `events.${i}`)),
+      actions: checkArray(actions, "actions").map((action, i) => this.#writeAction(action, key, `actions.${i}`)),
       reply: reply === undefined ? undefined : encode(reply, "reply"),
       delete: Boolean(deletes),
     };
+  }
+
+  /** Encodes an action and checks the kind's own command names, since a typo would otherwise fail only on delivery. */
+  #writeAction(action: Action, key: string, field: string): StoredAction {
+    const stored = encodeAction(action, { kind: this.kind, key }, field);
+    if (stored.what.case !== "send") return stored;
+    const { kind, command, onFailure } = stored.what.value;
+    const unknown = (name: string) => `${this.kind} has no command ${JSON.stringify(name.slice(0, 80))}; add it to commands`;
+    if (kind === this.kind && !this.#commands.has(command)) throw invalid(`${field}.command.type`, unknown(command));
+    if (onFailure && !this.#commands.has(onFailure)) throw invalid(`${field}.options.onFailure`, unknown(onFailure));
+    return stored;
   }
 
   /** Encodes an event and reads it back, so that an event that cannot be replayed is never stored. */
@@ -168,6 +184,11 @@ export class Model {
 
   #decodeEvent(type: string, version: number, payload: Payload, prefix: string): DecodedEvent {
     return { type, version, data: decodeAs(this.#eventSchema(type, version, prefix), payload, `${prefix}data`) };
+  }
+
+  /** Decodes and validates a stored event. */
+  readEvent(event: Event): DecodedEvent {
+    return this.#decodeEvent(event.type, event.schemaVersion, event, "");
   }
 
   #skips(type: string, version: number): boolean {
@@ -191,7 +212,7 @@ export class Model {
   replay(state: unknown, event: Event): unknown {
     if (event.type === TOMBSTONE) return this.initial();
     if (this.#skips(event.type, event.schemaVersion)) return state;
-    return this.fold(state, this.#decodeEvent(event.type, event.schemaVersion, event, ""));
+    return this.fold(state, this.readEvent(event));
   }
 
   /** Encodes a state as a snapshot. Throws if the snapshot would be loaded as a different state. */

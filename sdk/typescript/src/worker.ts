@@ -211,6 +211,7 @@ function apply(session: Session, accepted: Accepted, returnState: boolean, wante
   if (events.length > 0 && !session.checked) snapshot(session);
   const value = {
     events: events.map(({ stored }) => stored),
+    actions: accepted.actions,
     delete: accepted.delete,
     earlierStates: complete ? states.slice(0, -1) : [],
     ...(reply && { reply }),

@@ -1,12 +1,18 @@
 import assert from "node:assert";
 import { inspect } from "node:util";
 
+import { type Action, type ActionCommand, cancel, send, timer } from "../actions.js";
 import { checkMembers, decode, difference, encode, type Payload } from "../codec.js";
+import { encodeAction } from "../encode-action.js";
 import type { CommandInput, Context, Entity, EventInput } from "../entity.js";
 import { type Details, GestaError, Rejection, Retry } from "../errors.js";
 import type { NewEvent } from "../events.js";
 import type { Event } from "../gen/gesta/v1/event_pb.js";
 import { type Accepted, type Model, modelOf } from "../model.js";
+import { describeAction, refusal } from "./actions.js";
+
+/** @internal The default time of a command. */
+export const START_TIME_MS = 1_700_000_000_000;
 
 /** An entity with a history. It is immutable, so several tests can share one. */
 export interface Scenario<State, C, E> {
@@ -28,62 +34,83 @@ export interface Outcome<State, C, E> extends Scenario<State, C, E> {
   retries(): this;
   /** Asserts that the command deleted the entity. */
   deletes(): this;
+  /** Asserts that an action sends this command immediately. Its options are not compared. */
+  sends(kind: string, key: string, command: ActionCommand): this;
+  /** Asserts that an action sets this timer, which is due `afterMs` after `context.now`. Its options are not compared. */
+  setsTimer(name: string, afterMs: number, command: ActionCommand): this;
+  /** Asserts that an action cancels the timer of this name. */
+  cancels(name: string): this;
+  /** Asserts that the command was accepted with exactly these actions in this order, which may be none. */
+  actions(...actions: Action[]): this;
 }
 
 /**
  * Starts a given/when/then test, which needs no server. Each command is decided on a replayed state, again on the same
  * state, and on a state that is restored from a snapshot. The test fails if the decisions or the resulting states
- * differ, or if `decide` modifies the state.
+ * differ, if `decide` modifies the state, or if the server would refuse the decision's actions.
  */
 export function given<State, C, E, Reply>(entity: Entity<State, C, E, Reply>, ...history: NoInfer<EventInput<E>>[]): Scenario<State, C, E> {
   const model = modelOf(entity);
   const events = (history as unknown[] as NewEvent[]).map((event, i) => model.writeEvent(event, `history.${i}`).stored);
-  return new Step(model, events, 0, undefined) as unknown as Scenario<State, C, E>;
+  return new Step(model, events, 0) as unknown as Scenario<State, C, E>;
 }
 
-type Decided = Accepted | Rejection | Retry;
+/** @internal */
+export type Decided = Accepted | Rejection | Retry;
 
-class Step {
+/** @internal The implementation of Scenario and Outcome. */
+export class Step {
   constructor(
     private readonly model: Model,
     /** The events since the last deletion. */
-    private readonly events: readonly Event[],
+    readonly events: readonly Event[],
     /** The revision of the last tombstone, or 0. */
     private readonly deletedAt: number,
-    private readonly decided: Decided | undefined,
+    readonly decided?: Decided,
+    /** The key and the time of the command that was decided. */
+    private readonly context = { key: "", now: 0 },
   ) {}
 
-  when(command: { type: string; data?: unknown }, overrides: Partial<Context> = {}): Step {
-    const { model } = this;
-    checkMembers(command, ["type", "data"], "command");
-    if (this.deletedAt > 0 && !model.definition.newLife) assert.fail("the entity is deleted; the server returns gone unless the kind sets newLife");
-    const revision = this.deletedAt + this.events.length;
-    const payload = encode(command.data, "data");
-    const decide = (state: unknown) => {
-      const { key = "key", id = "command", metadata = {}, now = new Date(1_700_000_000_000) } = overrides;
-      return model.decide(state, command.type, payload, { kind: model.kind, key, id, revision, metadata: { ...metadata }, now: new Date(now) });
-    };
+  /** Whether the entity has been deleted and cannot be recreated. */
+  get gone(): boolean {
+    return this.deletedAt > 0 && !this.model.definition.newLife;
+  }
 
-    const state = this.#replay();
+  when(command: { type: string; data?: unknown }, overrides: Partial<Context> = {}): Step {
+    checkMembers(command, ["type", "data"], "command");
+    return this.decide(command.type, encode(command.data, "data"), overrides);
+  }
+
+  /** Decides an encoded command. */
+  decide(type: string, payload: Payload, { key = "key", id = "command", metadata = {}, now = new Date(START_TIME_MS) }: Partial<Context>): Step {
+    const { model } = this;
+    if (this.gone) assert.fail("the entity is deleted; the server returns gone unless the kind sets newLife");
+    const revision = this.deletedAt + this.events.length;
+    const context = { key, now: new Date(now).getTime() };
+    const decide = (state: unknown) => model.decide(state, type, payload, { kind: model.kind, key, id, revision, metadata: { ...metadata }, now: new Date(now) });
+
+    const state = this.replay();
     const snapshot = model.writeState(state, revision);
     const decided = decide(state);
     assertSame(state, model.readState(snapshot), "decide modified the state");
     assertSame(describe(decide(state)), describe(decided), "decide is not deterministic");
     const restored = model.readState(snapshot);
     assertSame(describe(decide(restored)), describe(decided), "the decision differs on a state that is restored from a snapshot");
-    if (decided instanceof Rejection || decided instanceof Retry) return new Step(model, this.events, this.deletedAt, decided);
+    if (decided instanceof Rejection || decided instanceof Retry) return new Step(model, this.events, this.deletedAt, decided, context);
+    const refused = refusal(decided, model.description.sends);
+    if (refused) assert.fail(`the server would refuse the decision for ${type} of ${model.kind}/${key}: ${refused}`);
 
     const stored = decided.events.map((event) => event.stored);
     const ids = stored.map((event) => event.id).filter(Boolean);
     if (new Set(ids).size < ids.length) assert.fail("the decision has duplicate event IDs, which the server rejects");
-    const next = new Step(model, [...this.events, ...stored], this.deletedAt, decided);
+    const next = new Step(model, [...this.events, ...stored], this.deletedAt, decided, context);
     const folded = stored.reduce((s, event) => model.replay(s, event), restored);
-    assertSame(folded, next.#replay(), "the state after a snapshot differs from the replayed state");
-    return decided.delete ? new Step(model, [], revision + stored.length + 1, decided) : next;
+    assertSame(folded, next.replay(), "the state after a snapshot differs from the replayed state");
+    return decided.delete ? new Step(model, [], revision + stored.length + 1, decided, context) : next;
   }
 
   /** Returns the state after the history, and checks that it is deterministic and can be stored. */
-  #replay(): unknown {
+  replay(): unknown {
     const { model } = this;
     const replay = () => this.events.reduce((state, event) => model.replay(state, event), model.initial());
     // Comparing with a snapshot also detects an initial state that is shared between entities and modified by fold.
@@ -94,7 +121,7 @@ class Step {
   }
 
   state(expected: unknown): this {
-    assertSame(this.#replay(), expected, "unexpected state");
+    assertSame(this.replay(), expected, "unexpected state");
     return this;
   }
 
@@ -127,6 +154,35 @@ class Step {
     return this;
   }
 
+  sends(kind: string, key: string, command: ActionCommand): this {
+    return this.#hasAction(send(kind, key, command), ["metadata", "onFailure"]);
+  }
+
+  setsTimer(name: string, afterMs: number, command: ActionCommand): this {
+    return this.#hasAction(timer(name, new Date(this.context.now + afterMs), command), ["to", "metadata", "onFailure"]);
+  }
+
+  cancels(name: string): this {
+    return this.#hasAction(cancel(name), []);
+  }
+
+  actions(...actions: Action[]): this {
+    const actual = this.#accepted().actions.map((action) => describeAction(action));
+    assertSame(actual, actions.map((action) => this.#describeExpected(action, [])), "unexpected actions");
+    return this;
+  }
+
+  #hasAction(action: Action, omitted: readonly string[]): this {
+    const { actions } = this.#accepted();
+    const expected = this.#describeExpected(action, omitted);
+    if (actions.every((actual) => difference(describeAction(actual, omitted), expected, "$") !== undefined)) this.#fail(`the action ${show(expected)}`);
+    return this;
+  }
+
+  #describeExpected(action: Action, omitted: readonly string[]): object {
+    return describeAction(encodeAction(action, { kind: this.model.kind, key: this.context.key }, "action"), omitted);
+  }
+
   #accepted(): Accepted {
     const { decided } = this;
     if (!decided || decided instanceof Rejection || decided instanceof Retry) this.#fail("the command to be accepted");
@@ -145,7 +201,8 @@ const show = (value: unknown) => inspect(value, { depth: null });
 function describe(decided: Decided): object {
   if (decided instanceof Rejection) return { rejection: decided.code, message: decided.message, details: decided.details };
   if (decided instanceof Retry) return { retryAfterMs: decided.delayMs, message: decided.message };
-  return { events: decided.events.map(({ stored }) => describeEvent(stored)), reply: decodeOptional(decided.reply), delete: decided.delete };
+  const actions = decided.actions.length > 0 && { actions: decided.actions.map((action) => describeAction(action)) };
+  return { events: decided.events.map(({ stored }) => describeEvent(stored)), ...actions, reply: decodeOptional(decided.reply), delete: decided.delete };
 }
 
 /** Describes an event as it is stored. With `only`, it omits the envelope members that `only` lacks. */

@@ -6,7 +6,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 
 import { Client } from "../client.js";
-import { GestaError, messageOf } from "../errors.js";
+import { checkInteger } from "../codec.js";
+import { type ErrorCode, GestaError, messageOf } from "../errors.js";
 import type { ClientOptions } from "../options.js";
 import { within } from "../time.js";
 
@@ -30,6 +31,8 @@ export interface TestServer {
   readonly dataDirectory: string;
   /** A client of this node. */
   readonly client: Client;
+  /** Moves the timers' clock forward, waits until all due actions have been delivered, and returns the new time. */
+  advance(ms: number): Promise<Date>;
   /** Closes the client, stops the node and removes its data. */
   stop(): Promise<void>;
   [Symbol.asyncDispose](): Promise<void>;
@@ -45,7 +48,7 @@ export async function server({ binary = "gesta", args = [], env = {}, client: cl
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("GESTA_"));
   const child = spawn(binary, ["serve", ...args], {
     stdio: ["ignore", "ignore", "pipe"],
-    env: { ...Object.fromEntries(inherited), GESTA_GRPC: "127.0.0.1:0", GESTA_HTTP: "127.0.0.1:0", ...env, GESTA_DATA: dataDirectory, GESTA_LOG_FORMAT: "json" },
+    env: { ...Object.fromEntries(inherited), GESTA_GRPC: "127.0.0.1:0", GESTA_HTTP: "127.0.0.1:0", GESTA_TIMERS_TEST_CLOCK: "true", ...env, GESTA_DATA: dataDirectory, GESTA_LOG_FORMAT: "json" },
   });
   const exited = new Promise((resolve) => child.once("close", resolve));
   const killOnExit = () => {
@@ -74,9 +77,17 @@ export async function server({ binary = "gesta", args = [], env = {}, client: cl
     if (!addresses) throw new Error(`it was not ready after ${START_TIMEOUT_MS} ms`);
     const client = new Client({ tls: false, ...(clientOptions?.tokenFile === undefined && { token: "" }), ...clientOptions, address: addresses.grpc });
     const stop = () => client.close().finally(kill);
-    return { address: addresses.grpc, httpAddress: addresses.http, dataDirectory, client, stop, [Symbol.asyncDispose]: stop };
+    return { address: addresses.grpc, httpAddress: addresses.http, dataDirectory, client, advance: (ms) => advance(addresses.http, ms), stop, [Symbol.asyncDispose]: stop };
   } catch (cause) {
     await kill();
     throw new GestaError("unavailable", [`cannot start ${binary}: ${messageOf(cause)}`, ...log].join("\n"), { cause });
   }
+}
+
+async function advance(address: string, ms: number): Promise<Date> {
+  const body = JSON.stringify({ duration_seconds: checkInteger(ms, "ms") / 1000 });
+  const response = await fetch(`http://${address}/v1/timers/advance`, { method: "POST", headers: { "Content-Type": "application/json" }, body });
+  const result = (await response.json()) as { now: string; code: ErrorCode; detail: string };
+  if (!response.ok) throw new GestaError(result.code, result.detail);
+  return new Date(result.now);
 }

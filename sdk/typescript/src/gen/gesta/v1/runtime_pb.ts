@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file gesta/v1/runtime.proto.
  */
 export const file_gesta_v1_runtime: GenFile = /*@__PURE__*/
-  fileDesc("ChZnZXN0YS92MS9ydW50aW1lLnByb3RvEghnZXN0YS52MSKlAQoMSGFuZGxlckZyYW1lEh4KBWhlbGxvGAEgASgLMg8uZ2VzdGEudjEuSGVsbG8SIQoHcmVzdWx0cxgCIAMoCzIQLmdlc3RhLnYxLlJlc3VsdBIOCgZjcmVkaXQYAyABKA0SHgoFZHJhaW4YBCABKAsyDy5nZXN0YS52MS5EcmFpbhIiCgdnb29kYnllGAUgASgLMhEuZ2VzdGEudjEuR29vZGJ5ZSKyAQoLU2VydmVyRnJhbWUSIgoHd2VsY29tZRgBIAEoCzIRLmdlc3RhLnYxLldlbGNvbWUSHwoGZXZpY3RzGAIgAygLMg8uZ2VzdGEudjEuRXZpY3QSHQoFdGFza3MYAyADKAsyDi5nZXN0YS52MS5UYXNrEh8KBmZhdWx0cxgEIAMoCzIPLmdlc3RhLnYxLkZhdWx0Eh4KBWRyYWluGAUgASgLMg8uZ2VzdGEudjEuRHJhaW4ilAEKBUhlbGxvEg8KB3NlcnZpY2UYASABKAkSDQoFYnVpbGQYAiABKAkSEAoIcHJvdG9jb2wYAyABKA0SIwoFa2luZHMYBCADKAsyFC5nZXN0YS52MS5FbnRpdHlLaW5kEg4KBmNyZWRpdBgFIAEoDRITCgtkZXNjcmlwdG9ycxgGIAEoDBIPCgdwcm9jZXNzGAcgASgJIpYDCgpFbnRpdHlLaW5kEgwKBG5hbWUYASABKAkSJwoIY29tbWFuZHMYAiADKAsyFS5nZXN0YS52MS5Db21tYW5kVHlwZRIjCgZldmVudHMYAyADKAsyEy5nZXN0YS52MS5FdmVudFR5cGUSIgoFc3RhdGUYBCABKAsyEy5nZXN0YS52MS5TdGF0ZVR5cGUSKwoJc25hcHNob3RzGAUgASgLMhguZ2VzdGEudjEuU25hcHNob3RQb2xpY3kSJwoEaWRsZRgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghuZXdfbGlmZRgHIAEoCBIUCgxjaGVja19yZXBsYXkYCCABKAgSKgoHdGltZW91dBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhITCgtjb25jdXJyZW5jeRgKIAEoDRINCgVxdWV1ZRgLIAEoDRIUCgxlbnRpdHlfcXVldWUYDCABKA0SJAoHaWdub3JlZBgNIAMoCzITLmdlc3RhLnYxLkV2ZW50VHlwZSI9CgtDb21tYW5kVHlwZRIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAkSEgoKcmVwbHlfdHlwZRgDIAEoCSI5CglFdmVudFR5cGUSDAoEbmFtZRgBIAEoCRIQCgh2ZXJzaW9ucxgCIAMoDRIMCgR0eXBlGAMgASgJIjkKCVN0YXRlVHlwZRIMCgRuYW1lGAEgASgJEg8KB3ZlcnNpb24YAiABKA0SDQoFcmVhZHMYAyADKA0iPAoOU25hcHNob3RQb2xpY3kSDwoFZXZlcnkYASABKA1IABIPCgVuZXZlchgCIAEoCEgAQggKBnBvbGljeSKSAQoHV2VsY29tZRIQCghwcm90b2NvbBgBIAEoDRIPCgdub2RlX2lkGAIgASgJEhIKCmNsdXN0ZXJfaWQYAyABKAkSFgoOc2VydmVyX3ZlcnNpb24YBCABKAkSDwoHcHJvY2VzcxgFIAEoCRInCgZsaW1pdHMYBiABKAsyFy5nZXN0YS52MS5IYW5kbGVyTGltaXRzInsKDUhhbmRsZXJMaW1pdHMSEwoLZXZlbnRfYnl0ZXMYASABKAQSFAoMY29tbWl0X2J5dGVzGAIgASgEEhUKDWNvbW1pdF9ldmVudHMYAyABKA0SEwoLc3RhdGVfYnl0ZXMYBCABKAQSEwoLcmVwbHlfYnl0ZXMYBSABKAQisQIKBFRhc2sSCgoCaWQYASABKAQSDAoEa2luZBgCIAEoCRILCgNrZXkYAyABKAkSDwoHc2Vzc2lvbhgEIAEoBBIQCghyZXZpc2lvbhgFIAEoBBIgCgRiYXNlGAYgASgOMhIuZ2VzdGEudjEuVGFza0Jhc2USJgoHY2FycmllZBgHIAEoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlEicKBmV2ZW50cxgIIAMoCzIXLmdlc3RhLnYxLlJlY29yZGVkRXZlbnQSDAoEbW9yZRgJIAEoCBIjCghjb21tYW5kcxgKIAMoCzIRLmdlc3RhLnYxLkNvbW1hbmQSEAoIc3RhdGVfYXQYCyABKAQSEgoKd2FudF9zdGF0ZRgMIAEoCBITCgtldmVyeV9zdGF0ZRgNIAEoCCLeAQoHQ29tbWFuZBIKCgJpZBgBIAEoCRIMCgRuYW1lGAIgASgJEiIKB3BheWxvYWQYAyABKAsyES5nZXN0YS52MS5QYXlsb2FkEjEKCG1ldGFkYXRhGAQgAygLMh8uZ2VzdGEudjEuQ29tbWFuZC5NZXRhZGF0YUVudHJ5EhQKDHJldHVybl9zdGF0ZRgFIAEoCBIbChNyZWNlaXZlZF91bml4X25hbm9zGAYgASgGGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASK7AQoGUmVzdWx0Eg8KB3Rhc2tfaWQYASABKAQSJQoJZGVjaXNpb25zGAIgAygLMhIuZ2VzdGEudjEuRGVjaXNpb24SDAoEa2VwdBgDIAEoCBIQCghyZXZpc2lvbhgEIAEoBBIkCgVzdGF0ZRgFIAEoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlEg8KB21pc3NpbmcYBiABKAgSIgoHZmFpbHVyZRgHIAEoCzIRLmdlc3RhLnYxLkZhaWx1cmUiswEKCERlY2lzaW9uEioKCmFjY2VwdGFuY2UYASABKAsyFC5nZXN0YS52MS5BY2NlcHRhbmNlSAASKAoJcmVqZWN0aW9uGAIgASgLMhMuZ2VzdGEudjEuUmVqZWN0aW9uSAASIAoFcmV0cnkYAyABKAsyDy5nZXN0YS52MS5SZXRyeUgAEiQKB2ZhaWx1cmUYBCABKAsyES5nZXN0YS52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSLXAQoKQWNjZXB0YW5jZRIfCgZldmVudHMYASADKAsyDy5nZXN0YS52MS5FdmVudBIgCgVyZXBseRgCIAEoCzIRLmdlc3RhLnYxLlBheWxvYWQSJAoFc3RhdGUYAyABKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZRIOCgZkZWxldGUYBCABKAgSIQoHYWN0aW9ucxgFIAMoCzIQLmdlc3RhLnYxLkFjdGlvbhItCg5lYXJsaWVyX3N0YXRlcxgGIAMoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlIlcKBkFjdGlvbhIMCgRuYW1lGAEgASgJEiUKBHNlbmQYAiABKAsyFS5nZXN0YS52MS5TZW5kQ29tbWFuZEgAEhAKBmNhbmNlbBgDIAEoCEgAQgYKBHdoYXQi3AEKC1NlbmRDb21tYW5kEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEg8KB2NvbW1hbmQYAyABKAkSIgoHcGF5bG9hZBgEIAEoCzIRLmdlc3RhLnYxLlBheWxvYWQSFQoNYXRfdW5peF9uYW5vcxgFIAEoBhI1CghtZXRhZGF0YRgGIAMoCzIjLmdlc3RhLnYxLlNlbmRDb21tYW5kLk1ldGFkYXRhRW50cnkaLwoNTWV0YWRhdGFFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIo0BCglSZWplY3Rpb24SDAoEY29kZRgBIAEoCRIPCgdtZXNzYWdlGAIgASgJEjEKB2RldGFpbHMYAyADKAsyIC5nZXN0YS52MS5SZWplY3Rpb24uRGV0YWlsc0VudHJ5Gi4KDERldGFpbHNFbnRyeRILCgNrZXkYASABKAkSDQoFdmFsdWUYAiABKAk6AjgBIkIKBVJldHJ5EigKBWFmdGVyGAEgASgLMhkuZ29vZ2xlLnByb3RvYnVmLkR1cmF0aW9uEg8KB21lc3NhZ2UYAiABKAkiGgoHRmFpbHVyZRIPCgdtZXNzYWdlGAEgASgJIlIKBUZhdWx0Eg8KB3Rhc2tfaWQYASABKAQSDAoEa2luZBgCIAEoCRILCgNrZXkYAyABKAkSDAoEY29kZRgEIAEoCRIPCgdtZXNzYWdlGAUgASgJIjMKBUV2aWN0EgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEg8KB3Nlc3Npb24YAyABKAQiFwoFRHJhaW4SDgoGcmVhc29uGAEgASgJIhkKB0dvb2RieWUSDgoGcmVhc29uGAEgASgJKmAKCFRhc2tCYXNlEhkKFVRBU0tfQkFTRV9VTlNQRUNJRklFRBAAEhEKDVRBU0tfQkFTRV9IT1QQARISCg5UQVNLX0JBU0VfV0FSTRACEhIKDlRBU0tfQkFTRV9DT0xEEAMyRgoHUnVudGltZRI7CgZBdHRhY2gSFi5nZXN0YS52MS5IYW5kbGVyRnJhbWUaFS5nZXN0YS52MS5TZXJ2ZXJGcmFtZSgBMAFCVgoUaW8uZ2l0aHViLmdlc3RhZGIudjFCDFJ1bnRpbWVQcm90b1ABWi5naXRodWIuY29tL2dlc3RhLWRiL2dlc3RhL2FwaS9nZXN0YS92MTtnZXN0YXYxYgZwcm90bzM", [file_gesta_v1_entities, file_gesta_v1_event, file_google_protobuf_duration]);
+  fileDesc("ChZnZXN0YS92MS9ydW50aW1lLnByb3RvEghnZXN0YS52MSKlAQoMSGFuZGxlckZyYW1lEh4KBWhlbGxvGAEgASgLMg8uZ2VzdGEudjEuSGVsbG8SIQoHcmVzdWx0cxgCIAMoCzIQLmdlc3RhLnYxLlJlc3VsdBIOCgZjcmVkaXQYAyABKA0SHgoFZHJhaW4YBCABKAsyDy5nZXN0YS52MS5EcmFpbhIiCgdnb29kYnllGAUgASgLMhEuZ2VzdGEudjEuR29vZGJ5ZSKyAQoLU2VydmVyRnJhbWUSIgoHd2VsY29tZRgBIAEoCzIRLmdlc3RhLnYxLldlbGNvbWUSHwoGZXZpY3RzGAIgAygLMg8uZ2VzdGEudjEuRXZpY3QSHQoFdGFza3MYAyADKAsyDi5nZXN0YS52MS5UYXNrEh8KBmZhdWx0cxgEIAMoCzIPLmdlc3RhLnYxLkZhdWx0Eh4KBWRyYWluGAUgASgLMg8uZ2VzdGEudjEuRHJhaW4ilAEKBUhlbGxvEg8KB3NlcnZpY2UYASABKAkSDQoFYnVpbGQYAiABKAkSEAoIcHJvdG9jb2wYAyABKA0SIwoFa2luZHMYBCADKAsyFC5nZXN0YS52MS5FbnRpdHlLaW5kEg4KBmNyZWRpdBgFIAEoDRITCgtkZXNjcmlwdG9ycxgGIAEoDBIPCgdwcm9jZXNzGAcgASgJIqUDCgpFbnRpdHlLaW5kEgwKBG5hbWUYASABKAkSJwoIY29tbWFuZHMYAiADKAsyFS5nZXN0YS52MS5Db21tYW5kVHlwZRIjCgZldmVudHMYAyADKAsyEy5nZXN0YS52MS5FdmVudFR5cGUSIgoFc3RhdGUYBCABKAsyEy5nZXN0YS52MS5TdGF0ZVR5cGUSKwoJc25hcHNob3RzGAUgASgLMhguZ2VzdGEudjEuU25hcHNob3RQb2xpY3kSJwoEaWRsZRgGIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhIQCghuZXdfbGlmZRgHIAEoCBIUCgxjaGVja19yZXBsYXkYCCABKAgSKgoHdGltZW91dBgJIAEoCzIZLmdvb2dsZS5wcm90b2J1Zi5EdXJhdGlvbhITCgtjb25jdXJyZW5jeRgKIAEoDRINCgVxdWV1ZRgLIAEoDRIUCgxlbnRpdHlfcXVldWUYDCABKA0SJAoHaWdub3JlZBgNIAMoCzITLmdlc3RhLnYxLkV2ZW50VHlwZRINCgVzZW5kcxgOIAMoCSI9CgtDb21tYW5kVHlwZRIMCgRuYW1lGAEgASgJEgwKBHR5cGUYAiABKAkSEgoKcmVwbHlfdHlwZRgDIAEoCSI5CglFdmVudFR5cGUSDAoEbmFtZRgBIAEoCRIQCgh2ZXJzaW9ucxgCIAMoDRIMCgR0eXBlGAMgASgJIjkKCVN0YXRlVHlwZRIMCgRuYW1lGAEgASgJEg8KB3ZlcnNpb24YAiABKA0SDQoFcmVhZHMYAyADKA0iPAoOU25hcHNob3RQb2xpY3kSDwoFZXZlcnkYASABKA1IABIPCgVuZXZlchgCIAEoCEgAQggKBnBvbGljeSKSAQoHV2VsY29tZRIQCghwcm90b2NvbBgBIAEoDRIPCgdub2RlX2lkGAIgASgJEhIKCmNsdXN0ZXJfaWQYAyABKAkSFgoOc2VydmVyX3ZlcnNpb24YBCABKAkSDwoHcHJvY2VzcxgFIAEoCRInCgZsaW1pdHMYBiABKAsyFy5nZXN0YS52MS5IYW5kbGVyTGltaXRzInsKDUhhbmRsZXJMaW1pdHMSEwoLZXZlbnRfYnl0ZXMYASABKAQSFAoMY29tbWl0X2J5dGVzGAIgASgEEhUKDWNvbW1pdF9ldmVudHMYAyABKA0SEwoLc3RhdGVfYnl0ZXMYBCABKAQSEwoLcmVwbHlfYnl0ZXMYBSABKAQisQIKBFRhc2sSCgoCaWQYASABKAQSDAoEa2luZBgCIAEoCRILCgNrZXkYAyABKAkSDwoHc2Vzc2lvbhgEIAEoBBIQCghyZXZpc2lvbhgFIAEoBBIgCgRiYXNlGAYgASgOMhIuZ2VzdGEudjEuVGFza0Jhc2USJgoHY2FycmllZBgHIAEoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlEicKBmV2ZW50cxgIIAMoCzIXLmdlc3RhLnYxLlJlY29yZGVkRXZlbnQSDAoEbW9yZRgJIAEoCBIjCghjb21tYW5kcxgKIAMoCzIRLmdlc3RhLnYxLkNvbW1hbmQSEAoIc3RhdGVfYXQYCyABKAQSEgoKd2FudF9zdGF0ZRgMIAEoCBITCgtldmVyeV9zdGF0ZRgNIAEoCCLeAQoHQ29tbWFuZBIKCgJpZBgBIAEoCRIMCgRuYW1lGAIgASgJEiIKB3BheWxvYWQYAyABKAsyES5nZXN0YS52MS5QYXlsb2FkEjEKCG1ldGFkYXRhGAQgAygLMh8uZ2VzdGEudjEuQ29tbWFuZC5NZXRhZGF0YUVudHJ5EhQKDHJldHVybl9zdGF0ZRgFIAEoCBIbChNyZWNlaXZlZF91bml4X25hbm9zGAYgASgGGi8KDU1ldGFkYXRhRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVlGAIgASgJOgI4ASK7AQoGUmVzdWx0Eg8KB3Rhc2tfaWQYASABKAQSJQoJZGVjaXNpb25zGAIgAygLMhIuZ2VzdGEudjEuRGVjaXNpb24SDAoEa2VwdBgDIAEoCBIQCghyZXZpc2lvbhgEIAEoBBIkCgVzdGF0ZRgFIAEoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlEg8KB21pc3NpbmcYBiABKAgSIgoHZmFpbHVyZRgHIAEoCzIRLmdlc3RhLnYxLkZhaWx1cmUiswEKCERlY2lzaW9uEioKCmFjY2VwdGFuY2UYASABKAsyFC5nZXN0YS52MS5BY2NlcHRhbmNlSAASKAoJcmVqZWN0aW9uGAIgASgLMhMuZ2VzdGEudjEuUmVqZWN0aW9uSAASIAoFcmV0cnkYAyABKAsyDy5nZXN0YS52MS5SZXRyeUgAEiQKB2ZhaWx1cmUYBCABKAsyES5nZXN0YS52MS5GYWlsdXJlSABCCQoHb3V0Y29tZSLXAQoKQWNjZXB0YW5jZRIfCgZldmVudHMYASADKAsyDy5nZXN0YS52MS5FdmVudBIgCgVyZXBseRgCIAEoCzIRLmdlc3RhLnYxLlBheWxvYWQSJAoFc3RhdGUYAyABKAsyFS5nZXN0YS52MS5FbnRpdHlTdGF0ZRIOCgZkZWxldGUYBCABKAgSIQoHYWN0aW9ucxgFIAMoCzIQLmdlc3RhLnYxLkFjdGlvbhItCg5lYXJsaWVyX3N0YXRlcxgGIAMoCzIVLmdlc3RhLnYxLkVudGl0eVN0YXRlIlcKBkFjdGlvbhIMCgRuYW1lGAEgASgJEiUKBHNlbmQYAiABKAsyFS5nZXN0YS52MS5TZW5kQ29tbWFuZEgAEhAKBmNhbmNlbBgDIAEoCEgAQgYKBHdoYXQi8AEKC1NlbmRDb21tYW5kEgwKBGtpbmQYASABKAkSCwoDa2V5GAIgASgJEg8KB2NvbW1hbmQYAyABKAkSIgoHcGF5bG9hZBgEIAEoCzIRLmdlc3RhLnYxLlBheWxvYWQSFQoNYXRfdW5peF9uYW5vcxgFIAEoBhI1CghtZXRhZGF0YRgGIAMoCzIjLmdlc3RhLnYxLlNlbmRDb21tYW5kLk1ldGFkYXRhRW50cnkSEgoKb25fZmFpbHVyZRgHIAEoCRovCg1NZXRhZGF0YUVudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEijQEKCVJlamVjdGlvbhIMCgRjb2RlGAEgASgJEg8KB21lc3NhZ2UYAiABKAkSMQoHZGV0YWlscxgDIAMoCzIgLmdlc3RhLnYxLlJlamVjdGlvbi5EZXRhaWxzRW50cnkaLgoMRGV0YWlsc0VudHJ5EgsKA2tleRgBIAEoCRINCgV2YWx1ZRgCIAEoCToCOAEiQgoFUmV0cnkSKAoFYWZ0ZXIYASABKAsyGS5nb29nbGUucHJvdG9idWYuRHVyYXRpb24SDwoHbWVzc2FnZRgCIAEoCSIaCgdGYWlsdXJlEg8KB21lc3NhZ2UYASABKAkiUgoFRmF1bHQSDwoHdGFza19pZBgBIAEoBBIMCgRraW5kGAIgASgJEgsKA2tleRgDIAEoCRIMCgRjb2RlGAQgASgJEg8KB21lc3NhZ2UYBSABKAkiMwoFRXZpY3QSDAoEa2luZBgBIAEoCRILCgNrZXkYAiABKAkSDwoHc2Vzc2lvbhgDIAEoBCIXCgVEcmFpbhIOCgZyZWFzb24YASABKAkiGQoHR29vZGJ5ZRIOCgZyZWFzb24YASABKAkqYAoIVGFza0Jhc2USGQoVVEFTS19CQVNFX1VOU1BFQ0lGSUVEEAASEQoNVEFTS19CQVNFX0hPVBABEhIKDlRBU0tfQkFTRV9XQVJNEAISEgoOVEFTS19CQVNFX0NPTEQQAzJGCgdSdW50aW1lEjsKBkF0dGFjaBIWLmdlc3RhLnYxLkhhbmRsZXJGcmFtZRoVLmdlc3RhLnYxLlNlcnZlckZyYW1lKAEwAUJWChRpby5naXRodWIuZ2VzdGFkYi52MUIMUnVudGltZVByb3RvUAFaLmdpdGh1Yi5jb20vZ2VzdGEtZGIvZ2VzdGEvYXBpL2dlc3RhL3YxO2dlc3RhdjFiBnByb3RvMw", [file_gesta_v1_entities, file_gesta_v1_event, file_google_protobuf_duration]);
 
 /**
  * HandlerFrame is a message from the handler. Its fields are processed in field order.
@@ -288,6 +288,15 @@ export type EntityKind = Message<"gesta.v1.EntityKind"> & {
    * @generated from field: repeated gesta.v1.EventType ignored = 13;
    */
   ignored: EventType[];
+
+  /**
+   * The kinds that the handler's actions may address: up to 256 distinct names. A kind that sets timers for itself must
+   * list its own name. The handler needs the `execute` permission on every other kind in the list. Kafka-backed kinds
+   * can neither send nor receive actions.
+   *
+   * @generated from field: repeated string sends = 14;
+   */
+  sends: string[];
 };
 
 /**
@@ -861,7 +870,9 @@ export type Acceptance = Message<"gesta.v1.Acceptance"> & {
   delete: boolean;
 
   /**
-   * Follow-up actions. This version does not support them: a decision with actions fails with `unsupported`.
+   * Commands to send, and timers to set or cancel: up to 100. They require at least one event or `delete`, and count
+   * toward the size of the commit. A decision that deletes the entity cannot set timers. If the kind declares no
+   * `sends`, a decision with actions fails with `unsupported`.
    *
    * @generated from field: repeated gesta.v1.Action actions = 5;
    */
@@ -883,13 +894,15 @@ export const AcceptanceSchema: GenMessage<Acceptance> = /*@__PURE__*/
   messageDesc(file_gesta_v1_runtime, 14);
 
 /**
- * Action is a side effect to perform after a decision is committed.
+ * Action is stored with a decision's events, and performed after they are committed. An action with a name or a time is
+ * a timer.
  *
  * @generated from message gesta.v1.Action
  */
 export type Action = Message<"gesta.v1.Action"> & {
   /**
-   * An optional name, unique within the entity, by which a later action can replace or cancel this one.
+   * An optional name of up to 256 bytes, unique within the entity. A later action with the same name replaces or
+   * cancels this one, unless it has already fired.
    *
    * @generated from field: string name = 1;
    */
@@ -908,7 +921,7 @@ export type Action = Message<"gesta.v1.Action"> & {
     case: "send";
   } | {
     /**
-     * Cancel the action with this name.
+     * Cancel the timer with this name. It is not an error if there is none.
      *
      * @generated from field: bool cancel = 3;
      */
@@ -925,13 +938,15 @@ export const ActionSchema: GenMessage<Action> = /*@__PURE__*/
   messageDesc(file_gesta_v1_runtime, 15);
 
 /**
- * SendCommand sends a command to an entity, immediately or at a given time.
+ * SendCommand sends a command to an entity, immediately or at a given time. The command has exactly one outcome.
+ * Commands from one entity to another are decided in the order in which they were sent.
  *
  * @generated from message gesta.v1.SendCommand
  */
 export type SendCommand = Message<"gesta.v1.SendCommand"> & {
   /**
-   * The kind of the target entity.
+   * The kind of the target entity, which must be listed in EntityKind.sends. If kind and key are both empty, the target
+   * is the deciding entity.
    *
    * @generated from field: string kind = 1;
    */
@@ -952,7 +967,7 @@ export type SendCommand = Message<"gesta.v1.SendCommand"> & {
   command: string;
 
   /**
-   * The command's data.
+   * The command's data: up to 64 KiB.
    *
    * @generated from field: gesta.v1.Payload payload = 4;
    */
@@ -966,11 +981,20 @@ export type SendCommand = Message<"gesta.v1.SendCommand"> & {
   atUnixNanos: bigint;
 
   /**
-   * The command's metadata.
+   * The command's metadata. Unless they are set here, actor, correlation_id and traceparent are copied from the deciding
+   * command, and causation_id is the ID of the decision's last event.
    *
    * @generated from field: map<string, string> metadata = 6;
    */
   metadata: { [key: string]: string };
+
+  /**
+   * The name of a command that the deciding entity receives if this one is rejected or abandoned, or if its target has
+   * been deleted. That command has this one's metadata, and an ActionFailure in JSON as its data.
+   *
+   * @generated from field: string on_failure = 7;
+   */
+  onFailure: string;
 };
 
 /**
