@@ -208,7 +208,8 @@ func playHandlerScripts(t *testing.T, handler *exec.Cmd) {
 	}
 	server.Timeout = testkit.Timeout // the first step includes the startup of the interpreter
 	server.OnSkip(func(s conformance.Script, command string) {
-		if s.Name != "16-actions" && s.Name != "17-timers" {
+		// The Java example has no actions.
+		if handler.Args[0] != "java" || s.Name != "16-actions" && s.Name != "17-timers" {
 			t.Errorf("%s: the handler lacks %s", s.Name, command)
 		}
 	})
