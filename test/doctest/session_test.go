@@ -269,7 +269,7 @@ var readyLine = regexp.MustCompile(`"msg":"ready"|msg=ready`)
 var chiefOfStateLine = regexp.MustCompile(`serving Chief of State clients"`)
 
 // devReply matches the lines that gesta dev prints when its nodes are ready and when a typed command completes.
-var devReply = regexp.MustCompile(`(?m)^(n\d (was killed|has stopped|is ready again)|\d nodes are ready)`)
+var devReply = regexp.MustCompile(`(?m)^(n\d (was killed|has stopped|is ready again)|\d (node is|nodes are) ready)`)
 
 // startDev starts the page's cluster and waits until it is ready.
 func (s *session) startDev(command string) error {
