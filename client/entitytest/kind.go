@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
-// Kind gives access to the entities of one kind in a [World].
+// Kind holds the entities of one kind in a [World].
 type Kind[S, C, E any] struct {
 	world    *World
 	entity   *client.Entity[S, C, E]

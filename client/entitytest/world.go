@@ -25,7 +25,7 @@ import (
 //
 // Every command is decided with the checks of [Case.When]. A rejection is final, and is reported to the sender if the
 // action has a failure command. If Decide asks for a retry, the command stays pending, and so do later ones with the
-// same sender and target. It is tried again after each other command and each step of the clock.
+// same sender and target. It is retried after each other command and each step of the clock.
 //
 // The test fails where a server would park an action: if Decide fails, if the target has no such command or cannot
 // decode its data, or if a chain of actions exceeds 100 hops.

@@ -51,7 +51,7 @@ func build(t *testing.T) string {
 	t.Helper()
 	if !testing.Short() {
 		for _, pkg := range []string{"test/apps/cosbank", "test/apps/goethecall", "test/apps/shop",
-			"examples/bank", "examples/embedded", "examples/orders", "examples/search"} {
+			"examples/bank", "examples/embedded", "examples/orders", "examples/search", "examples/tickets"} {
 			testbin.Build(t, pkg)
 		}
 	}
