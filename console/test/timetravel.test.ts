@@ -46,6 +46,7 @@ test("the console shows how an account reached its balance", async (t) => {
   await checkScreen(page, "time-travel");
 
   await button(state(page, 4), "Raw").click();
+  await see(state(page, 4), '"balance":1388');
   const shared = await open(t, demo, new URL(await copied(button(page, "Copy link"))).hash);
   await see(state(shared, 4), '"balance":1388');
 

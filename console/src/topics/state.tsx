@@ -3,9 +3,10 @@ import { useMemo } from "preact/hooks";
 import { useQuery } from "../api/hooks";
 import { changes } from "../lib/diff";
 import { formatNumber } from "../lib/format";
+import { compact } from "../lib/json";
 import { hrefWith, navigate, useRoute } from "../lib/router";
 import { sentence, visible } from "../lib/text";
-import { Async, Empty, JsonDiff, Loading, Notice, Panel, Segmented } from "../ui";
+import { Async, Empty, JsonDiff, Loading, Notice, Panel, Segmented, TextView } from "../ui";
 import { PayloadView } from "./details";
 import { payloadOf, type StreamId } from "./events";
 import { readStates, type History, type State } from "./history";
@@ -83,7 +84,8 @@ function StateView({ before, after, mode }: { before?: State; after: State; mode
     );
   }
   const json = stateJson(after);
-  if (mode === "raw" || json === undefined) return <PayloadView payload={payloadOf(after.state)} raw />;
+  if (json === undefined) return <PayloadView payload={payloadOf(after.state)} />;
+  if (mode === "raw") return <TextView text={compact(json)} />; // the server indents its responses
   const previous = stateJson(before);
   if (previous === undefined && !isNew(after.revision, before)) {
     return (
