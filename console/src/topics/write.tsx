@@ -26,7 +26,9 @@ function useGesta(): (subcommand: string, args: string[], flags?: string[]) => s
 /** The gesta and curl commands that do the same as a dialog. They refer to the token by its environment variable. */
 function Equivalent({ gesta, address, body }: { gesta: string; address: string; body: string }) {
   const authorization = useSession().identity?.closed ? ' -H "Authorization: Bearer $GESTA_TOKEN"' : "";
-  return <Command gesta={gesta} curl={`curl${authorization} ${commandLine("-H", "Content-Type: application/json", "-d", body, apiBase + address)}`} />;
+  const curl = `curl${authorization} ${commandLine("-H", "Content-Type: application/json", "-d", body, apiBase + address)}`;
+  // A program's arguments cannot contain U+0000, so the shell would truncate such a key.
+  return gesta.includes("\\x00") ? <Command gesta={curl} /> : <Command gesta={gesta} curl={curl} />;
 }
 
 /** An empty state with the command that appends a first event. */
