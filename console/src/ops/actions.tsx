@@ -1,6 +1,6 @@
 import { AlarmClock, Ban } from "lucide";
 import { useEffect, useState } from "preact/hooks";
-import { get, send, type Result } from "../api/client";
+import { get, request, url, type Result } from "../api/client";
 import { useAction, useClock, useGet, useQuery } from "../api/hooks";
 import { formatDuration, formatTime, plural } from "../lib/format";
 import { streamLink } from "../lib/router";
@@ -54,7 +54,7 @@ export function PendingTimers({ kind, entityKey, head }: { kind: string; entityK
 }
 
 /** Lists the failing actions for an entity kind. An action cannot be skipped, because it must have exactly one outcome. */
-export function FailingActions({ target }: { target: string }) {
+export function FailingActions({ target, onAbandoned }: { target: string; onAbandoned: () => void }) {
   const query = useGet("/v1/actions", {}, live);
   const [abandoning, setAbandoning] = useState<PendingAction>();
   const list = (actions: PendingAction[]) => (
@@ -74,7 +74,7 @@ export function FailingActions({ target }: { target: string }) {
             <span class="label">
               Sent by <EntityLink entity={action} />
             </span>
-            <Button icon={Ban} needs={{ action: "operate", subscription: `@actions.${target}` }} onClick={() => setAbandoning(action)}>
+            <Button icon={Ban} needs={{ action: "operate", anyTopic: true }} onClick={() => setAbandoning(action)}>
               Abandon…
             </Button>
           </div>
@@ -91,15 +91,16 @@ export function FailingActions({ target }: { target: string }) {
         }}
       </Async>
       <p class="label">
-        These are the oldest actions whose sender you may read. For all of them, run <code>gesta actions list</code>.
+        Only the oldest actions are listed, and only if you may read their sender. For more, run <code>gesta actions list</code>.
       </p>
-      {abandoning && <Abandon action={abandoning} onAbandoned={query.refresh} onClose={() => setAbandoning(undefined)} />}
+      {abandoning && <Abandon action={abandoning} onAbandoned={() => (query.refresh(), onAbandoned())} onClose={() => setAbandoning(undefined)} />}
     </Section>
   );
 }
 
 function Abandon({ action: { id, kind, key, command }, onAbandoned, onClose }: { action: PendingAction; onAbandoned: () => void; onClose: () => void }) {
-  const abandon = useAction(() => send("post", "/v1/actions/{kind}/{key}/abandon", { kind, key }, { id }).then(onAbandoned));
+  // The key is a query parameter, because a path cannot hold every key.
+  const abandon = useAction(() => request("post", url("/v1/actions/{kind}/-/abandon", { kind, key }), JSON.stringify({ id })).then(onAbandoned));
   return (
     <Confirm title="Abandon action" verb="Abandon action" danger action={abandon} onClose={onClose}>
       <p class="wrap">

@@ -101,6 +101,7 @@ export function summarizeSubscriptions(all: Lane[], definitions: Definition[], n
     const known = lanes.every((lane) => lane.position !== "" || lane.state === "running");
 
     let health = stateHealth(state);
+    if (state === "retrying" && parked > 0) health = { ...health, label: `${formatNumber(parked)} parked` };
     if (state === "running") {
       if (parked > 0) health = { tone: "warning", label: `${formatNumber(parked)} parked` };
       else if (held.length > 0) health = { tone: "warning", label: `${formatNumber(held.length)} failing` };

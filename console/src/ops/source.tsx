@@ -42,6 +42,7 @@ function Details({ source }: { source: Source }) {
   const diagnosis = diagnoseSource(source);
   const retained = sum(shards, (shard) => shard.held_bytes);
   const tables = shards.flatMap((shard) => shard.tables);
+  const counted = source.state !== "paused"; // a paused source reports zeros
   const failed = shards.find((shard) => shard.last_error);
   return (
     <>
@@ -59,12 +60,12 @@ function Details({ source }: { source: Source }) {
             ["Phase", [...new Set(shards.map((shard) => shard.phase))].join(", ") || undefined],
             ["Lag", formatDuration(source.lagSeconds)],
             retained > 0 && ["Retained upstream", formatBytes(retained)],
-            ["Events written", formatNumber(sum(shards, (shard) => shard.events))],
-            ["Changes refused", formatNumber(sum(shards, (shard) => shard.refused))],
+            counted && ["Events written", formatNumber(sum(shards, (shard) => shard.events))],
+            counted && ["Changes refused", formatNumber(sum(shards, (shard) => shard.refused))],
             !!failed?.failed && ["Last failure", <Ago value={failed.failed} />],
           ]}
         />
-        <p class="label">Counts restart with each leader.</p>
+        {counted && <p class="label">Counts restart with each leader.</p>}
       </Section>
       {failed && (
         <Section title="Last error">

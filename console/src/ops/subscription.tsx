@@ -35,9 +35,11 @@ export function SubscriptionPanel({ name, flows, onClose }: PanelProps) {
 
   const [request, setRequest] = useState<Request>();
   const [skipping, setSkipping] = useState<Held>();
+  const [abandoned, setAbandoned] = useState(false);
   const pause = usePause("subscription", name, refresh);
   const accepted = (verb: Request["verb"], events: Held[]) => {
     pause.reset();
+    setAbandoned(false);
     setRequest({ verb, events, time: Date.now() });
     refresh();
   };
@@ -91,11 +93,12 @@ export function SubscriptionPanel({ name, flows, onClose }: PanelProps) {
     >
       <ErrorNotice error={replay.error ?? pause.error} />
       {pause.result && <Notice tone="ok">{pause.result}</Notice>}
+      {abandoned && <Notice tone="ok">Abandoned the action.</Notice>}
       {request && subscription && <Outcome request={request} subscription={subscription} current={(query.data?.started ?? 0) >= request.time} />}
       {query.error?.code === "not_found" ? (
         <Empty icon={SearchX} title="No such subscription" />
       ) : (
-        <Async query={query}>{() => subscription && <Details subscription={subscription} controls={controls} />}</Async>
+        <Async query={query}>{() => subscription && <Details subscription={subscription} controls={controls} onAbandoned={() => (setRequest(undefined), setAbandoned(true), refresh())} />}</Async>
       )}
       {skipping && <Skip name={name} event={skipping} onSkipped={() => (replay.reset(), accepted("Skipped", [skipping]))} onClose={() => setSkipping(undefined)} />}
     </SidePanel>
@@ -124,7 +127,13 @@ function advice({ name, parked, held }: Subscription): string {
   return parked > 0 ? `Fix the cause and then replay, or skip an event that can never be delivered. ${waiting}` : "Delivery continues when the target accepts the event. Skip an event that can never be delivered.";
 }
 
-function Details({ subscription, controls }: { subscription: Subscription; controls: (event: Held) => ComponentChildren }) {
+interface DetailsProps {
+  subscription: Subscription;
+  controls: (event: Held) => ComponentChildren;
+  onAbandoned: () => void;
+}
+
+function Details({ subscription, controls, onAbandoned }: DetailsProps) {
   const { name, lanes, held, parked, health, definition, lag, lagSeconds, reason } = subscription;
   const [limit, setLimit] = useState(pageSize);
   const diagnosis = diagnose(subscription);
@@ -145,7 +154,7 @@ function Details({ subscription, controls }: { subscription: Subscription; contr
         </Notice>
       )}
       {lanes.some((lane) => lane.policy_held) && <Notice tone="info">The on_error policy is suspended, so failing events are retried indefinitely.</Notice>}
-      {held.length > 0 && target && <FailingActions target={target} />}
+      {held.length > 0 && target && <FailingActions target={target} onAbandoned={onAbandoned} />}
       {held.length > 0 && !target && (
         <Section title={`${parked === held.length ? "Parked" : parked === 0 ? "Failing" : "Parked and failing"} events`}>
           <ul class="cards">
@@ -178,7 +187,7 @@ function Details({ subscription, controls }: { subscription: Subscription; contr
             ["Rate", formatRate(subscription.rate)],
             ["Delivered", count((lane) => lane.delivered)],
             ["Failed attempts", count((lane) => lane.failures)],
-            ["Skipped", count((lane) => lane.skipped)],
+            !target && ["Skipped", count((lane) => lane.skipped)],
           ]}
         />
         <p class="label">Lag excludes parked streams. Counts restart with each leader.</p>
