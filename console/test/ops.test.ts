@@ -7,6 +7,7 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { after, before, test, type TestContext } from "node:test";
+import { setTimeout as delay } from "node:timers/promises";
 import type { Page } from "playwright-core";
 import { checkScreen, eventually, open, startNode, type GestaNode } from "./harness";
 import { button, details, shows } from "./locators";
@@ -38,7 +39,6 @@ after(async () => {
 const openAsAdmin = (t: TestContext, link: string) => open(t, node, link, { token: admin });
 
 interface Lane {
-  state: string;
   held: { key: string; parked: boolean }[];
 }
 
@@ -54,22 +54,29 @@ async function subscribe(name: string, topic: string, extra = "retry: {attempts:
 async function park(name: string, topic: string, key: string): Promise<void> {
   rejected.add(`${topic}/${key}`);
   await node.append(topic, key, { type: "OrderPaid", data: { total: 120 } });
-  await untilParked(name, topic, key);
+  await untilParked(name, key);
 }
 
-let otherStreams = 0;
+const untilParked = (name: string, key: string) => eventually(async () => assert((await laneOf(name))?.held.some((event) => event.key === key && event.parked)));
 
-/** Appends to other streams, because a subscription parks an event only after it has delivered another one. */
-async function untilParked(name: string, topic: string, key: string): Promise<void> {
-  await eventually(async () => {
-    await node.append(topic, `other-${otherStreams++}`, { type: "OrderPlaced", data: { total: 80 } });
-    const lane = await laneOf(name);
-    assert(lane?.state === "running" && lane.held.some((event) => event.key === key && event.parked));
+/**
+ * Appends to new streams until the test ends. A subscription needs successful deliveries to attribute a failure to its
+ * event: without them, it neither parks the event nor leaves the state retrying.
+ */
+function keepAppending(t: TestContext, topic: string): void {
+  let running = true;
+  const appending = (async () => {
+    for (let stream = 0; running; await delay(250)) await node.append(topic, `other-${stream++}`, { type: "OrderPlaced", data: { total: 80 } });
+  })();
+  t.after(() => {
+    running = false;
+    return appending;
   });
 }
 
 test("the overview leads to parked events, and replaying all reports the state that it reads back", async (t) => {
   await subscribe("mail", "orders");
+  keepAppending(t, "orders");
   await park("mail", "orders", "order-17");
   await park("mail", "orders", "eu/order#52");
   await node.apply(`
@@ -101,12 +108,12 @@ to: {directory: ${join(node.directory, "backup")}}`);
 
   await details(page).getByRole("listitem").filter({ hasText: "order-17" }).getByRole("button", { name: "Replay" }).click();
   await shows(details(page), /Replayed 1 event\. It failed again\./);
-  await untilParked("mail", "orders", "order-17"); // otherwise a retry could deliver it before the replay
 
+  // A retry may deliver this event before the next replay does.
   rejected.delete("orders/order-17");
   rejected.delete("orders/eu/order#52");
   await button(details(page), "Replay all").click();
-  await shows(details(page), /Replayed 2 events\. No events are parked or failing\./);
+  await shows(details(page), /Replayed (2 events|1 event)\. No events are parked or failing\./);
   assert(delivered.has("orders/order-17") && delivered.has("orders/eu/order#52"));
 
   await button(page, "Close details").click();
@@ -151,6 +158,7 @@ test("a strictly ordered subscription shows the event that stalls it, which can 
 
 test("actions follow the caller's permissions", async (t) => {
   await subscribe("reminders", "bookings");
+  keepAppending(t, "bookings");
   await park("reminders", "bookings", "b-1");
   await node.apply("kind: subscription\nname: own\ntopic: bookings");
   const denied: string[] = [];

@@ -1,4 +1,5 @@
-// Timers and actions, which an HTTP handler creates: an order sets a deadline and charges a payment.
+// Timers and actions, which an HTTP handler creates: an order sets a deadline and charges a payment. The order's
+// key is "..", which cannot be part of a path.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -12,16 +13,16 @@ import { after, before, test } from "node:test";
 import { checkScreen, eventually, open, startNode, type GestaNode } from "./harness";
 import { button, details, shows } from "./locators";
 
-function decide(key: string, command: string): object {
-  if (command === "Charge" && key === "o-1") return { reject: { code: "unknown_command", message: "this version cannot charge cards" } };
+function decide(command: string): object {
+  if (command === "Charge") return { reject: { code: "unknown_command", message: "this version cannot charge cards" } };
   if (command !== "Place") return { events: [{ type: command }] };
   const deadline = { name: "deadline", send: { command: "Expire", at: new Date(Date.now() + 10 * 86_400_000).toISOString() } };
-  return { events: [{ type: "OrderPlaced" }], actions: [deadline, { send: { kind: "payment", key, command: "Charge", on_failure: "ChargeFailed" } }] };
+  return { events: [{ type: "OrderPlaced" }], actions: [deadline, { send: { kind: "payment", key: "p-1", command: "Charge", on_failure: "ChargeFailed" } }] };
 }
 
 const handler = createServer(async (request, response) => {
-  const { key, commands = [] } = (await json(request)) as { key: string; commands?: { name: string }[] };
-  const body = commands.length > 0 ? { decisions: commands.map(({ name }) => decide(key, name)) } : { state: { type: "order", version: 1, data: {} } };
+  const { commands = [] } = (await json(request)) as { commands?: { name: string }[] };
+  const body = commands.length > 0 ? { decisions: commands.map(({ name }) => decide(name)) } : { state: { type: "order", version: 1, data: {} } };
   response.writeHead(200, { "Content-Type": "application/json" }).end(JSON.stringify(body));
 });
 
@@ -33,7 +34,7 @@ before(async () => {
   const config = join(directory, "webhooks.json");
   writeFileSync(config, JSON.stringify({ handlers: [{ url: `http://127.0.0.1:${(handler.address() as AddressInfo).port}/`, service: "shop", timeout: "60s", kinds }] }));
   node = await startNode("--webhooks", config, "--cluster-name", "production");
-  await eventually(() => node.api("POST", "/v1/entities/order/o-1/commands/Place", {}, { "Idempotency-Key": "place" }));
+  await eventually(() => node.api("POST", "/v1/entities/order/-/commands/Place?key=..", {}, { "Idempotency-Key": "place" }));
 });
 after(async () => {
   await node?.stop();
@@ -42,18 +43,19 @@ after(async () => {
 });
 
 test("an entity shows its pending timers", async (t) => {
-  const page = await open(t, node, "#/topics/order/stream?key=o-1");
+  const page = await open(t, node, "#/topics/order/stream?key=..");
   await shows(page.getByRole("region", { name: "Pending timers" }), /1 pending timer\s+deadline: Expire in 10 days/);
   await checkScreen(page, "timers");
 });
 
 test("a failing action names its sender, and is abandoned instead of skipped", async (t) => {
   const page = await open(t, node, "#/flows?subscription=%40actions.payment");
-  await shows(details(page), /Entity actions.*Charge to payment\/o-1.*Sent by order\/o-1/s);
+  await shows(details(page), /Entity actions.*Charge to payment\/p-1.*Sent by order\/\.\./s);
   assert.doesNotMatch(await details(page).innerText(), /Skip…|@outbox|Definition/);
   await checkScreen(page, "flows-actions");
   await button(page, "Abandon…").click();
   await shows(page.getByRole("dialog"), /Its sender receives the command ChargeFailed/);
   await button(page, "Abandon action").click();
-  await eventually(async () => assert.match(JSON.stringify(await node.api("GET", "/v1/streams/order/o-1/events")), /ChargeFailed/));
+  await shows(details(page), /Abandoned the action\./);
+  await eventually(async () => assert.match(JSON.stringify(await node.api("GET", "/v1/streams/order/-/events?key=..")), /ChargeFailed/));
 });
