@@ -3,10 +3,13 @@ package gateway
 import (
 	"cmp"
 	"context"
+	"errors"
+	"io"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/errs"
@@ -95,6 +98,9 @@ func (es *entityService) States(ctx context.Context, caller Caller, q *StatesQue
 		if err := cmp.Or(failed...); err != nil {
 			return s, err
 		}
+		if len(s.States) > 0 && folding.Err() != nil { // the next request gives the handler more time for this group
+			return s, nil
+		}
 		for _, one := range group {
 			if one.State != nil {
 				bytes += len(one.State.Data)
@@ -143,18 +149,16 @@ func (es *entityService) stateAfter(ctx, folding context.Context, q *StatesQuery
 		}
 		reason = err.Error()
 	}
-	// Load the event first, because a snapshot lookup does not report tombstones or removed events.
-	spec := event.LoadSpec{Topic: []byte(q.Kind), Key: []byte(q.Key), AtMost: revision, After: revision - 1, Bytes: 1}
-	l, err := es.log.Load(ctx, spec)
-	switch {
-	case errs.CodeOf(err) == errs.Trimmed:
-		return RevisionState{Revision: revision, Origin: OriginUnavailable, Reason: "the event has been removed by retention or erasure"}, nil
+	// Read the event first, because a snapshot lookup does not report tombstones or removed events.
+	switch typ, err := es.typeAt(ctx, q, revision); {
 	case err != nil:
 		return RevisionState{}, err
-	case l.Deleted:
+	case typ == "":
+		return RevisionState{Revision: revision, Origin: OriginUnavailable, Reason: "the event has been removed by retention or erasure, or the stream starts at a later revision"}, nil
+	case typ == event.Tombstone:
 		return RevisionState{Revision: revision, Origin: OriginDeleted}, nil
 	}
-	l, err = es.log.Load(ctx, event.LoadSpec{Topic: spec.Topic, Key: spec.Key, AtMost: revision, StateAlone: true})
+	l, err := es.log.Load(ctx, event.LoadSpec{Topic: []byte(q.Kind), Key: []byte(q.Key), AtMost: revision, StateAlone: true})
 	if err != nil || l.Carried == nil {
 		return RevisionState{Revision: revision, Origin: OriginUnavailable, Reason: reason}, err
 	}
@@ -162,4 +166,30 @@ func (es *entityService) stateAfter(ctx, folding context.Context, q *StatesQuery
 		l.Carried = converted
 	}
 	return RevisionState{Revision: revision, Origin: OriginSnapshot, State: l.Carried}, nil
+}
+
+// typeAt returns the type of the entity's event at a revision, or "" if the stream has no such event.
+func (es *entityService) typeAt(ctx context.Context, q *StatesQuery, revision uint64) (string, error) {
+	r, err := es.log.Read(ctx, event.ReadSpec{
+		Scope: event.ScopeStream, Topic: []byte(q.Kind), Key: []byte(q.Key), From: event.Point{Kind: event.Number, Number: revision},
+		Backwards: true, Limit: 1,
+	})
+	var b event.Batch
+	if err == nil {
+		defer r.Close()
+	}
+	for err == nil && len(b.Events) == 0 {
+		b, err = r.Next(ctx)
+	}
+	switch {
+	case errors.Is(err, io.EOF), errs.CodeOf(err) == errs.Trimmed:
+		return "", nil
+	case err != nil:
+		return "", err
+	}
+	var v eventwire.View
+	if err := eventwire.ViewRecorded(b.Events[0], &v); err != nil || v.Revision != revision {
+		return "", err
+	}
+	return string(v.Type), nil
 }

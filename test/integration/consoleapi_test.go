@@ -89,6 +89,16 @@ func checkStateRanges(t *testing.T, n *node.Node, c *client.Client) {
 	await("from=11", "true")
 	stop()
 	await("", "false 1:u0 2:u0 3:u0 4:s4 5:u0 6:u0 7:u0 8:s8 9:u0 10:d0")
+
+	// The revisions before the first event of an imported stream are unavailable. They are not a sign of corruption.
+	imported := client.Append{Topic: "account", Key: "imported", FirstRevision: 4, Events: []client.Event{{Type: "Imported"}}}
+	if _, err := c.Append(testContext(t), imported); err != nil {
+		t.Fatal(err)
+	}
+	page := fetchJSON[struct{ States []struct{ Origin string } }](t, n, "/v1/entities/account/imported/states")
+	if got := fmt.Sprint(page.States); got != "[{unavailable} {unavailable} {unavailable} {unavailable}]" {
+		t.Errorf("states of an imported stream: %s", got)
+	}
 	for path, want := range map[string]int{"none/states": 404, "a0/states?from=2&to=1": 400, "a0/states?from=1&to=101": 413} {
 		if status, body := get(t, n, "/v1/entities/account/"+path); status != want {
 			t.Errorf("%s: %d %s", path, status, body)
