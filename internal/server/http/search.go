@@ -43,6 +43,8 @@ func (r *readParams) parseSearch(q query) (err error) {
 		return invalidField(given, "%s applies only to pages; set Accept to %s", given, typeJSON)
 	case q.text("order") == "shard":
 		return invalidField("order", "order=shard cannot be combined with %s, which requires order=recorded", given)
+	case r.spec.Commits && r.spec.Where != nil: // the shards would mark events that the expression then excludes
+		return invalidField("commit_ends", "commit_ends cannot be combined with both where and %s", given)
 	}
 	s := &search{where: r.spec.Where, backwards: r.spec.Backwards}
 	if s.until, err = parseUntil(q); err != nil {

@@ -82,7 +82,8 @@ func TestSearchReportsProgress(t *testing.T) {
 		t.Error("a page that ends before the stream's newest event has an ETag")
 	}
 	for query, field := range map[string]string{"until=start": "until", "until=": "until", "max_scan=0": "max_scan", "max_scan=-1": "max_scan",
-		"max_scan_ms=5001": "max_scan_ms", "max_scan=1&order=shard": "order", "data=hex": "data", "max_data_bytes=1&envelope=cloudevents": "max_data_bytes"} {
+		"max_scan_ms=5001": "max_scan_ms", "max_scan=1&order=shard": "order", "max_scan=1&where=true&commit_ends=true": "commit_ends",
+		"data=hex": "data", "max_data_bytes=1&envelope=cloudevents": "max_data_bytes"} {
 		wantProblem(t, f.do("GET", "/v1/topics/a/events?"+query, ""), 400, "invalid", field)
 	}
 	wantProblem(t, f.do("GET", path+"until=-1h", "", "Accept", typeNDJSON), 400, "invalid", "until")
