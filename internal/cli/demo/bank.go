@@ -129,12 +129,10 @@ func (b *Bank) pay(ctx context.Context, p payment) error {
 	return err
 }
 
-// parkedPollInterval is how often awaitParked reads the status of the receipts.
-const parkedPollInterval = 20 * time.Millisecond
-
-// awaitParked waits until the subscription for receipts has parked an event.
+// awaitParked appends payments until the subscription for receipts has parked an event. A subscription counts a failure
+// against an event only if other deliveries succeed at about the same time.
 func (b *Bank) awaitParked(ctx context.Context) error {
-	tick := time.NewTicker(parkedPollInterval)
+	tick := time.NewTicker(paymentInterval)
 	defer tick.Stop()
 	for {
 		lanes, err := b.server.SubscriptionLanes(ctx, "receipts")
@@ -145,6 +143,9 @@ func (b *Bank) awaitParked(ctx context.Context) error {
 			if len(lane.Held) > 0 && lane.Held[0].Parked {
 				return nil
 			}
+		}
+		if err := b.pay(ctx, payment{"carol", 25, "Acme", "billing@acme.example"}); err != nil {
+			return err
 		}
 		<-tick.C // the next call fails if ctx is done
 	}
