@@ -267,7 +267,9 @@ func TestSendsRequirePermission(t *testing.T) {
 	}
 	rule("serves", "serve", "order")
 	caller, h := gateway.Caller{Identity: authz.Named("token:c")}, drained{make(chan string, 1)}
-	testkit.Eventually(t, "the handler may send to its own kind", func() bool { return attachSender(t, n.Node, caller, "order", drained{make(chan string, 1)}, "order") == nil })
+	testkit.Eventually(t, "the handler may send to its own kind", func() bool {
+		return attachSender(t, n.Node, caller, "order", drained{make(chan string, 1)}, "order") == nil
+	})
 	err := attachSender(t, n.Node, caller, "order", h, "order", "payment")
 	if _, declared := group.Resource(resource.KindSubscription, "@actions.payment"); errs.CodeOf(err) != errs.Forbidden || declared {
 		t.Fatalf("without execute on the target: %v", err)
