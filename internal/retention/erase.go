@@ -86,9 +86,10 @@ func (w *Worker) eraseStream(ctx context.Context, q *eraseRequest) (e event.Eras
 		return e, 0, nil
 	case newest == nil:
 		// The events may have expired, in which case sinks and derived topics still need the tombstone. The log records
-		// only whether any stream of the topic has. A stream that a source may import again needs a receipt.
+		// only whether any stream of the topic has. A stream that a source may import again needs a receipt. Timers and
+		// actions outlive their sender's events, and are removed with the tombstone.
 		floor := w.Shard.Floor([]byte(q.Topic))
-		if floor == 0 && len(q.reimport) == 0 || !q.Erase {
+		if q.actions == 0 && (floor == 0 && len(q.reimport) == 0 || !q.Erase) {
 			return e, 0, nil
 		}
 		e.End = floor + 1

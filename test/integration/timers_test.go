@@ -102,10 +102,15 @@ func TestTimersSurviveRetentionAndRestarts(t *testing.T) {
 	a.do("a", alarmCommand{Op: "set", Name: "cancelled", After: 4 * oneDay})
 	a.do("a", alarmCommand{Op: "cancel", Name: "cancelled"})
 	a.do("a", alarmCommand{Op: "set", Name: "last", After: 10 * oneDay})
+	a.do("deleted", alarmCommand{Op: "set", Name: "never", After: 100 * oneDay})
 	k.write(0, 6000)
 	k.now.Advance(2 * oneDay)
 	k.declare("kind: topic\nname: beats\nkeep: {age: 1h}\n---\nkind: topic\nname: alarms\nkeep: {age: 1h}\n", client.Immediately())
 	testkit.Eventually(t, "the first segment is trimmed", func() bool { return k.n.Internals().Host.Local(1).Cut().Offset > 1000 })
+	testkit.Eventually(t, "deleting an entity whose events have expired removes its timer", func() bool {
+		_, err := k.db.DeleteStream(testContext(t), "alarms", "deleted", false)
+		return err == nil && listedTimers(t, k.db, client.TimerQuery{Kind: "alarms", Key: "deleted"}) == ""
+	})
 	stop()
 	closeNode(t, k.n)
 
