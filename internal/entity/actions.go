@@ -30,6 +30,9 @@ func (k *KindConfig) readSends(sends []string, field string) error {
 		if err := event.CheckTopic(kind); err != nil {
 			return invalidField(field, "contains an invalid kind: %v", err)
 		}
+		if kind == event.Tombstone || k.Name == event.Tombstone { // the kind becomes the type of an outbox event
+			return invalidField(field, "cannot involve kind %s, whose name is reserved; rename the kind", event.Tombstone)
+		}
 		if slices.Contains(sends[:i], kind) {
 			return invalidField(field, "contains duplicate kind %q", kind)
 		}

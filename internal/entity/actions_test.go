@@ -147,7 +147,7 @@ func TestSendsAreValidated(t *testing.T) {
 		lim := limits.Default()
 		return ReadHello(&gestav1.Hello{Service: "s", Protocol: 1, Kinds: []*gestav1.EntityKind{{Name: "k", Sends: sends}, {Name: "quiet"}}}, &lim)
 	}
-	for _, sends := range [][]string{{""}, {"Payment"}, {"a", "a"}, {"@outbox"}, {"*"}, make([]string, 257)} {
+	for _, sends := range [][]string{{""}, {"Payment"}, {"a", "a"}, {"@outbox"}, {event.Tombstone}, {"*"}, make([]string, 257)} {
 		if _, err := read(sends...); err == nil || errs.As(err).Details["field"] != "hello.kinds[0].sends" {
 			t.Errorf("%.3q: %v", sends, err)
 		}
