@@ -32,6 +32,7 @@ func deliveryWarnings(lanes []client.SubscriptionLane, lacksHandler func(kind st
 	type summary struct {
 		parked          uint64
 		paused, waiting bool
+		stalled         []string // a warning for each lane that has parked actions and is retrying
 	}
 	byKind := map[string]summary{}
 	for _, l := range lanes {
@@ -41,10 +42,14 @@ func deliveryWarnings(lanes []client.SubscriptionLane, lacksHandler func(kind st
 		}
 		s := byKind[kind]
 		s.paused, s.waiting = s.paused || l.State == "paused", s.waiting || !l.WaitingSince.IsZero() || len(l.Held) > 0
+		before := s.parked
 		for _, h := range l.Held {
 			if h.Parked {
 				s.parked++
 			}
+		}
+		if s.parked > before && l.State == "retrying" {
+			s.stalled = append(s.stalled, fmt.Sprintf("actions to %s from shard %d: %s", kind, l.Shard, l.Reason))
 		}
 		byKind[kind] = s
 	}
@@ -53,6 +58,7 @@ func deliveryWarnings(lanes []client.SubscriptionLane, lacksHandler func(kind st
 		if s.parked > 0 {
 			warnings = append(warnings, fmt.Sprintf("parked actions to %s: %d (gesta actions list)", kind, s.parked))
 		}
+		warnings = append(warnings, s.stalled...)
 		if s.paused {
 			warnings = append(warnings, fmt.Sprintf("actions to %s are paused (gesta subscriptions resume %s)", kind, action.SubscriptionName(kind)))
 		}

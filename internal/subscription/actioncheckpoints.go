@@ -29,6 +29,20 @@ func (s *Server) ActionCheckpoints(ctx context.Context, shard uint32, log Log) (
 	return all, nil
 }
 
+// actionsAtHoldLimit reports whether the lane delivers actions and cannot hold another pair until an operator resolves
+// the parked ones.
+func (c *Core) actionsAtHoldLimit() bool {
+	if _, ok := action.KindOf(c.set.Name); !ok || len(c.cursor.Holds) < maxHolds {
+		return false
+	}
+	for _, h := range c.cursor.Holds {
+		if h.Parked() {
+			return true
+		}
+	}
+	return false
+}
+
 // limitRestart returns the position from which a subscription restarts if the given one is requested. A subscription
 // that delivers actions never moves past an undelivered one, which would leave it without an outcome.
 func (c *Core) limitRestart(at position.Position) position.Position {

@@ -283,3 +283,31 @@ func TestParkedEventsAreBounded(t *testing.T) {
 		}
 	})
 }
+
+// TestParkedActionsAtTheLimit checks that the status reports the limit even between failures, with a remedy that applies
+// to actions, and that other pairs continue.
+func TestParkedActionsAtTheLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark}}
+		d.set(hook("@actions.payment", 1, false, mails))
+		before := Cursor{Holds: map[HoldKey]Hold{}}
+		for i := range maxHolds {
+			before.Holds[HoldKey{Topic: "orders", Key: fmt.Sprint(i)}] = Hold{Revision: 1}
+		}
+		k := logCursor{log: log, key: cursorKey(Lane{Subscription: "@actions.payment_1"})}
+		if err := k.write(t.Context(), before); err != nil {
+			t.Fatal(err)
+		}
+		m := lead(t, d, log, sink)
+		for _, key := range []string{"good", "bad", "later"} {
+			log.append("orders", key, "Paid", 1)
+			<-time.After(time.Minute)
+			if s := one(t, m); s.State != Retrying || !strings.Contains(s.Reason, "replay or abandon") {
+				t.Errorf("after %s, the state is %s: %s", key, s.State, s.Reason)
+			}
+		}
+		if sink.count("good") != 1 || sink.count("later") != 1 {
+			t.Error("other pairs were not delivered")
+		}
+	})
+}

@@ -106,6 +106,8 @@ func (c *Core) Status(now time.Time) Status {
 		s.State, s.Reason = Stopped, h.stopped+c.mirrorRemedy()
 	case h.stopped != "":
 		s.State, s.Reason = Stopped, h.stopped
+	case c.actionsAtHoldLimit():
+		s.State, s.Reason = Retrying, fmt.Sprintf("%d actions are parked or failing, which is the maximum, so further failures stall the others; replay or abandon them", maxHolds)
 	case retrying && c.set.Mirror:
 		s.State, s.Reason = Retrying, fmt.Sprintf("delivery is stalled: %s%s", h.last, c.mirrorRemedy())
 	case retrying:
