@@ -132,7 +132,7 @@ var plan = map[string]rule{
 	// timers fires the timers of entities.
 	"internal/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event"}},
 	// actionadmin serves the admin API for timers and actions.
-	"internal/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/authz", "internal/event", "internal/gateway", "internal/meta",
+	"internal/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/admin", "internal/authz", "internal/event", "internal/gateway", "internal/meta",
 		"internal/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/timers"}},
 	// outbox delivers the actions of entities.
 	"internal/outbox": {layer: layerServices, imports: []string{"internal/action", "internal/entity", "internal/event", "internal/inbox", "internal/subscription"}},
