@@ -61,7 +61,7 @@ const untilParked = (name: string, key: string) => eventually(async () => assert
 
 /**
  * Appends to new streams until the test ends. A subscription needs successful deliveries to attribute a failure to its
- * event: without them, it neither parks the event nor leaves the state retrying.
+ * event: without them, it does not park the event.
  */
 function keepAppending(t: TestContext, topic: string): void {
   let running = true;

@@ -117,3 +117,32 @@ func TestPartialOutageSuggestsNoSkip(t *testing.T) {
 		t.Errorf("%s: %s", s.State, s.Reason)
 	}
 }
+
+// TestRetryingEndsWithTheFailingEvent checks that a lane leaves the state retrying when its only failing event is parked
+// or skipped, although no delivery succeeds afterwards.
+func TestRetryingEndsWithTheFailingEvent(t *testing.T) {
+	for _, outcome := range []string{"parked", "skipped"} {
+		now, set := time.Now(), testSettings
+		set.Attempts, set.AtLeast = 1, time.Millisecond
+		c := loadedCore(now, set, Cursor{})
+		c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2)...), position.Position{Offset: 2})
+		first := c.Next(now).Deliver
+		c.Delivered(now, first[0].ID, nil)
+		c.Delivered(now, first[1].ID, &Failure{Code: "500"})
+		now = now.Add(100 * time.Millisecond) // the retry fails before the first failure is attributed
+		c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), true)
+		c.Delivered(now, c.Next(now).Deliver[0].ID, &Failure{Code: "500"})
+		if s := c.Status(now); s.State != Retrying {
+			t.Fatalf("state of a failing lane is %s", s.State)
+		}
+		if outcome == "parked" {
+			now = now.Add(witnessWait)
+			c.Next(now)
+		} else if err := c.Skip(now, streamA, 2); err != nil {
+			t.Fatal(err)
+		}
+		if s := c.Status(now); s.State != Running {
+			t.Errorf("state after the event was %s is %s: %s", outcome, s.State, s.Reason)
+		}
+	}
+}

@@ -116,7 +116,7 @@ func (c *Core) Status(now time.Time) Status {
 		s.State, s.Reason = Starting, s.LastError
 	case h.last != nil && h.last.Partial && c.cursor.Holds[h.at].Tries > 0:
 		s.State, s.Reason = Retrying, fmt.Sprintf("stream %s is waiting while others continue: %s", h.at, h.last)
-	case h.unproven:
+	case h.unproven && c.cursor.hasFailingHold(): // the event may have been parked or skipped since
 		s.State, s.Reason = Retrying, c.health.unprovenReason(c.set.Name)
 	default:
 		if stale := c.writes.stale(now); stale != "" {
@@ -145,6 +145,16 @@ func (c *Core) Status(now time.Time) Status {
 			h.until.UTC().Format(time.RFC3339), h.until.Sub(now).Round(time.Second), c.set.Name)
 	}
 	return s
+}
+
+// hasFailingHold reports whether any event has failed and will be retried.
+func (c *Cursor) hasFailingHold() bool {
+	for _, h := range c.Holds {
+		if h.Tries > 0 && !h.Parked() {
+			return true
+		}
+	}
+	return false
 }
 
 // setProgress copies the position and holds from a checkpoint.
