@@ -22,10 +22,13 @@ func (r *Rule) LimitsOperate() bool {
 		len(r.Topics) > 0 && !slices.ContainsFunc(r.Actions, Action.TopicScoped))
 }
 
+// actionsPrefix precedes the entity kind in the name of the built-in subscription that delivers actions to that kind.
+const actionsPrefix = "@actions."
+
 // operates reports whether a target of Operate is within the rule's scope: either the rule lists its name, or the rule
 // lists all of its topics.
 func (r *Rule) operates(target string, workers map[string][]string) bool {
-	if kind, ok := strings.CutPrefix(target, SubscriptionTarget+"@actions."); ok { // it delivers actions to that kind
+	if kind, ok := strings.CutPrefix(target, SubscriptionTarget+actionsPrefix); ok { // it delivers actions to that kind
 		return covers(r.Subscriptions, nil) || covers(r.Topics, []byte(kind))
 	}
 	target, _, _ = strings.Cut(target, "@") // NAME@rebuild belongs to NAME

@@ -54,6 +54,9 @@ func (s *Scope) add(r *Rule, workers map[string][]string) {
 		s.Cluster, s.Subscriptions, s.Sources = s.Cluster || !r.LimitsOperate(), everything, everything
 	default:
 		s.Subscriptions, s.Sources = append(s.Subscriptions, r.Subscriptions...), append(s.Sources, r.Sources...)
+		for _, kind := range r.Topics {
+			s.Subscriptions = append(s.Subscriptions, actionsPrefix+kind)
+		}
 		for target := range workers {
 			if !r.operates(target, workers) {
 				continue

@@ -42,6 +42,7 @@ func TestScopesAgreeWithDecisions(t *testing.T) {
 				}
 				check(Consume, name, covers(scopes[Consume].Subscriptions, []byte(name)))
 				check(Operate, SubscriptionTarget+name, covers(scopes[Operate].Subscriptions, []byte(name)))
+				check(Operate, SubscriptionTarget+"@actions."+name, covers(scopes[Operate].Subscriptions, []byte("@actions."+name)))
 				check(Operate, SourceTarget+name, covers(scopes[Operate].Sources, []byte(name)))
 			}
 			for _, a := range []Action{Operate, Observe, Admin} {
