@@ -52,8 +52,22 @@ func (tc *TestClock) Advance(ctx context.Context, d time.Duration) (time.Time, e
 			return tc.Clock.Now().Add(shift), nil
 		}
 		shift = max(shift, min(target, time.Duration(next-tc.Clock.Now().UnixNano())))
-		if err := tc.SetShift(ctx, shift); err != nil {
+		if err := tc.setShift(ctx, shift); err != nil {
 			return time.Time{}, err
+		}
+	}
+}
+
+// setShift calls SetShift, and retries transient errors until ctx is done. Repeating it is safe, because the shift is
+// absolute.
+func (tc *TestClock) setShift(ctx context.Context, shift time.Duration) error {
+	backoff := retry.Backoff{Min: 10 * time.Millisecond, Max: time.Second}
+	for {
+		err := tc.SetShift(ctx, shift)
+		code := errs.CodeOf(err)
+		transient := code == errs.NoLeader || code == errs.Unavailable || code == errs.Busy || code == errs.UnknownOutcome
+		if !transient || backoff.Wait(ctx) != nil {
+			return err
 		}
 	}
 }

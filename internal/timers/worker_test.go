@@ -427,6 +427,33 @@ func TestAdvanceStopsAtEachDueTime(t *testing.T) {
 	})
 }
 
+func TestAdvanceWaitsForLeaders(t *testing.T) {
+	run(t, func(f *fixture) {
+		leaderless := func(d time.Duration) func() error {
+			elected := time.Now().Add(d)
+			return func() error {
+				if time.Now().Before(elected) {
+					return errs.New(errs.NoLeader, "no leader is elected")
+				}
+				return nil
+			}
+		}
+		shard, meta := leaderless(5*time.Second), leaderless(10*time.Second)
+		f.log.fault = func() (written bool, err error) { return false, shard() }
+		tc := f.testClock(func() string { return "" })
+		setShift := tc.SetShift
+		tc.SetShift = func(ctx context.Context, shift time.Duration) error {
+			if err := meta(); err != nil {
+				return err
+			}
+			return setShift(ctx, shift)
+		}
+		if now, err := tc.Advance(f.Context(), time.Hour); err != nil || now.Sub(f.Now()) != time.Hour {
+			f.Errorf("advanced by %s: %v", now.Sub(f.Now()), err)
+		}
+	})
+}
+
 func TestAdvanceReportsWhatItWaitsFor(t *testing.T) {
 	run(t, func(f *fixture) {
 		tc := f.testClock(func() string { return "kind payment has no handler" })
