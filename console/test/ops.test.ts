@@ -140,7 +140,7 @@ test("a strictly ordered subscription shows the event that stalls it, which can 
   const page = await openAsAdmin(t, "#/flows?subscription=ledger");
   await shows(details(page), /Delivery is stalled\. The target answered HTTP 422\. 2 events are waiting/);
   await button(details(page), "Skip…").click();
-  await shows(page.getByRole("dialog"), /gesta subscriptions skip ledger invoices\/i-1 1/);
+  await shows(page.getByRole("dialog"), /gesta subscriptions skip ledger invoices\/i-1 1 --addr 127\.0\.0\.1:\d+/);
   await checkScreen(page, "flows-skip");
   // The dialog stays open after an error such as busy, and the click is then repeated.
   await eventually(async () => {
@@ -154,6 +154,10 @@ test("a strictly ordered subscription shows the event that stalls it, which can 
   await shows(details(page), /An operator paused delivery/);
   await button(details(page), "Resume").click();
   await shows(details(page), /Running\s+Subscription/);
+
+  // A shell would truncate this key, and the command would then affect another stream.
+  await page.goto(`${node.url}/console/#/topics/invoices/stream?key=i-1%00x`);
+  await shows(page.getByRole("main"), /There is no equivalent command/);
 });
 
 test("actions follow the caller's permissions", async (t) => {
@@ -217,7 +221,27 @@ test("a resource is created, edited after a dry run, rolled back, and deleted by
   await shows(page.getByRole("region", { name: "Definition" }), /maximum: 9007199254740993/);
 
   await button(page, "Edit").click();
-  await editor.fill((await editor.inputValue()).replace("9007199254740993", "9007199254740995"));
+  const raiseMaximum = async () => editor.fill((await editor.inputValue()).replace("9007199254740993", "9007199254740995"));
+  await raiseMaximum();
+
+  // The draft survives navigation, and a reload asks first.
+  const reloadAsks = () => page.evaluate(() => !dispatchEvent(new Event("beforeunload", { cancelable: true })));
+  await page.goBack();
+  await page.getByRole("heading", { name: "Apply YAML" }).waitFor();
+  await page.goForward();
+  await page.getByRole("heading", { name: "refund-issued" }).waitFor();
+  assert.match(await editor.inputValue(), /9007199254740995/);
+  assert(await reloadAsks());
+
+  // A change to the resource after the editor opened is not overwritten.
+  await node.apply(`${definition("9007199254740993")}        note: {type: string}\n`);
+  await button(page, "Dry run").click();
+  await shows(main, /Someone changed this resource after you opened it/);
+  assert(await button(page, "Apply").isDisabled());
+  await checkScreen(page, "resource-outdated");
+  await button(page, "Reload resource").click();
+  await shows(page.getByRole("region", { name: "Your edit before the reload" }), /9007199254740995/);
+  await raiseMaximum();
   await button(page, "Dry run").click();
   await shows(dryRun.getByRole("deletion"), /9007199254740993/);
   await shows(dryRun.getByRole("insertion"), /9007199254740995/);
@@ -226,15 +250,17 @@ test("a resource is created, edited after a dry run, rolled back, and deleted by
   // A change after the dry run invalidates it.
   await node.apply("kind: topic\nname: refunds");
   await button(page, "Apply").click();
-  await shows(dryRun, /modified concurrently/);
+  await shows(dryRun, /resources changed after the dry run/);
   await button(page, "Dry run").click();
   await shows(dryRun, /Will be changed/);
   await button(page, "Apply").click();
   await shows(main, /Applied as version \d+\./);
   assert.match(await stored(), /9007199254740995/);
+  assert.match(await stored(), /note:/);
+  assert(!(await reloadAsks()));
 
   const versions = page.getByRole("table", { name: "History" }).getByRole("link");
-  await versions.nth(1).waitFor();
+  await versions.nth(2).waitFor();
   await versions.first().click();
   await shows(main.getByRole("insertion"), /maximum: 9007199254740995/);
   await checkScreen(page, "resource-history");
@@ -242,12 +268,12 @@ test("a resource is created, edited after a dry run, rolled back, and deleted by
   await button(page, "Roll back…").click();
   await shows(page.getByRole("dialog").getByRole("insertion"), /9007199254740993/);
   await button(page, "Roll back").click();
-  await versions.nth(2).waitFor();
+  await versions.nth(3).waitFor();
   assert.match(await stored(), /9007199254740993/);
 
   await button(page, "Delete…").click();
   const dialog = page.getByRole("dialog");
-  await shows(dialog, /from the cluster production\..*The dry run succeeded/s);
+  await shows(dialog, /from the cluster production\..*The dry run succeeded.*gesta delete schema refund-issued --addr 127/s);
   await dialog.getByLabel("to confirm").fill("refund");
   await dialog.getByLabel("to confirm").press("Enter");
   assert(await button(dialog, "Delete schema").isDisabled());

@@ -56,7 +56,7 @@ test("the console follows the death and the return of a shard's leader", async (
   await nodeNamed(leader).kill();
   await shows(page.getByRole("table", { name: "Nodes" }), new RegExp(`${leader}\\s+Not responding(\\s+–){6}`));
   await shows(page.getByRole("table", { name: "Shards" }), new RegExp(`Shard 1\\s+Degraded\\s+(?!${leader})n\\d`));
-  await shows(tolerance, /No node can be lost now/);
+  await shows(tolerance, /No fault tolerance now/);
 
   await page.getByRole("link", { name: "Overview", exact: true }).click();
   await page.getByRole("link", { name: new RegExp(`Error Node ${leader} The node has not responded`) }).click();

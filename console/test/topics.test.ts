@@ -45,7 +45,7 @@ test("a search by key, type, tag, expression and time can be shared", async (t) 
   await search(page, "Key prefix", "order-");
   await expectTexts(keys, ["order-17", "order-52", "order-17"]);
   await search(page, "Where", "data.total >");
-  await see(page.getByRole("alert"), "invalid");
+  await see(page.getByRole("alert"), "The expression is invalid.");
   await checkScreen(page, "events-error");
   await search(page, "Where", "data.total > 100");
   await expectTexts(column(page, "type"), ["OrderPaid", "OrderPlaced"]);

@@ -1,6 +1,6 @@
 import { createContext } from "preact";
 import { useContext } from "preact/hooks";
-import { matches } from "../lib/text";
+import { commandLine, matches } from "../lib/text";
 import type { Result } from "./client";
 
 export type Identity = Result<"/v1/whoami">;
@@ -9,6 +9,8 @@ export type Identity = Result<"/v1/whoami">;
 export interface Session {
   identity?: Identity;
   status?: Result<"/v1/status">;
+  /** The node's gRPC address, if the caller may see it. */
+  address?: string;
 }
 
 export const SessionContext = createContext<Session>({});
@@ -19,6 +21,19 @@ export const useSession = (): Session => useContext(SessionContext);
 export function useClusterName(): string {
   const { status } = useSession();
   return status?.cluster_name || (status?.cluster_id.slice(0, 8) ?? "");
+}
+
+/**
+ * Returns a function that builds a gesta command for this cluster. That function returns undefined if an argument
+ * contains U+0000, at which the shell would truncate it.
+ */
+export function useGesta(): (subcommand: string, args: string[], flags?: string[]) => string | undefined {
+  const { address } = useSession();
+  return (subcommand, args, flags = []) => {
+    if (args.some((arg) => arg.includes("\0"))) return undefined;
+    const options = address ? [...flags, "--addr", address] : flags;
+    return commandLine("gesta", ...subcommand.split(" "), ...(args.some((arg) => arg.startsWith("-")) ? [...options, "--", ...args] : [...args, ...options]));
+  };
 }
 
 /** A permission that an operation requires. Without a topic, subscription or source, it is required for the cluster. */

@@ -2,9 +2,9 @@ import { KeyRound, ShieldAlert, ShieldCheck } from "lucide";
 import { useState } from "preact/hooks";
 import { send, type Result } from "../api/client";
 import { useAction, useGet } from "../api/hooks";
-import { useSession } from "../api/session";
+import { useSession, useGesta } from "../api/session";
 import { dash, formatNumber, plural } from "../lib/format";
-import { commandLine, sentence, visible } from "../lib/text";
+import { sentence, visible } from "../lib/text";
 import { Ago, Async, Button, Command, CopyButton, Dialog, ErrorNotice, Field, Icon, Notice, Panel, Segmented, Table, Time } from "../ui";
 import { resourceLink } from "./model";
 import { Confirm, Message } from "./parts";
@@ -22,16 +22,10 @@ export function Access() {
   const access = useGet("/v1/access", {}, slow);
   return (
     <>
-      <Async query={access}>
-        {(data) => (
-          <>
-            <Mode access={data} />
-            <Denials access={data} />
-          </>
-        )}
-      </Async>
+      <Async query={access}>{(data) => <Mode access={data} />}</Async>
       <Rules />
       <Tokens />
+      {access.data && <Denials access={access.data} />}
     </>
   );
 }
@@ -230,6 +224,7 @@ function CreateToken({ onCreated, onClose }: { onCreated: () => void; onClose: (
 }
 
 function RevokeToken({ name, onRevoked, onClose }: { name: string; onRevoked: (outcome: string) => void; onClose: () => void }) {
+  const gesta = useGesta();
   const own = useSession().identity?.subject === `token:${name}`;
   const action = useAction(async () => onRevoked(`Revoked ${name}.${unconfirmed((await send("delete", "/v1/tokens/{name}", { name })).silent_nodes)}`));
   return (
@@ -238,7 +233,7 @@ function RevokeToken({ name, onRevoked, onClose }: { name: string; onRevoked: (o
         Programs that use the token <strong>{name}</strong> are disconnected immediately. This cannot be undone.
       </p>
       {own && <Notice tone="warning">You are signed in with this token.</Notice>}
-      <Command gesta={commandLine("gesta", "tokens", "revoke", name)} />
+      <Command gesta={gesta("tokens revoke", [name])} />
     </Confirm>
   );
 }

@@ -2,9 +2,10 @@ import { AlarmClock, Ban } from "lucide";
 import { useEffect, useState } from "preact/hooks";
 import { get, request, url, type Result } from "../api/client";
 import { useAction, useClock, useGet, useQuery } from "../api/hooks";
+import { useGesta } from "../api/session";
 import { formatDuration, formatTime, plural } from "../lib/format";
 import { streamLink } from "../lib/router";
-import { commandLine, keyLabel, sentence, visible } from "../lib/text";
+import { keyLabel, sentence, visible } from "../lib/text";
 import { Async, Badge, Button, Command } from "../ui";
 import { Confirm, Message, Section } from "./parts";
 import { live, slow } from "./queries";
@@ -99,6 +100,7 @@ export function FailingActions({ target, onAbandoned }: { target: string; onAban
 }
 
 function Abandon({ action: { id, kind, key, command }, onAbandoned, onClose }: { action: PendingAction; onAbandoned: () => void; onClose: () => void }) {
+  const gesta = useGesta();
   // The key is a query parameter, because a path cannot hold every key.
   const abandon = useAction(() => request("post", url("/v1/actions/{kind}/-/abandon", { kind, key }), JSON.stringify({ id })).then(onAbandoned));
   return (
@@ -107,7 +109,7 @@ function Abandon({ action: { id, kind, key, command }, onAbandoned, onClose }: {
         The command <code>{visible(command?.name ?? "")}</code> will never be delivered.{" "}
         {command?.on_failure ? `Its sender receives the command ${visible(command.on_failure)} instead.` : "Its sender is not notified."}
       </p>
-      <Command gesta={commandLine("gesta", "actions", "abandon", `${kind}/${key}`, id)} />
+      <Command gesta={gesta("actions abandon", [`${kind}/${key}`, id])} />
     </Confirm>
   );
 }

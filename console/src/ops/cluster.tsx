@@ -2,9 +2,10 @@ import { Crown, DatabaseBackup, SearchX } from "lucide";
 import { useState } from "preact/hooks";
 import { send } from "../api/client";
 import { useAction, useGet, type Loaded } from "../api/hooks";
+import { useGesta } from "../api/session";
 import { dash, formatBytes, formatDuration, formatNumber, formatRate, plural } from "../lib/format";
 import { href, navigate, useRoute } from "../lib/router";
-import { commandLine, sentence } from "../lib/text";
+import { sentence } from "../lib/text";
 import { Ago, Async, Badge, Button, Command, Empty, ErrorNotice, Facts, Icon, Notice, Page, Panel, SidePanel, Table, Time, toneIcons } from "../ui";
 import { groupName, needsAttention, nodeLink, type Backup, type ClusterNode, type ClusterStatus, type Group } from "./model";
 import { Confirm, Message, Requires, Section, Status } from "./parts";
@@ -31,7 +32,13 @@ export function Cluster() {
   return (
     <Page
       title="Cluster"
-      meta={cluster.data && `${plural(cluster.data.nodes.length, "node")}, ${plural(cluster.data.groups.length - 1, "shard")}, feature level ${cluster.data.feature}`}
+      meta={
+        cluster.data && (
+          <span title="The feature level determines which features and data formats the cluster may use.">
+            {`${plural(cluster.data.nodes.length, "node")}, ${plural(cluster.data.groups.length - 1, "shard")}, feature level ${cluster.data.feature}`}
+          </span>
+        )
+      }
       aside={observer && aside}
     >
       <Requires action="observe">
@@ -42,7 +49,7 @@ export function Cluster() {
               <Panel title="Nodes" meta={`as seen by ${data.node_id}`} flush>
                 <Nodes cluster={data} selected={node} />
               </Panel>
-              <Panel title="Shards" flush>
+              <Panel title="Shards" meta="The meta group stores cluster metadata" flush>
                 <Shards cluster={data} selected={shard} />
               </Panel>
             </>
@@ -112,7 +119,7 @@ function Nodes({ cluster, selected }: { cluster: ClusterStatus; selected: string
         { title: "Leads", optional: true, grow: true, cell: (node) => reported(node, ledBy(cluster, node).map(({ shard }) => (shard === 0 ? "meta" : `shard ${shard}`)).join(", ") || dash) },
         { title: "Appends", numeric: true, optional: true, cell: (node) => reported(node, formatRate(node.appends_per_second)) },
         { title: "Latency", numeric: true, optional: true, cell: (node) => reported(node, formatDuration(node.append_latency_seconds)) },
-        { title: "CPU", numeric: true, optional: true, cell: (node) => reported(node, `${Math.round(100 * node.processors)}%`) },
+        { title: "CPU", numeric: true, optional: true, cell: (node) => reported(node, `${node.processors.toFixed(2)} cores`) },
         { title: "Memory", numeric: true, optional: true, cell: (node) => reported(node, formatBytes(node.memory_bytes)) },
         { title: "Disk", numeric: true, cell: (node) => reported(node, <Disk node={node} />) },
       ]}
@@ -195,6 +202,7 @@ function Backups({ backups, selected }: { backups: Backup[]; selected: string | 
 }
 
 function NodePanel({ id, cluster }: { id: string; cluster: Loaded<ClusterStatus> }) {
+  const gesta = useGesta();
   const node = cluster.data?.nodes.find((one) => one.node_id === id);
   const [confirming, setConfirming] = useState(false);
   const [outcome, setOutcome] = useState("");
@@ -224,7 +232,7 @@ function NodePanel({ id, cluster }: { id: string; cluster: Loaded<ClusterStatus>
       {confirming && (
         <Confirm title={`Drain ${id}`} verb="Drain node" action={drain} onClose={() => setConfirming(false)}>
           <p>The node hands over the shards that it leads and receives no new replicas. It keeps its data and continues to replicate.</p>
-          <Command gesta={commandLine("gesta", "cluster", "drain", id)} />
+          <Command gesta={gesta("cluster drain", [id])} />
         </Confirm>
       )}
     </SidePanel>

@@ -5,7 +5,8 @@ import { useAction } from "../api/hooks";
 import { plural } from "../lib/format";
 import { href } from "../lib/router";
 import { sentence } from "../lib/text";
-import { Button, Empty, ErrorNotice, LinkButton, Notice, Page, Panel } from "../ui";
+import { Button, Empty, ErrorNotice, LinkButton, Notice, Page, Panel, TextDiff } from "../ui";
+import { drafts } from "./drafts";
 import { resourceLink } from "./model";
 import { Message, Requires } from "./parts";
 import { changesNothing, Effects, submit, type Plan } from "./plan";
@@ -39,7 +40,7 @@ export function NewResources() {
             </div>
           </Panel>
         ) : (
-          <Editor initial={example} onApplied={setApplied} />
+          <Editor id="new" initial={example} onApplied={setApplied} />
         )}
       </Requires>
     </Page>
@@ -56,23 +57,43 @@ function problemsOf(error: ApiError | undefined): { line?: number; text: string 
 }
 
 interface EditorProps {
+  /** The key of the draft. */
+  id: string;
   initial: string;
-  /** A warning above the editor. */
-  warning?: string;
+  /** Loads the stored definition, to detect a change since the editor opened. */
+  load?: () => Promise<string>;
   onApplied: (plan: Plan) => void;
   onCancel?: () => void;
 }
 
 /** Edits YAML. Only text that has passed a dry run can be applied, and only if no resource has changed since. */
-export function Editor({ initial, warning, onApplied, onCancel }: EditorProps) {
-  const [text, setText] = useState(initial);
+export function Editor({ id, initial: opened, load, onApplied, onCancel }: EditorProps) {
+  const [{ initial, text }, setDraft] = useState(drafts.get(id) ?? { initial: opened, text: opened });
+  const [replaced, setReplaced] = useState<{ before: string; after: string }>();
+  const edit = (draft: { initial: string; text: string }) => {
+    setDraft(draft);
+    if (draft.text === draft.initial) drafts.delete(id);
+    else drafts.set(id, draft);
+  };
   const [force, setForce] = useState(false);
   const area = useRef<HTMLTextAreaElement>(null);
   const post = (yaml: string, query: object) => submit(url("/v1/resources", query), yaml, "application/yaml");
-  const check = useAction(async (_, yaml: string, force: boolean) => ({ yaml, force, plan: await post(yaml, { dry_run: true, force }) }));
-  const apply = useAction(async (_, yaml: string, expect: number) => onApplied(await post(yaml, { expect, force })));
+  // The stored definition is loaded after the dry run, so that any later change makes the apply fail with a conflict.
+  const check = useAction(async (_, yaml: string, force: boolean) => ({ yaml, force, plan: await post(yaml, { dry_run: true, force }), stored: await load?.() }));
+  const apply = useAction(async (_, yaml: string, expect: number) => {
+    const applied = await post(yaml, { expect, force });
+    drafts.delete(id);
+    onApplied(applied);
+  });
 
-  const plan = check.result?.yaml === text && check.result.force === force && !apply.error ? check.result.plan : undefined;
+  const stored = check.result?.stored ?? initial;
+  const outdated = stored !== initial;
+  const reload = () => {
+    setReplaced(text === initial ? replaced : { before: initial, after: text });
+    edit({ initial: stored, text: stored });
+    check.reset();
+  };
+  const plan = check.result?.yaml === text && check.result.force === force && !apply.error && !outdated ? check.result.plan : undefined;
   const error = apply.error ?? check.error;
   const problems = problemsOf(error);
   const lines = text.split("\n");
@@ -85,7 +106,11 @@ export function Editor({ initial, warning, onApplied, onCancel }: EditorProps) {
 
   return (
     <>
-      {warning && <Notice tone="warning">{warning}</Notice>}
+      {outdated && (
+        <Notice tone="warning" action={<Button onClick={reload}>Reload resource</Button>}>
+          Someone changed this resource after you opened it. Reload it, and apply your edit again.
+        </Notice>
+      )}
       <div class="columns">
         <Panel title="Definition" flush>
           <div class="editor">
@@ -106,16 +131,16 @@ export function Editor({ initial, warning, onApplied, onCancel }: EditorProps) {
               autocapitalize="off"
               rows={Math.max(16, lines.length + 1)}
               value={text}
-              onInput={(event) => setText(event.currentTarget.value)}
+              onInput={(event) => edit({ initial, text: event.currentTarget.value })}
               onKeyDown={(event) => event.key === "Enter" && (event.ctrlKey || event.metaKey) && dryRun()}
             />
           </div>
           <div class="editor-foot">
-            {onCancel && <Button onClick={onCancel}>Cancel</Button>}
+            {onCancel && <Button onClick={() => (drafts.delete(id), onCancel())}>Cancel</Button>}
             <Button variant={plan ? undefined : "primary"} icon={ListChecks} busy={check.pending} onClick={dryRun}>
               Dry run
             </Button>
-            <Button variant={plan && "primary"} busy={apply.pending} disabled={plan ? changesNothing(plan) && "There is nothing to apply." : "Do a dry run first."} onClick={() => plan && apply.run(text, plan.change)}>
+            <Button variant={plan && "primary"} busy={apply.pending} disabled={plan ? changesNothing(plan) && "There is nothing to apply." : outdated ? "Reload the resource first." : "Do a dry run first."} onClick={() => plan && apply.run(text, plan.change)}>
               Apply
             </Button>
           </div>
@@ -134,6 +159,8 @@ export function Editor({ initial, warning, onApplied, onCancel }: EditorProps) {
                 </p>
               ))}
             </Notice>
+          ) : apply.error?.message.includes("modified concurrently") ? (
+            <Notice tone="error">Nothing was applied, because resources changed after the dry run. Do another dry run, and then apply again.</Notice>
           ) : (
             <ErrorNotice error={error} />
           )}
@@ -144,13 +171,24 @@ export function Editor({ initial, warning, onApplied, onCancel }: EditorProps) {
             </label>
           )}
           {plan && <Effects plan={plan} />}
-          {!plan && !error && (
+          {outdated && (
+            <>
+              <p>The stored definition has changed as follows:</p>
+              <TextDiff before={initial} after={stored} />
+            </>
+          )}
+          {!plan && !error && !outdated && (
             <Empty icon={ListChecks} title={check.result ? "The definition has changed since the dry run" : "No dry run yet"}>
               <p>A dry run validates the definition, tests its connections and shows what would change.</p>
             </Empty>
           )}
         </Panel>
       </div>
+      {replaced && (
+        <Panel title="Your edit before the reload" flush>
+          <TextDiff {...replaced} />
+        </Panel>
+      )}
     </>
   );
 }

@@ -1,11 +1,12 @@
 import { ChevronRight, CircleCheck } from "lucide";
 import type { ComponentChildren } from "preact";
 import { useMemo, useRef } from "preact/hooks";
-import type { Result } from "../api/client";
+import { staleSince, type Result } from "../api/client";
 import { useGet, type Loaded } from "../api/hooks";
-import { useSession } from "../api/session";
+import { useSession, useGesta } from "../api/session";
 import { dash, formatAgo, formatDuration, formatNumber, formatRate, plural } from "../lib/format";
 import { href, topicLink } from "../lib/router";
+import { useStore } from "../lib/store";
 import { Async, Command, Empty, ErrorNotice, Icon, Loading, Notice, Page, Panel, Sparkline, Table, toneIcons } from "../ui";
 import { flowLink, needsAttention, sum, typeName, type Backup, type ClusterStatus, type Subscription } from "./model";
 import { Message, Requires, Status } from "./parts";
@@ -21,6 +22,7 @@ const samples = 30;
 export function Overview() {
   const observer = useIfObserver();
   const { status } = useSession();
+  const connected = useStore(staleSince) === undefined;
   const cluster = useGet("/v1/cluster", observer, live);
   const backups = useGet("/v1/backups", observer, live);
   const schemas = useGet("/v1/schemas", observer, live);
@@ -36,7 +38,7 @@ export function Overview() {
     ...(schemas.data?.schemas.flatMap((schema) => schemaProblems(schema, now)) ?? []),
   ]);
   return (
-    <Page title="Overview" meta={status && `Connected to node ${status.node_id}`}>
+    <Page title="Overview" meta={status && `${connected ? "Connected to" : "Disconnected from"} node ${status.node_id}`}>
       {observer ? (
         <>
           <Problems problems={problems} checks={{ nodes: cluster, "sources and subscriptions": flows, backups, schemas }} />
@@ -184,19 +186,21 @@ function Nodes({ cluster }: { cluster?: ClusterStatus }) {
 }
 
 function BusiestTopics({ topics }: { topics: Topic[] }) {
+  const gesta = useGesta();
   if (topics.length === 0) {
     return (
       <Empty title="No topics yet">
         <p>Appending an event creates its topic.</p>
-        <Command gesta={`gesta append orders/o-1 OrderPlaced '{"total": 120}'`} />
+        <Command gesta={gesta("append", ["orders/o-1", "OrderPlaced", '{"total": 120}'])} />
       </Empty>
     );
   }
+  const rate = (topic: Topic) => topic.activity?.events_per_second ?? 0;
   const recent = (topic: Topic) => sum(topic.activity?.counts ?? [], Number);
   return (
     <Table
       label="Busiest topics"
-      rows={topics.toSorted((a, b) => recent(b) - recent(a) || b.events - a.events).slice(0, listed)}
+      rows={topics.toSorted((a, b) => rate(b) - rate(a) || recent(b) - recent(a) || b.events - a.events).slice(0, listed)}
       rowKey={(topic) => topic.name}
       href={(topic) => topicLink(topic.name)}
       columns={[

@@ -1,12 +1,13 @@
 import { Activity, Pencil, SearchX, Trash, Undo2 } from "lucide";
 import { useState } from "preact/hooks";
-import { send, url, type Result } from "../api/client";
+import { get, send, url, type Result } from "../api/client";
 import { useAction, useGet, useQuery } from "../api/hooks";
-import { useCan, useClusterName } from "../api/session";
+import { useCan, useClusterName, useGesta } from "../api/session";
 import { dash } from "../lib/format";
 import { href, hrefWith, navigate, topicLink, useRoute } from "../lib/router";
-import { commandLine, sentence } from "../lib/text";
+import { sentence } from "../lib/text";
 import { Ago, Async, Button, Command, CopyButton, Empty, LinkButton, Notice, Page, Panel, Table, TextDiff, TextView, Time } from "../ui";
+import { drafts } from "./drafts";
 import { crumbs, Editor } from "./editor";
 import { flowLink, resourceLink } from "./model";
 import { Confirm, Message, Requires } from "./parts";
@@ -33,21 +34,22 @@ export function ResourcePage({ kind, name }: Name) {
   const admin = useCan({ action: "admin" });
   const query = useGet("/v1/resources/{kind}/{name}/versions", admin && !deleted ? { kind, name, yaml: true } : null, slow);
   const current = query.data?.versions[0];
-  const [edited, setEdited] = useState<Version>();
+  const id = `${kind}/${name}`;
+  const [editing, setEditing] = useState(drafts.has(id));
   const [deleting, setDeleting] = useState(false);
   const [restoring, setRestoring] = useState<Version>();
   const [applied, setApplied] = useState<Plan>();
   const status = statusLink({ kind, name });
 
   const onApplied = (plan: Plan) => {
-    setEdited(undefined);
+    setEditing(false);
     setApplied(plan);
     query.refresh();
     // The edit may have renamed the resource.
     const effect = plan.effects.find((one) => one.kind === kind && one.name === name) ?? plan.effects[0];
     navigate(resourceLink(effect?.kind ?? kind, effect?.name ?? name), { replace: true });
   };
-  const actions = current && !edited && (
+  const actions = current && !editing && (
     <div class="inline resource-actions">
       {status && (
         <LinkButton icon={Activity} href={status}>
@@ -57,7 +59,7 @@ export function ResourcePage({ kind, name }: Name) {
       <Button icon={Trash} onClick={() => setDeleting(true)}>
         Delete…
       </Button>
-      <Button variant="primary" icon={Pencil} onClick={() => (setApplied(undefined), setEdited(current))}>
+      <Button variant="primary" icon={Pencil} onClick={() => (setApplied(undefined), setEditing(true))}>
         Edit
       </Button>
     </div>
@@ -70,9 +72,13 @@ export function ResourcePage({ kind, name }: Name) {
         Deleted the {kind} {name}. <a href={href(["resources"])}>Back to all resources</a>
       </Notice>
     );
-  } else if (edited) {
-    const warning = current && current.change !== edited.change ? `This ${kind} was changed after you started editing. Applying your text replaces version ${current.change}.` : undefined;
-    content = <Editor initial={edited.yaml ?? ""} warning={warning} onApplied={onApplied} onCancel={() => setEdited(undefined)} />;
+  } else if (editing) {
+    const load = async () => {
+      const { versions } = await get("/v1/resources/{kind}/{name}/versions", { kind, name, yaml: true });
+      query.refresh();
+      return versions[0]?.yaml ?? "";
+    };
+    content = <Editor id={id} initial={current?.yaml ?? ""} load={load} onApplied={onApplied} onCancel={() => setEditing(false)} />;
   } else if (query.error?.code === "not_found") {
     content = (
       <Panel>
@@ -125,7 +131,7 @@ function Versions({ versions, onRestore }: { versions: Version[]; onRestore: (ve
       >
         {previous ? <TextDiff before={previous.yaml ?? ""} after={yaml} /> : <TextView text={yaml} />}
       </Panel>
-      <Panel title="History" meta="Select a version to see its changes" flush>
+      <Panel title="History" meta="All resources share one sequence of version numbers" flush>
         <Table
           label="History"
           rows={versions}
@@ -161,6 +167,7 @@ function Rollback({ kind, name, version, onApplied, onClose }: Name & { version:
 
 function Delete({ kind, name, onDeleted, onClose }: Name & { onDeleted: () => void; onClose: () => void }) {
   const cluster = useClusterName();
+  const gesta = useGesta();
   const plan = useGet("/v1/resources/{kind}/{name}/deletion", { kind, name });
   const action = useAction(() => send("delete", "/v1/resources/{kind}/{name}", { kind, name, expect: plan.data?.change }).then(onDeleted, (error: unknown) => (plan.refresh(), Promise.reject(error))));
   const disabled = !plan.data || plan.data.obstacles.length > 0;
@@ -181,7 +188,7 @@ function Delete({ kind, name, onDeleted, onClose }: Name & { onDeleted: () => vo
           </Notice>
         )}
       </Async>
-      <Command gesta={commandLine("gesta", "delete", kind, name)} />
+      <Command gesta={gesta("delete", [kind, name])} />
     </Confirm>
   );
 }

@@ -3,9 +3,10 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { get, send } from "../api/client";
 import { useAction, useQuery } from "../api/hooks";
+import { useGesta } from "../api/session";
 import { formatDuration, formatNumber, formatRate, plural } from "../lib/format";
 import { streamLink } from "../lib/router";
-import { commandLine, keyLabel } from "../lib/text";
+import { keyLabel } from "../lib/text";
 import { Async, Badge, Button, Command, Empty, ErrorNotice, Facts, LongText, Notice, SidePanel, Table, TextView, Time } from "../ui";
 import { FailingActions } from "./actions";
 import { DefinitionLink, PauseButton, topicLinks, usePause, type PanelProps } from "./flowparts";
@@ -241,6 +242,7 @@ function HeldEvent({ event, sinkType, children }: { event: Held; sinkType?: stri
 }
 
 function Skip({ name, event, onSkipped, onClose }: { name: string; event: Held; onSkipped: () => void; onClose: () => void }) {
+  const gesta = useGesta();
   const { topic, key, revision } = event;
   const action = useAction(async () => {
     await send("post", "/v1/subscriptions/{name}/skip", { name }, { topic, key, revision });
@@ -251,7 +253,7 @@ function Skip({ name, event, onSkipped, onClose }: { name: string; event: Held; 
       <p class="wrap">
         The subscription <strong>{name}</strong> will not deliver <code>{eventLabel(event)}</code>, and will continue with the stream's next event. The event stays in the log.
       </p>
-      <Command gesta={commandLine("gesta", "subscriptions", "skip", name, `${topic}/${key}`, String(revision))} />
+      <Command gesta={gesta("subscriptions skip", [name, `${topic}/${key}`, String(revision)])} />
     </Confirm>
   );
 }

@@ -37,10 +37,10 @@ export function faultTolerance({ tolerates, nodes, groups }: ClusterStatus): Hea
     return { tone: "ok", label: `Any ${tolerates === 1 ? "one node" : plural(tolerates, "node")} can be lost now`, detail: "Every shard would keep a quorum of replicas, and no acknowledged event would be lost." };
   }
   if (nodes.length === 1) {
-    return { tone: "neutral", label: "No node can be lost", detail: "This cluster has one node. A cluster of three nodes tolerates the failure of one." };
+    return { tone: "neutral", label: "No fault tolerance", detail: "This cluster has one node. A cluster of three nodes tolerates the failure of one." };
   }
   const limiting = groups.filter((group) => group.tolerates === 0);
-  return { tone: "warning", label: "No node can be lost now", detail: sentence(`a node failure could make ${groupList(limiting)} unavailable`) };
+  return { tone: "warning", label: "No fault tolerance now", detail: sentence(`a node failure could make ${groupList(limiting)} unavailable`) };
 }
 
 /** Reports a disk that is below its minimum free space, or within twice that. */

@@ -54,7 +54,9 @@ export function App() {
   const stale = useStore(staleSince);
   const { query, identity, mustSignIn, signedOut } = useIdentity();
   const status = useGet("/v1/status", {}, { poll: pollInterval }).data;
-  const session = useMemo(() => ({ identity, status }), [identity, status]);
+  const cluster = useGet("/v1/cluster", identity && (identity.actions.includes("observe") || !identity.closed) ? {} : null).data;
+  const address = cluster?.nodes.find((node) => node.node_id === cluster.node_id)?.grpc_address;
+  const session = useMemo(() => ({ identity, status, address }), [identity, status, address]);
   const [signingIn, setSigningIn] = useState(false);
 
   // The view stays behind the sign-in dialog when a token stops working, but is removed on signing out.

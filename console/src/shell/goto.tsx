@@ -81,6 +81,8 @@ function Palette({ onClose }: { onClose: () => void }) {
   const go = (target: Target | undefined) => {
     if (!target) return;
     dialog.current?.close();
+    // Closing restores the focus, which may be on the link to the previous view.
+    document.querySelector<HTMLElement>(".top-nav :focus")?.blur();
     navigate(target.href);
   };
   const onKeyDown = (event: KeyboardEvent) => {

@@ -19,6 +19,7 @@ const themes = [
 
 export function Header({ view, onSignIn }: { view?: View; onSignIn: () => void }) {
   const cluster = useClusterName();
+  const named = Boolean(useSession().status?.cluster_name);
   return (
     <header class="top">
       <a class="brand" href="#/">
@@ -26,7 +27,8 @@ export function Header({ view, onSignIn }: { view?: View; onSignIn: () => void }
         Gesta
       </a>
       {cluster && (
-        <span class="cluster-name" title={`Cluster ${cluster}`}>
+        <span class="cluster-name" title={named ? `Cluster ${cluster}` : "The start of the cluster ID. Set cluster_name to show a name."}>
+          {!named && "ID "}
           {cluster}
         </span>
       )}

@@ -5,13 +5,14 @@ import { token } from "../api/token";
 import { formatNumber, formatTime, plural, zoneLabel } from "../lib/format";
 import { absolute, hrefWith, navigate, streamLink, topicLink, useRoute } from "../lib/router";
 import { tabVisible, useStore } from "../lib/store";
-import { keyLabel, visible } from "../lib/text";
-import { Badge, Button, CopyButton, Empty, ErrorNotice, Failure, LinkButton, Loading, Panel, SidePanel, Time, VirtualTable } from "../ui";
+import { keyLabel, sentence, visible } from "../lib/text";
+import { Badge, Button, CopyButton, Empty, ErrorNotice, Failure, LinkButton, Loading, Notice, Panel, SidePanel, Time, VirtualTable } from "../ui";
 import { EventDetails, useEvent } from "./details";
 import { parseRevision, preview, type StreamId } from "./events";
 import { Feed, type Filter } from "./feed";
 import { filterOf, Filters } from "./filters";
 import { Histogram } from "./histogram";
+import { isReversed } from "./timeinput";
 import { TopicPage, useTopic } from "./topicpage";
 import { FirstEvent } from "./write";
 
@@ -176,6 +177,10 @@ function Progress({ feed }: { feed: Feed }) {
 function NoRows({ feed, hadEvents }: { feed: Feed; hadEvents: boolean }) {
   const { error, topic } = feed;
   if (error?.code === "not_found") return <FirstEvent title="This topic does not exist yet" topic={topic} />;
+  if (error?.code === "invalid" && error.field === "where") {
+    const reason = error.message.replace(/ expecting \{.*?\}(?!')/g, "").replace("mismatched input '<EOF>'", "unexpected end of the expression").replace(/(mismatched|extraneous) input/g, "unexpected");
+    return <Notice tone="error">The expression is invalid. {sentence(reason.replace(/[^\n]+/g, visible))}</Notice>;
+  }
   if (error && error.code !== "trimmed") return <Failure error={error} retry={() => feed.loadOlder()} />;
   if (feed.loading) return <Loading rows={12} />;
   const filtered = Object.keys(feed.filter).length > 0;
@@ -190,6 +195,11 @@ function NoRows({ feed, hadEvents }: { feed: Feed; hadEvents: boolean }) {
   if (!filtered || (feed.empty === "no_events" && feed.scan.examined === 0 && !timed)) return <FirstEvent title="No events yet" topic={topic} />;
   return (
     <Empty icon={SearchX} title={feed.older === undefined ? "No matching events" : "No matching events so far"}>
+      {isReversed(feed.filter.from, feed.filter.to) ? (
+        <p>The time range is empty, because From is later than To.</p>
+      ) : (
+        feed.filter.where && <p>An event does not match if the expression uses a field that it lacks, or compares different types. Check the field names, and do not quote numbers.</p>
+      )}
       <Button onClick={() => navigate(topicLink(topic))}>Clear filters</Button>
     </Empty>
   );

@@ -35,7 +35,7 @@ export function ChangeSummary({ revision, history }: { revision: number; history
   return list.slice(0, 6).map((change) => {
     const whole = change.before && change.after && brief(change.before) === brief(change.after);
     return (
-      <span key={change.path} class="change">
+      <span key={change.path} class="change" title={visible(`${change.path}: ${change.after?.slice(0, 500) ?? "removed"}`)}>
         <span class="muted">{visible(change.path)} </span>
         {whole ? "changed" : `${change.before ? `${brief(change.before)} → ` : ""}${change.after ? brief(change.after) : "removed"}`}{" "}
       </span>

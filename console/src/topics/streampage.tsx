@@ -57,7 +57,7 @@ export function StreamPage({ stream }: { stream: StreamId }) {
           <Async query={bounds} rows={12}>
             {() =>
               head === 0 ? (
-                <FirstEvent title="This stream has no events" topic={topic} streamKey={key} />
+                <FirstEvent title="This stream has no events" topic={topic} streamKey={key} commands={kind?.commands} />
               ) : (
                 <Empty icon={Eraser} title="The events were removed">
                   <p>The stream is at revision {formatNumber(head)}, but retention or erasure has deleted its events.</p>

@@ -20,6 +20,16 @@ export function parseTimeInput(text: string): string | undefined {
   return Number.isNaN(time.getTime()) ? undefined : time.toISOString();
 }
 
+const unitMillis: Record<string, number> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+
+/** Reports whether a range of times from a link ends before it starts. */
+export function isReversed(from = "", to = ""): boolean {
+  const now = Date.now();
+  const millis = (time: string) =>
+    isRelative(time) ? [...time.matchAll(/([\d.]+)(ms|[smhd])/g)].reduce((at, [, count, unit = ""]) => at - Number(count) * (unitMillis[unit] ?? 0), now) : Date.parse(time);
+  return millis(from) > millis(to);
+}
+
 /** Converts a time from a link to the text of an input field. */
 export function formatTimeInput(time: string): string {
   return time === "" || isRelative(time) ? time : formatTime(time, "full").replace(/(\.000)? UTC.*/, "");

@@ -4,7 +4,7 @@ import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { apiBase, postUrl, url, type ApiError, type Schemas } from "../api/client";
 import { useAction, useGet } from "../api/hooks";
-import { useSession } from "../api/session";
+import { useGesta, useSession } from "../api/session";
 import { plural } from "../lib/format";
 import { jsonError, RawJson, stringify } from "../lib/json";
 import { streamLink } from "../lib/router";
@@ -13,31 +13,21 @@ import { Button, Command, Dialog, Empty, ErrorNotice, Field, Notice } from "../u
 import { PayloadView } from "./details";
 import { payloadOf, streamUrl, type StreamId } from "./events";
 
-/** Returns a function that builds a gesta command for this cluster. */
-function useGesta(): (subcommand: string, args: string[], flags?: string[]) => string {
-  const { identity, status } = useSession();
-  const cluster = useGet("/v1/cluster", identity?.actions.includes("observe") || !identity?.closed ? {} : null).data;
-  const address = cluster?.nodes.find((node) => node.node_id === status?.node_id)?.grpc_address;
-  const connection = address && address !== "127.0.0.1:7070" ? ["--addr", address] : [];
-  return (subcommand, args, flags = []) =>
-    commandLine("gesta", subcommand, ...(args.some((arg) => arg.startsWith("-")) ? [...flags, ...connection, "--", ...args] : [...args, ...flags, ...connection]));
-}
-
 /** The gesta and curl commands that do the same as a dialog. They refer to the token by its environment variable. */
-function Equivalent({ gesta, address, body }: { gesta: string; address: string; body: string }) {
+function Equivalent({ gesta, address, body }: { gesta: string | undefined; address: string; body: string }) {
   const authorization = useSession().identity?.closed ? ' -H "Authorization: Bearer $GESTA_TOKEN"' : "";
   const curl = `curl${authorization} ${commandLine("-H", "Content-Type: application/json", "-d", body, apiBase + address)}`;
-  // A program's arguments cannot contain U+0000, so the shell would truncate such a key.
-  return gesta.includes("\\x00") ? <Command gesta={curl} /> : <Command gesta={gesta} curl={curl} />;
+  return <Command gesta={gesta} curl={curl} />;
 }
 
-/** An empty state with the command that appends a first event. */
-export function FirstEvent({ title, topic, streamKey = "42" }: { title: string; topic: string; streamKey?: string }) {
+/** An empty state with the command that writes a first event. For an entity, `commands` lists its handler's commands. */
+export function FirstEvent({ title, topic, streamKey = "42", commands }: { title: string; topic: string; streamKey?: string; commands?: string[] }) {
   const gesta = useGesta();
+  const stream = `${topic}/${streamKey}`;
   return (
     <Empty title={title}>
-      <p>Append an event, and it appears here.</p>
-      <Command gesta={gesta("append", [`${topic}/${streamKey}`, "OrderPlaced", '{"total": 12}'])} />
+      <p>{commands ? "Send a command, and its events appear here." : "Append an event, and it appears here."}</p>
+      <Command gesta={commands ? gesta("send", [stream, commands[0] ?? "COMMAND", "{}"]) : gesta("append", [stream, "OrderPlaced", '{"total": 12}'])} />
     </Empty>
   );
 }
@@ -53,6 +43,7 @@ function useWriteFields(initialData: string) {
   return {
     data,
     expected,
+    edited: typed !== initialData,
     /** Reports whether the fields are valid, and shows their errors from now on. */
     validate: () => {
       setSubmitted(true);
@@ -96,7 +87,7 @@ export function AppendDialog({ onClose, onWritten, ...initial }: AppendProps) {
   const [topic, setTopic] = useState(initial.topic ?? "");
   const [key, setKey] = useState(initial.streamKey ?? "");
   const [type, setType] = useState("");
-  const { data, expected, validate, dataField, revisionField } = useWriteFields("");
+  const { data, expected, edited, validate, dataField, revisionField } = useWriteFields("");
   const types = useGet("/v1/topics/{topic}/types", initial.topic ? { topic: initial.topic } : null).data?.types;
   const gesta = useGesta();
 
@@ -121,7 +112,7 @@ export function AppendDialog({ onClose, onWritten, ...initial }: AppendProps) {
     append.error && <WriteError error={append.error} />
   );
   return (
-    <Dialog wide title="Append an event" onClose={onClose} onSubmit={async () => validate() && (await append.run(address, body)) && onWritten?.()} footer={footer} outcome={outcome}>
+    <Dialog wide unsaved={edited && !written} title="Append an event" onClose={onClose} onSubmit={async () => validate() && (await append.run(address, body)) && onWritten?.()} footer={footer} outcome={outcome}>
       <div class="field-row">
         <Field label="Topic" required value={topic} onInput={setTopic} />
         <Field label="Key" value={key} onInput={setKey} autofocus={initial.topic !== undefined && initial.streamKey === undefined} />
@@ -147,7 +138,7 @@ interface SendProps {
 export function SendDialog({ kind, streamKey, commands, onClose, onWritten }: SendProps) {
   const [key, setKey] = useState(streamKey ?? "");
   const [command, setCommand] = useState("");
-  const { data, expected, validate, dataField, revisionField } = useWriteFields("{}");
+  const { data, expected, edited, validate, dataField, revisionField } = useWriteFields("{}");
   const gesta = useGesta();
 
   const entity = { topic: kind, key: key || "KEY" };
@@ -188,7 +179,7 @@ export function SendDialog({ kind, streamKey, commands, onClose, onWritten }: Se
     send.error && <WriteError error={send.error} />
   );
   return (
-    <Dialog wide title={`Send a command to ${kind}`} onClose={onClose} onSubmit={async () => validate() && (await send.run(address, data)) && onWritten?.()} footer={footer} outcome={outcome}>
+    <Dialog wide unsaved={edited && !result} title={`Send a command to ${kind}`} onClose={onClose} onSubmit={async () => validate() && (await send.run(address, data)) && onWritten?.()} footer={footer} outcome={outcome}>
       <div class="field-row">
         <Field label="Key" required value={key} onInput={setKey} />
         <Field label="Command" required value={command} onInput={setCommand} suggestions={commands} autofocus={streamKey !== undefined} />

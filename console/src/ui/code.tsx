@@ -103,17 +103,18 @@ export function TextView({ text }: { text: string }) {
   );
 }
 
-/** A command to copy. Build it with commandLine. With curl, the user can choose between the two. */
-export function Command({ gesta, curl }: { gesta: string; curl?: string }) {
+/** A command to copy. Build it with useGesta. With curl, the user can choose between the two. */
+export function Command({ gesta, curl }: { gesta: string | undefined; curl?: string }) {
   const [tool, setTool] = useState<"gesta" | "curl">("gesta");
-  const text = tool === "curl" && curl ? curl : gesta;
+  const text = tool === "curl" && curl ? curl : (gesta ?? curl);
+  if (text === undefined) return <p class="label">There is no equivalent command, because a command-line argument cannot contain a NUL character.</p>;
   const tools = [
     ["gesta", "gesta"],
     ["curl", "curl"],
   ] as const;
   return (
     <div class="command">
-      {curl && (
+      {gesta && curl && (
         <div class="command-head">
           <span class="label">Equivalent command</span>
           <Segmented label="Command-line tool" value={tool} options={tools} onChange={setTool} />

@@ -14,11 +14,13 @@ interface DialogProps {
   /** The result of the dialog's action. It stays in view above the footer. */
   outcome?: ComponentChildren;
   wide?: boolean;
+  /** The dialog contains unsaved input, so Escape does not close it. */
+  unsaved?: boolean;
   children: ComponentChildren;
 }
 
 /** A modal dialog, which is open while it is rendered. It shows the cluster's name, and focuses its first field. */
-export function Dialog({ title, onClose, onSubmit, footer, outcome, wide, children }: DialogProps) {
+export function Dialog({ title, onClose, onSubmit, footer, outcome, wide, unsaved, children }: DialogProps) {
   const dialog = useRef<HTMLDialogElement>(null);
   const id = useId();
   const cluster = useClusterName();
@@ -39,7 +41,7 @@ export function Dialog({ title, onClose, onSubmit, footer, outcome, wide, childr
       }}
       onKeyDown={(event) => {
         // Browsers close a dialog on the second Escape even if its cancel event is prevented.
-        if (event.key === "Escape" && !onClose) event.preventDefault();
+        if (event.key === "Escape" && (!onClose || unsaved)) event.preventDefault();
         if (event.key === "Enter" && (event.ctrlKey || event.metaKey)) event.currentTarget.querySelector<HTMLElement>("[type=submit]")?.click();
       }}
     >

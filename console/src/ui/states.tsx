@@ -35,7 +35,7 @@ export function Notice({ tone, action, children }: { tone: Tone; action?: Compon
 /** Shows a problem's detail and code. It shows nothing without an error. */
 export function ErrorNotice({ error, retry }: { error: ApiError | undefined; retry?: () => unknown }) {
   if (!error) return null;
-  const action = retry && (
+  const action = retry && error.code !== "invalid" && (
     <Button icon={RefreshCw} onClick={retry}>
       Retry
     </Button>
