@@ -108,7 +108,8 @@ func (s *session) play(script []exchange) []exchange {
 	for i, x := range script {
 		for deadline := time.Now().Add(testTimeout); ; <-time.After(20 * time.Millisecond) {
 			answered[i] = s.answer(x)
-			if !x.readsStatus() || x.Out == nil || firstDifference("", x.Out, answered[i].Out) == "" || time.Now().After(deadline) {
+			if !x.readsStatus() || x.Out == nil || time.Now().After(deadline) ||
+				firstDifference("", asJSON(s.t, x.Out), asJSON(s.t, answered[i].Out)) == "" {
 				break
 			}
 		}
