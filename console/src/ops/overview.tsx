@@ -66,6 +66,9 @@ export function Overview() {
   );
 }
 
+/** Identifies a problem by its link, so that a row never leads elsewhere after a new problem has been inserted above it. */
+const problemKey = ({ link }: Problem, index: number, problems: Problem[]): string => `${link} ${index - problems.findIndex((other) => other.link === link)}`;
+
 /** Lists the problems. It reports that there are none only if every check has succeeded. */
 function Problems({ problems, checks }: { problems: Problem[]; checks: Record<string, Loaded<unknown>> }) {
   const queries = Object.entries(checks);
@@ -93,7 +96,7 @@ function Problems({ problems, checks }: { problems: Problem[]; checks: Record<st
       {problems.length > 0 ? (
         <ul class="problems">
           {problems.map((problem, index) => (
-            <li key={index} class={`tone-${problem.tone}`}>
+            <li key={problemKey(problem, index, problems)} class={`tone-${problem.tone}`}>
               <a href={problem.link}>
                 <span class="problem-tone">
                   <Icon icon={toneIcons[problem.tone]} />
