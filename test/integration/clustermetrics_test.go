@@ -6,9 +6,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -70,6 +70,7 @@ func TestClusterMetrics(t *testing.T) {
 
 // Every metric on the reference page is exported in a cluster, including those that describe peers.
 func TestClusterExportsDocumentedMetrics(t *testing.T) {
+	directory := t.TempDir() // created first, so that it is removed after the nodes have stopped
 	c := newTestCluster(t, "n1", "n2")
 	page, err := os.ReadFile("../../docs/reference/metrics.md")
 	if err != nil {
@@ -82,6 +83,11 @@ func TestClusterExportsDocumentedMetrics(t *testing.T) {
 	c.start("n1", "n2")
 	c.puts("n1", "a", 1)
 	c.puts("n2", "a", 1)
+	backup := []*gestav1.ResourceFile{{Text: []byte("{kind: backup, name: local, every: 1s, to: {directory: '" + directory + "'}}")}}
+	c.until("a backup is declared, because its metrics do not exist before", func() bool {
+		_, err := gestav1.NewResourcesClient(c.nodes["n1"].Gate().As(serverCaller)).ApplyResources(testContext(t), &gestav1.ApplyResourcesRequest{Files: backup})
+		return err == nil
+	})
 	for _, row := range rows {
 		line := "# TYPE " + row[1] + " "
 		c.until(row[1]+" is exported", func() bool { return hasMetrics(t, c.nodes["n1"], line) || hasMetrics(t, c.nodes["n2"], line) })
