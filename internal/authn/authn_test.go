@@ -20,6 +20,7 @@ import (
 	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // memory is an in-memory Store shared by several nodes.
@@ -191,7 +192,7 @@ func TestUnknownTokenTriggersRefresh(t *testing.T) {
 }
 
 func TestLookupsAreShared(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		var l coalescer
 		runs, end := 0, make(chan struct{})
 		refresh := func(context.Context) error { runs++; <-end; return nil }

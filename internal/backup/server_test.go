@@ -19,6 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/objects/memstore"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/seglog"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs"
 )
 
@@ -70,7 +71,7 @@ func (s countedStore) Close() error {
 
 // testServer runs a test in virtual time, once the backup has a restore point called first.
 func testServer(t *testing.T, test func(*testing.T, *fakeNode)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		n := &fakeNode{t: t, store: memstore.New(time.Now), backup: resource.Resource{
 			Kind: resource.KindBackup, Name: "offsite", Versions: []resource.Version{{Change: 1, Spec: json.RawMessage(`{"to":{"s3":{"bucket":"acme"}}}`)}},
 		}}

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"unicode/utf8"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func TestGuard(t *testing.T) {
@@ -33,7 +35,7 @@ func TestGuard(t *testing.T) {
 }
 
 func TestSupervisorStopsUntilResumed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		var log bytes.Buffer
 		s := NewSupervisor(slog.New(slog.NewTextHandler(&log, nil)))
 		attempts := make(chan context.Context, 10)

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -14,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // remoteNodes is a fake cluster in which another node runs all entities.
@@ -60,7 +60,7 @@ func (o *remoteNodes) send(names ...string) (codes []errs.Code) {
 
 // Commands that a node redirects, or that were not delivered, are resent in order to the entity's current owner.
 func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		o := &remoteNodes{owner: 1}
 		var got []string
 		o.response = func(node uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
@@ -85,7 +85,7 @@ func TestCommandsFollowTheirEntityInOrder(t *testing.T) {
 
 // Commands that may have been executed, or that a handler rejected, are not resent.
 func TestRemoteOutcomesAreNotRetried(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		times := 0
 		o := &remoteNodes{owner: 1, response: func(_ uint64, q *gestav1.ExecuteRequest) (*gestav1.ExecuteReply, error) {
 			times++

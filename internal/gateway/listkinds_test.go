@@ -3,7 +3,6 @@ package gateway
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 
 	"google.golang.org/protobuf/proto"
 
@@ -11,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/clock"
 	"github.com/gesta-db/gesta/internal/entity"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // kindsByNode is a fake cluster whose nodes report fixed handlers. Other nodes never respond.
@@ -38,7 +38,7 @@ func (h hideKind) Sees(_ Caller, action Action, kind []byte) bool {
 }
 
 func TestListKindsMergesNodesAndHidesKinds(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		served := func(kind, process string, commands ...string) *gestav1.ServedKind {
 			return &gestav1.ServedKind{Name: kind, Handlers: []*gestav1.AttachedHandler{{Process: process, Commands: commands}}}
 		}

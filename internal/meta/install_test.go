@@ -5,7 +5,6 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
@@ -58,7 +57,7 @@ func (g *trio) leader() *Meta {
 // snapshot and follow again, also after a restart.
 func TestFarBehind(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		g := &trio{metas: map[uint64]*Meta{}}
 		disks := map[uint64]*crashfs.FS{}
 		var notified atomic.Bool

@@ -3,11 +3,11 @@ package meta
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/replica"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
@@ -15,7 +15,7 @@ import (
 // report missing data as nonexistent.
 func TestRefreshFailsWhereTheNodeStaysBehind(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		g := &trio{metas: map[uint64]*Meta{}}
 		m := g.start(t, 1, crashfs.New(1), nil) // without peers, it gets only the response below
 		defer m.Close()

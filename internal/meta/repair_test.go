@@ -89,7 +89,7 @@ func (h *logBuffer) reset() {
 // from the others.
 func TestCorruptionWithPeers(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		g := &trio{metas: map[uint64]*Meta{}}
 		disks := map[uint64]*crashfs.FS{}
 		for id := uint64(1); id <= 3; id++ {
@@ -199,7 +199,7 @@ func TestSnapshotNotNeeded(t *testing.T) {
 
 // TestCorruptionWithoutPeers corrupts a sole member. It must fail to open and report the location and the remedy.
 func TestCorruptionWithoutPeers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		made := crashfs.New(1)
 		m := open(t, small(made))
 		for i := 0; i < 20 || len(segments(t, made)) < 2; i++ {

@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"testing"
-	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/testkit"
@@ -14,7 +13,7 @@ import (
 // A change that timed out waiting for a leader is not applied once there is one. The waiting list is bounded.
 func TestTimedOutChangeIsNotAppliedLater(t *testing.T) {
 	t.Parallel()
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		g := &trio{metas: map[uint64]*Meta{}}
 		m := g.start(t, 1, crashfs.New(1), nil)
 		defer func() {

@@ -9,11 +9,11 @@ import (
 	"net"
 	"os"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/internal/tlsmux"
 )
 
@@ -87,7 +87,7 @@ func TestConnectionIsClosedAfterClientCertificateExpires(t *testing.T) {
 	c := DefaultConfig()
 	c.TLSCert, c.TLSKey = certificate(t)
 	c.TLSClientCA = c.TLSCert
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		s, err := openCertificates(&c, clock.System(), slog.New(slog.DiscardHandler))
 		if err != nil {
 			t.Fatal(err)

@@ -2,13 +2,14 @@ package replica
 
 import (
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // All groups of a node tick at the same times, regardless of when they start.
 func TestTicksAreAligned(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		turns, period := NewWriteScheduler(), 50*time.Millisecond
 		if d := (*WriteScheduler)(nil).Until(period); d != period {
 			t.Errorf("a group alone ticks after %v", d)
@@ -31,7 +32,7 @@ func TestTicksAreAligned(t *testing.T) {
 // Concurrent writes are limited to the number of turns, unless a group has waited too long. Shared reports concurrent
 // writes for a while.
 func TestTurns(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		turns := NewWriteScheduler()
 		n := cap(turns.slots)
 		turns.release(turns.acquire())

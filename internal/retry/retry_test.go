@@ -5,8 +5,9 @@ import (
 	"errors"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func TestBackoffDoublesUpToMaxAndResets(t *testing.T) {
@@ -20,7 +21,7 @@ func TestBackoffDoublesUpToMaxAndResets(t *testing.T) {
 }
 
 func TestSleepEndsWithTimerOrContext(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
 		start := time.Now()

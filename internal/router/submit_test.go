@@ -5,12 +5,12 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // If an earlier attempt may still be written, a rejection is reported as an unknown outcome unless it is permanent.
@@ -127,7 +127,7 @@ func (h localCluster) Replica(uint32) Replica { return h.log }
 
 // New appends do not overtake those that are being resent.
 func TestResentAppendsStayInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := &slowLog{taking: make(chan struct{})}
 		s, err := New(Options{Cluster: localCluster{log: log}, Self: 1, Limits: &limits.Limits{UncommittedBytes: 100}}).Shard(FirstShard)
 		if err != nil {
@@ -152,7 +152,9 @@ func TestResentAppendsStayInOrder(t *testing.T) {
 
 // The queue is bounded without a leader too. A call beyond the limit fails immediately with busy, and expired calls
 // free their space. Virtual time is needed because in real time, two calls may expire in either order.
-func TestQueueIsBoundedWithoutLeader(t *testing.T) { synctest.Test(t, testQueueIsBoundedWithoutLeader) }
+func TestQueueIsBoundedWithoutLeader(t *testing.T) {
+	testkit.Bubble(t, testQueueIsBoundedWithoutLeader)
+}
 
 func testQueueIsBoundedWithoutLeader(t *testing.T) {
 	way := remoteCluster{}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // ledLog accepts appends that are bound to its current term.
@@ -78,7 +79,7 @@ func writes(t *testing.T, l Lead) error {
 }
 
 func TestWorkLastsForATerm(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		r, log, early, late := newLeads(), &ledLog{}, &spans{t: t}, &spans{t: t}
 		r.Leads(early.work)
 		early.expect(0)
@@ -109,7 +110,7 @@ func TestWorkLastsForATerm(t *testing.T) {
 
 // A leadership transfer waits until the worker has written its checkpoint.
 func TestAHandoverWaitsForWorkers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		r, log := newLeads(), &ledLog{}
 		if led(r, log, 2); !r.Yield(1) || !r.Yield(2) {
 			t.Error("a transfer waits although there are no workers")
@@ -142,7 +143,7 @@ func TestAHandoverWaitsForWorkers(t *testing.T) {
 
 // A stuck worker delays a transfer only briefly, and cannot write afterward.
 func TestHandoverTimesOut(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		r, log, release := newLeads(), &ledLog{}, make(chan struct{})
 		var lead Lead
 		r.Leads(func(_ context.Context, l Lead) {
@@ -169,7 +170,7 @@ func TestHandoverTimesOut(t *testing.T) {
 
 // After a failed transfer, the shard's workers restart.
 func TestWorkResumesWhenTheLeadershipStays(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		r, log, s := newLeads(), &ledLog{}, &spans{t: t}
 		r.Leads(s.work)
 		led(r, log, 3)
@@ -193,7 +194,7 @@ func TestWorkResumesWhenTheLeadershipStays(t *testing.T) {
 
 // A stuck worker cannot write once its successors start, even if the transfer was never retried.
 func TestStuckWorkerIsFenced(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		r, log, release := newLeads(), &ledLog{}, make(chan struct{})
 		var stuck Lead
 		r.Leads(func(_ context.Context, l Lead) {
@@ -215,7 +216,7 @@ func TestStuckWorkerIsFenced(t *testing.T) {
 }
 
 func TestAPanicStaysInItsWorker(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		var panics atomic.Int64
 		r := New(Options{Logger: slog.New(slog.DiscardHandler), Panicked: func() { panics.Add(1) }})
 		log, s := &ledLog{}, &spans{t: t}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // state is the set of resources at one version.
@@ -22,7 +23,7 @@ type state struct {
 // A source that runs with its previous definition can still ingest events, so waiting for a new definition must wait
 // for the old worker to stop.
 func TestTakenWaitsForOldWorker(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		var now atomic.Pointer[state]
 		now.Store(&state{1, make(chan struct{})})
 		older := make(chan struct{})

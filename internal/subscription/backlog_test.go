@@ -3,17 +3,17 @@ package subscription
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // forEachPausedSink runs a test for each sink type, with a paused subscription that is created after three events.
 func forEachPausedSink(t *testing.T, test func(t *testing.T, m *Subscriptions, log *memLog, resume func())) {
 	for name, spec := range map[string]string{"http": mails, "postgres": table, "sqlite": file} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
 				d, log, to := &fakeResources{}, newMemLog(), Receiver{TxSink: newMemTable()}
 				if name == "http" {
 					to = Receiver{Sink: &memHook{}}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // slowLog delays appends, and drops those that are canceled in the meantime.
@@ -21,7 +22,7 @@ func (l slowLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, er
 
 // A paused subscription reports its lag from the cursor copy, so stopping the worker must not cancel that write.
 func TestCursorCopyInFlightSurvivesStop(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		log.append("orders", "a", "Paid", 1)
 		src := ordersOf(Source{TxSink: &memTable{counts: map[string]int{}}, Copied: true})

@@ -9,10 +9,10 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // requestLog is a webhook that records each request as a list of keys, with a dot after the end of a commit.
@@ -68,7 +68,7 @@ func perCommit(onError string) string {
 func TestPerCommitSurvivesFailures(t *testing.T) {
 	failures := []Failure{{}, {Lost: true}, {Fault: FaultSize}, {Fault: FaultEvent}, {Fault: FaultSink}, {Fault: FaultTransient}}
 	for seed := range uint64(10) {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			random, d, log := rand.New(rand.NewPCG(seed, 1)), &fakeResources{}, newMemLog()
 			var want []string
 			for range 40 {
@@ -106,7 +106,7 @@ func TestPerCommitSkipsWholeCommit(t *testing.T) {
 		}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
 				d, log := &fakeResources{}, newMemLog()
 				for _, keys := range []string{"ab", "cxd", "ef"} {
 					commitKeys(t, log, keys)
@@ -135,7 +135,7 @@ func TestPerCommitSkipsWholeCommit(t *testing.T) {
 // A parked commit is one dead letter. It is replayed whole, and stays parked if that fails.
 func TestPerCommitParksWholeCommit(t *testing.T) {
 	for _, fault := range []Fault{FaultPark, FaultEvent, FaultSink} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			d, log := &fakeResources{}, newMemLog()
 			for _, keys := range []string{"ab", "cxd", "ef"} {
 				commitKeys(t, log, keys)
@@ -178,7 +178,7 @@ func TestPerCommitParksWholeCommit(t *testing.T) {
 // Without strict order, each stream shows where its part of a commit ends, also when it is replayed after a failure.
 func TestCommitEndsPerStream(t *testing.T) {
 	for _, failures := range []int{0, 2} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			d, log := &fakeResources{}, newMemLog()
 			for _, keys := range []string{"aab", "a", "bbaaa"} {
 				commitKeys(t, log, keys)

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/sensitive"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // simConsumers simulates the consumers of both workers. They disconnect while holding events, and respond late or after
@@ -67,7 +68,7 @@ func (c *simConsumers) finish(a *attempts, t *attempt) {
 
 // TestRestartReclaimsEvents checks that a rewind reclaims a consumer's event, so that it is never in flight twice.
 func TestRestartReclaimsEvents(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, h := newMemLog(), &hub{attempts: newAttempts("0-x-")}
 		log.append("orders", "a", "Paid", 1)
 		w, stop := start(t, ordersOf(Source{Sink: &groupSink{hub: h, ending: make(chan struct{})}}), log)
@@ -105,7 +106,7 @@ func TestSimulationConsumers(t *testing.T) {
 
 // TestManyConsumers checks that a group keeps all its consumers busy even if some streams always fail.
 func TestManyConsumers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		const consumers, streams = 50, 2000
 		d, log, handled := &fakeResources{}, newMemLog(), atomic.Int64{}
 		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
@@ -153,7 +154,7 @@ func TestManyConsumers(t *testing.T) {
 // TestEventThatCrashesConsumer checks that an event that crashes every consumer that takes it is parked, and that the
 // other events in the same batches complete.
 func TestEventThatCrashesConsumer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, handled := &fakeResources{}, newMemLog(), map[string]bool{}
 		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := observe(t, d, log, nil)
@@ -193,7 +194,7 @@ func TestEventThatCrashesConsumer(t *testing.T) {
 // event.
 func TestParkInStrictOrder(t *testing.T) {
 	for onError, want := range map[string]string{"wait": Stopped, "stop": Stopped, "skip": Running} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
 			d.set(hook("mails", 1, false, `{"topic":"orders","order":"strict","on_error":"`+onError+`","to":{"http":{"url":"http://mail.example"}}}`))
 			m := lead(t, d, log, sink)
@@ -215,7 +216,7 @@ func TestParkInStrictOrder(t *testing.T) {
 
 // TestDeletedWithConsumers checks that deleting a subscription frees its state and notifies its consumers.
 func TestDeletedWithConsumers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1}})
 		s, lead := placed(t, store, topics)
@@ -333,7 +334,7 @@ func TestFramesOfConsumers(t *testing.T) {
 // TestConsumerThatLeaves checks that a disconnected consumer's events are available again immediately, and that the
 // disconnect is not a failure of the subscription.
 func TestConsumerThatLeaves(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := observe(t, d, log, nil)
@@ -358,7 +359,7 @@ func TestConsumerThatLeaves(t *testing.T) {
 
 // TestShortLeaseWithLongLease checks that a short lease expires on time while another consumer holds a long one.
 func TestShortLeaseWithLongLease(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		h := &hub{attempts: newAttempts("0-x-")}
 		for range 2 {
 			h.put(Event{}, nil, func(error) {})

@@ -4,11 +4,11 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // busyEvents is a backlog of 64 KiB events that exceeds a lane's window.
@@ -51,7 +51,7 @@ func deferBusyStream(t *testing.T) (*Subscriptions, *memLog, *gatedSink) {
 
 // TestDeferredStream checks that a deferred stream appears as lag and not as a failure.
 func TestDeferredStream(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		m, _, sink := deferBusyStream(t)
 		if s := one(t, m); s.State != Running || len(s.Held) > 0 || s.Lag() != busyEvents || s.Position.Offset != 0 || s.Oldest.IsZero() {
 			t.Errorf("lag %d: %+v", s.Lag(), s)
@@ -70,7 +70,7 @@ func TestDeferredStream(t *testing.T) {
 
 // TestDeferredStreamIsTrimmed checks that a lane stops if retention deletes the backlog of a deferred stream.
 func TestDeferredStreamIsTrimmed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		m, log, sink := deferBusyStream(t)
 		log.trim(50)
 		close(sink.open)

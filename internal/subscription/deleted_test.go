@@ -12,6 +12,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // funcSink is a Sink that calls a function for each event.
@@ -32,7 +33,7 @@ func (funcSink) Close() {}
 // later events.
 func TestRemovedWhileParked(t *testing.T) {
 	for _, policy := range []Policy{ParkStream, ParkEvent} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			log, set := newMemLog(), testSettings
 			set.OnError = policy
 			var got []string
@@ -67,7 +68,7 @@ func TestRemovedWhileParked(t *testing.T) {
 
 // TestRemovedWhileWaiting checks that an event that is deleted while it is buffered is not delivered.
 func TestRemovedWhileWaiting(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		var open atomic.Bool
 		var got []string

@@ -11,6 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func jsonState(text string) *event.State {
@@ -20,7 +21,7 @@ func jsonState(text string) *event.State {
 
 // TestStates checks the state that accompanies each event: from a snapshot, folded, or nil after a deletion.
 func TestStates(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, hook := newMemLog(), &memHook{}
 		log.append("orders", "a", "Paid", 3)
 		last := event.Event{ID: "last", Type: "Paid"}
@@ -68,7 +69,7 @@ func TestStates(t *testing.T) {
 
 // TestLargeStates checks that batches shrink if the states are large.
 func TestLargeStates(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, hook, limit := newMemLog(), &memHook{}, 0
 		log.append("orders", "a", "Paid", 200)
 		large := jsonState(strings.Repeat(" ", 1<<20) + "1")

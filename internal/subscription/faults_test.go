@@ -14,6 +14,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/sensitive"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // narrowSink accepts batches up to a limit. It records the batch sizes and the number of concurrent requests.
@@ -57,7 +58,7 @@ func (n *narrowSink) Close() {}
 // too large on its own is parked.
 func TestBatchesThatAreTooLarge(t *testing.T) {
 	for limit, parked := range map[int]int{3: 0, 1: 0, 0: 1} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			d, log, sink := &fakeResources{}, newMemLog(), &narrowSink{limit: limit, fault: FaultSize}
 			d.set(hook("mails", 1, false, strings.Replace(mails, `example"`, `example","batch":40`, 1)))
 			log.append("orders", "a", "Paid", 40)
@@ -76,7 +77,7 @@ func TestBatchesThatAreTooLarge(t *testing.T) {
 // TestSlowStartAfterOutage checks that a sink gets one request at a time after an outage, and that concurrency then
 // increases.
 func TestSlowStartAfterOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &narrowSink{limit: 1, unreachable: true}
 		d.set(hook("mails", 1, false, strings.Replace(mails, "{", `{"concurrency":8,`, 1)))
 		lead(t, d, log, sink)
@@ -113,7 +114,7 @@ func widths(of map[time.Time]int) (all []int) {
 
 // TestSinkPanicIsIsolated checks that a sink's panic stops only its own subscription and appears in the status.
 func TestSinkPanicIsIsolated(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, well := &fakeResources{}, newMemLog(), &pickySink{}
 		d.set(hook("broken", 1, false, table), hook("mails", 1, false, mails))
 		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: well}, "postgres": {TxSink: panicking{}}})
@@ -136,7 +137,7 @@ func (panicking) Close()                                  {}
 
 // TestOpenFailureIsIsolated checks that a subscription whose sink cannot be opened does not block others.
 func TestOpenFailureIsIsolated(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, well := &fakeResources{}, newMemLog(), &pickySink{}
 		d.set(hook("broken", 1, false, table), hook("mails", 1, false, mails))
 		m := NewSubscriptions(Options{
@@ -155,7 +156,7 @@ func TestOpenFailureIsIsolated(t *testing.T) {
 // TestChangedWhileParked checks that a changed subscription keeps its parked streams, and that applying an identical
 // definition restarts nothing.
 func TestChangedWhileParked(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
 		d.set(hook("mails", 1, false, mails))
 		m := lead(t, d, log, sink)
@@ -178,7 +179,7 @@ func TestChangedWhileParked(t *testing.T) {
 // TestGone checks that a sink that responds with FaultStop is not called again until the subscription is resumed, and
 // that delivery then continues from the checkpoint.
 func TestGone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultStop, Code: "410"}}
 		d.set(hook("mails", 1, false, mails))
 		m := lead(t, d, log, sink)
@@ -200,7 +201,7 @@ func TestGone(t *testing.T) {
 // TestSessionThatDies checks that an event that always terminates the database session blocks only its own stream, like
 // a rejected one, and that retries back off.
 func TestSessionThatDies(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, db := &fakeResources{}, newMemLog(), &fatalTable{memTable: memTable{counts: map[string]int{}}}
 		d.set(hook("mails", 1, false, table))
 		m, _ := observe(t, d, log, map[string]Receiver{"postgres": {TxSink: db}})
@@ -234,7 +235,7 @@ func (f *fatalTable) Commit(ctx context.Context, lane Lane, known Row, next []by
 
 // TestLongHeldLock checks that a lane waits for another session's lock, reports it in the status and parks nothing.
 func TestLongHeldLock(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, locked := &fakeResources{}, newMemLog(), newMemTable()
 		tries := 0
 		locked.refuse = func(*Event) error { tries++; return &Failure{Fault: FaultTransient, Code: "55P03"} }
@@ -259,7 +260,7 @@ func TestLongHeldLock(t *testing.T) {
 // other streams continue.
 
 func TestParkedEventsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark, Reason: "no such customer"}}
 		d.set(hook("mails", 1, false, strings.Replace(mails, "{", `{"on_error":"park_event",`, 1)))
 		before := Cursor{Holds: map[HoldKey]Hold{}}
@@ -287,7 +288,7 @@ func TestParkedEventsAreBounded(t *testing.T) {
 // TestParkedActionsAtTheLimit checks that the status reports the limit even between failures, with a remedy that applies
 // to actions, and that other pairs continue.
 func TestParkedActionsAtTheLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad", with: &Failure{Fault: FaultPark}}
 		d.set(hook("@actions.payment", 1, false, mails))
 		before := Cursor{Holds: map[HoldKey]Hold{}}

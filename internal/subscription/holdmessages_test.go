@@ -3,16 +3,16 @@ package subscription
 import (
 	"context"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/sensitive"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestHoldMessages checks that every node reports the sink's message about a parked event as a sensitive detail, and
 // only while the event exists.
 func TestHoldMessages(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultPark, Code: "422", Message: "no customer Ada"}}
 		leader := inLanes(t, log, sink, `,"on_error":"park_event"`)
 		follower := NewServer(NewSubscriptions(leader.local.o), leader.store, func(ctx context.Context, method string, body []byte) []Answer {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func TestIncompleteTableIsReported(t *testing.T) {
@@ -22,7 +23,7 @@ func TestIncompleteTableIsReported(t *testing.T) {
 }
 
 func TestWaitFailsForAnIncompleteMirror(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, incomplete := newMemLog(), define("shop.log", "", 1)
 		data, _ := json.Marshal(tabledef.Table{Source: "shop", Name: "log", Topic: "shop.log", Version: 1, Incomplete: true})
 		incomplete.data = string(data)

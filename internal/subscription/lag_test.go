@@ -3,14 +3,15 @@ package subscription
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestLagExcludesOtherTopics checks the lag of a retrying and of a stopped lane.
 func TestLagExcludesOtherTopics(t *testing.T) {
 	for state, fault := range map[string]Fault{Retrying: FaultSink, Stopped: FaultStop} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			d, log := &fakeResources{}, newMemLog()
 			d.set(hook("mails", 1, false, mails))
 			m := lead(t, d, log, &pickySink{refuses: "*", with: &Failure{Fault: fault}})
@@ -28,7 +29,7 @@ func TestLagExcludesOtherTopics(t *testing.T) {
 
 // TestRetryAfterIsShown checks that the status shows the end of a delay that the sink has requested.
 func TestRetryAfterIsShown(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, false, mails))
 		m := lead(t, d, log, &pickySink{refuses: "*", with: &Failure{Fault: FaultSink, Code: "429", RetryAfter: 30 * time.Minute}})

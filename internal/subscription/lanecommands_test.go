@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // fakeResources is a mutable list of resources.
@@ -72,7 +73,7 @@ func upTo(offset uint64) position.List { return position.List{{Shard: 1, Offset:
 // TestOnePoisonedStream follows a rejected event: its stream is parked while others continue, Wait reports it, and
 // after a fix a replay delivers the whole stream in order.
 func TestOnePoisonedStream(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad"}
 		d.set(hook("mails", 1, false, mails))
 		m := lead(t, d, log, sink)
@@ -104,7 +105,7 @@ func TestOnePoisonedStream(t *testing.T) {
 // TestOneStreamAlone checks that nothing is parked while no other stream can attribute the failure, and that the status
 // names the event so that it can be skipped.
 func TestOneStreamAlone(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad"}
 		d.set(hook("mails", 1, false, mails))
 		m := lead(t, d, log, sink)
@@ -138,7 +139,7 @@ func TestOneStreamAlone(t *testing.T) {
 // TestSinkOutage checks that hours of sink outage or authentication failures park nothing.
 func TestSinkOutage(t *testing.T) {
 	for _, f := range []*Failure{{Fault: FaultSink, Code: "401"}, {Code: "500"}} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "*", with: f}
 			d.set(hook("mails", 1, false, mails))
 			m := lead(t, d, log, sink)
@@ -164,7 +165,7 @@ func TestSinkOutage(t *testing.T) {
 // TestPauseAndReapply checks that a pause stops delivery, and that a reapplied subscription resumes from its
 // checkpoint.
 func TestPauseAndReapply(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{}
 		d.set(hook("mails", 1, false, mails))
 		lead(t, d, log, sink)
@@ -247,7 +248,7 @@ func (p *pickySink) total() (n int) {
 
 // TestRetryAfterInStrictOrder checks that a sink's RetryAfter is honored in strict order too.
 func TestRetryAfterInStrictOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultEvent, RetryAfter: time.Hour}}
 		d.set(hook("mails", 1, false, strings.Replace(mails, "{", `{"order":"strict",`, 1)))
 		lead(t, d, log, sink)

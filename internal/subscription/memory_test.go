@@ -10,12 +10,13 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestSharedMemoryBudget checks that lanes with unavailable sinks stay within the node's memory budget and do not block
 // a healthy lane.
 func TestSharedMemoryBudget(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		const lanes, total = 50, 2 << 20
 		d, log, well := &fakeResources{}, newMemLog(), &pickySink{}
 		all := []resource.Resource{hook("well", 1, false, mails)}

@@ -4,12 +4,12 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // waitBriefly returns the code with which `subscriptions wait` ends within a few seconds.
@@ -30,7 +30,7 @@ func rejectKey(key string) func(*Event) error {
 }
 
 func TestMirrorReceivesDefinitions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		log.transaction(define("shop.orders", "", 1), define("shop.items", "", 1), define("other", "", 1), row("shop.orders", "1"))
 		log.transaction(define("shop.orders", "", 2))
@@ -54,7 +54,7 @@ func TestMirrorReceivesDefinitions(t *testing.T) {
 }
 
 func TestMirrorStartsInTheMiddle(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, table := newMemLog(), &batchTable{memTable: newMemTable()}
 		log.transaction(define("shop.orders", "", 1), define("shop.empty", "", 1), row("shop.orders", "1"))
 		log.transaction(define("shop.orders", "", 2))
@@ -76,7 +76,7 @@ func TestMirrorStartsInTheMiddle(t *testing.T) {
 
 // TestMirrorRowsBeforeTheFirstDefinition covers rows that a version without definitions has written.
 func TestMirrorRowsBeforeTheFirstDefinition(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		_, table := newCopy(t, log, mirrorSpec)
 		table.failWith(func(e *Event) error {
@@ -93,7 +93,7 @@ func TestMirrorRowsBeforeTheFirstDefinition(t *testing.T) {
 }
 
 func TestMirrorIgnoresDeletedTopics(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, table := newMemLog(), &batchTable{memTable: newMemTable()}
 		log.transaction(define("shop.orders", "", 1), define("shop.deleted", "", 1))
 		<-time.After(2 * topicDelay)
@@ -110,7 +110,7 @@ func TestMirrorIgnoresDeletedTopics(t *testing.T) {
 
 func TestMirrorWaitsAtAFailingTransaction(t *testing.T) {
 	for _, policy := range []string{"wait", "stop"} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			log := newMemLog()
 			m, table := newCopy(t, log, strings.Replace(mirrorSpec, "{", `{"on_error":"`+policy+`",`, 1))
 			table.failWith(rejectKey("bad"))
@@ -149,7 +149,7 @@ func TestMirrorWaitsAtAFailingTransaction(t *testing.T) {
 }
 
 func TestMirrorSkipsADefinition(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		m, table := newCopy(t, log, mirrorSpec)
 		table.failWith(rejectKey("shop.odd/"))
@@ -172,7 +172,7 @@ func TestMirrorRewind(t *testing.T) {
 		"table without a key": {[]change{define("shop.log", "", 1), row("shop.log", "")}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
 				log := newMemLog()
 				log.transaction(define("shop.orders", "", 1), row("shop.orders", "1"))
 				log.transaction(c.later...)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // gatedTable is a TxSink whose batches wait until a gate opens.
@@ -33,7 +34,7 @@ func (g gatedTable) Commit(ctx context.Context, lane Lane, known Row, next []byt
 }
 
 func TestFewLanesExceedTheMemoryBudget(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		const lanes, parts, partRows = 6, 20, 20
 		d, log := &fakeResources{}, newMemLog()
 		for i := range parts {

@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // buggy is a TxSink, a Sink and a Condition that panics at one entry point until it is fixed.
@@ -111,7 +112,7 @@ func TestPanicStopsOnlyItsSubscription(t *testing.T) {
 	}
 	for point, spec := range points {
 		for _, at := range []string{point, point + " error"} {
-			t.Run(at, func(t *testing.T) { synctest.Test(t, func(t *testing.T) { testPanicAt(t, at, spec) }) })
+			t.Run(at, func(t *testing.T) { testkit.Bubble(t, func(t *testing.T) { testPanicAt(t, at, spec) }) })
 		}
 	}
 }
@@ -154,7 +155,7 @@ func testPanicAt(t *testing.T, at, spec string) {
 
 func TestPanicInAdministrativeCall(t *testing.T) {
 	for _, at := range []string{"pause", "close"} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			d, b := &fakeResources{}, &buggy{memTable: &memTable{counts: map[string]int{}}, at: at}
 			d.set(hook("broken", 1, false, buggyTable))
 			m := b.lead(t, d, newMemLog(), nil)
@@ -172,7 +173,7 @@ func TestPanicInAdministrativeCall(t *testing.T) {
 
 // An operator can move a stopped subscription past the event that causes the panic.
 func TestRestartAfterPanic(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, b := &fakeResources{}, newMemLog(), &buggy{at: "deliver"}
 		d.set(hook("broken", 1, false, buggyHook))
 		log.append("orders", "a", "Paid", 1)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 const (
@@ -26,7 +27,7 @@ func stateOf(t *testing.T, m *Subscriptions, name string) Status {
 // TestPauseInTheRow checks that the pause flag in the sink fences a worker that is unaware of the pause, and that
 // delivery continues after a resume.
 func TestPauseInTheRow(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, table := &fakeResources{}, newMemLog(), &memTable{counts: map[string]int{}}
 		d.set(hook("orders", 1, false, orderTable))
 		m := leadTo(t, d, log, Receiver{TxSink: table})
@@ -57,7 +58,7 @@ func TestPauseInTheRow(t *testing.T) {
 // resumes or restarts it.
 func TestAReplacedTable(t *testing.T) {
 	for _, restarts := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			d, log, table := &fakeResources{}, newMemLog(), &memTable{counts: map[string]int{}}
 			d.set(hook("orders", 1, false, orderTable))
 			m := leadTo(t, d, log, Receiver{TxSink: table})
@@ -91,7 +92,7 @@ func TestAReplacedTable(t *testing.T) {
 // TestRewindWithStatements checks that custom statements are never applied twice. A rewind is allowed only before the
 // first event, or after the tables were emptied during a pause.
 func TestRewindWithStatements(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, table := &fakeResources{}, newMemLog(), &memTable{counts: map[string]int{}}
 		d.set(hook("balances", 1, false, balances))
 		m := leadTo(t, d, log, Receiver{TxSink: table})

@@ -4,16 +4,16 @@ import (
 	"context"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestWaitOnFollower checks that a wait that times out reports the leader's reason, although its response takes time.
 func TestWaitOnFollower(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		leader := inLanes(t, log, &pickySink{refuses: "*"}, "")
 		log.append("orders", "a", "Paid", 1)

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // fakeTopics is a mutable map of topics to their shards.
@@ -72,7 +73,7 @@ func (s *Server) shards(t *testing.T, name string) (states map[uint32]string) {
 // TestLanePlacement checks that a subscription has lanes only on the shards of its topics, including a matching topic
 // that is created later. A subscription without topics is listed and idle.
 func TestLanePlacement(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1}, "paid": {2, 3}})
 		s, lead := placed(t, store, topics)
@@ -101,7 +102,7 @@ func TestLanePlacement(t *testing.T) {
 
 // TestShardWithoutLeader checks that a leaderless shard is listed and waited for, not skipped.
 func TestShardWithoutLeader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1, 2}})
 		s, lead := placed(t, store, topics)
@@ -129,7 +130,7 @@ func TestShardWithoutLeader(t *testing.T) {
 
 // TestUnreachableNode checks that an unreachable node matters only for shards that no other node covers.
 func TestUnreachableNode(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1, 2}})
 		s, lead := placed(t, store, topics)
@@ -164,7 +165,7 @@ func TestUnreachableNode(t *testing.T) {
 // TestLagOfAWiderScope checks that events from before a topic was added do not count as lag, even while the
 // subscription is paused.
 func TestLagOfAWiderScope(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1}, "sent": {2}})
 		log := newMemLog()
@@ -203,7 +204,7 @@ func TestLagOfAWiderScope(t *testing.T) {
 // TestWiderScope checks that added topics start at their scope's position, both on a shard that the subscription
 // already reads and on a new one.
 func TestWiderScope(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		store, topics, sink, table := newMemStore(), &fakeTopics{}, &pickySink{}, &laneTables{}
 		topics.set(map[string][]uint32{"orders": {1}, "paid": {1}, "sent": {2}})
 		m := NewSubscriptions(Options{

@@ -6,9 +6,9 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // postponingMirror is a Mirror that has a postponed change while failing is set.
@@ -29,7 +29,7 @@ func (m *postponingMirror) Postponed(Lane) []PostponedChange {
 }
 
 func TestStatusShowsPostponedChanges(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, d := newMemLog(), &fakeResources{changed: make(chan struct{})}
 		sink := &postponingMirror{batchTable: &batchTable{memTable: newMemTable()}}
 		d.set(hook("copy", 1, false, mirrorSpec))

@@ -21,6 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // memStore is an in-memory Store.
@@ -269,7 +270,7 @@ func (m *memDatabase) has(t *testing.T, events int) {
 
 // TestRebuild rebuilds a table twice while events arrive, and checks that delivery continues.
 func TestRebuild(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		s, store, db, log := rebuilding(t)
 		log.append("orders", "a", "Paid", 5)
 		synctest.Wait()
@@ -297,7 +298,7 @@ func TestRebuild(t *testing.T) {
 // TestRebuildAfterChange checks that a table never receives rows from an older definition, and that a canceled rebuild
 // leaves nothing behind.
 func TestRebuildAfterChange(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		s, store, db, log := rebuilding(t)
 		db.slow = true
 		log.append("orders", "a", "Paid", 5)
@@ -335,7 +336,7 @@ func (r *fakeReading) Data(*eventwire.View) []byte                            { 
 
 // A rebuilt table must never mix rows from an older and a newer migration.
 func TestRebuildRestartsAfterSchemaChange(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		by := &fakeReading{}
 		s, store, db, log := rebuilding(t, func(o *Options) {
 			by.change = func() uint64 { _, change, _ := o.Store.Declared(""); return change }
@@ -364,7 +365,7 @@ func TestRebuildRestartsAfterSchemaChange(t *testing.T) {
 
 // Events that are appended after Taken returns must be delivered under the new definition.
 func TestTakenStopsOldWorkers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		s, store, db, log := rebuilding(t)
 		log.append("orders", "a", "Paid", 1)
 		synctest.Wait()

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func refusedChange(topic, key string) change {
@@ -36,7 +37,7 @@ func wantRefusals(t *testing.T, m *Subscriptions, want string) {
 
 func TestRefusedChangesAreDeadLetters(t *testing.T) {
 	for _, spec := range []string{upsertSpec, mirrorSpec} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			log, table := newMemLog(), &batchTable{memTable: newMemTable()}
 			m, stop := copyOf(t, log, table, hook("copy", 1, false, spec))
 			for _, key := range []string{"1", "2", "3", "3", "4"} {
@@ -78,7 +79,7 @@ func TestRefusedChangesAreDeadLetters(t *testing.T) {
 
 // TestRefusalInATableWithoutAKey checks that only a new snapshot resolves it, because the stream has many rows.
 func TestRefusalInATableWithoutAKey(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		m, _ := newCopy(t, log, mirrorSpec)
 		log.transaction(refusedChange("shop.all", "log"), change{topic: "shop.all", key: "log", typ: rowInserted, data: `{"key":{}}`})
@@ -89,7 +90,7 @@ func TestRefusalInATableWithoutAKey(t *testing.T) {
 }
 
 func TestRefusalsAreBounded(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, all := newMemLog(), rows(0, 3*maxRefusals)
 		m, table := newCopy(t, log, upsertSpec)
 		for _, r := range all {
@@ -116,7 +117,7 @@ func TestRefusedEventsInOtherTables(t *testing.T) {
 		strings.Replace(upsertSpec, `,"upsert":{"id":"key"}`, "", 1),
 		strings.Replace(upsertSpec, "{", `{"types":["gesta.refused"],`, 1),
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			log := newMemLog()
 			m, table := newCopy(t, log, spec)
 			log.transaction(refusedChange("shop.orders", "1"))
@@ -127,7 +128,7 @@ func TestRefusedEventsInOtherTables(t *testing.T) {
 }
 
 func TestRefusalNamesItsSource(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		m, table := newCopy(t, log, upsertSpec)
 		log.transaction(define("shop.orders", "", 1), refusedChange("shop.orders", "1"))
@@ -139,7 +140,7 @@ func TestRefusalNamesItsSource(t *testing.T) {
 
 // A record that a Kafka source refused has no table definition, and only a skip resolves it.
 func TestRefusalWithoutTableSuggestsSkip(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		m, table := newCopy(t, log, upsertSpec)
 		log.transaction(refusedChange("shop.orders", "1"))

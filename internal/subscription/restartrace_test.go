@@ -5,12 +5,12 @@ import (
 	"log/slog"
 	"runtime"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // slowTable is a TxSink that takes a while to close, which prolongs the replacement of its lane.
@@ -88,7 +88,7 @@ func TestCallsWhileLanesRestart(t *testing.T) {
 		for name, call := range managementCalls {
 			t.Run(cause+"/"+name, func(t *testing.T) {
 				for delay := -250 * time.Millisecond; delay <= 250*time.Millisecond; delay += 25 * time.Millisecond {
-					synctest.Test(t, func(t *testing.T) {
+					testkit.Bubble(t, func(t *testing.T) {
 						s, store, topics := slowNode(t)
 						if change != nil {
 							time.AfterFunc(time.Minute, func() { change(store, topics) })
@@ -109,7 +109,7 @@ func TestCallsWhileLanesRestart(t *testing.T) {
 // TestCallsBackToBack makes each management call immediately after a pause and a resume.
 func TestCallsBackToBack(t *testing.T) {
 	for name, call := range managementCalls {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			s, _, _ := slowNode(t)
 			<-time.After(time.Minute)
 			for i, step := range []func(context.Context, *Server) error{managementCalls["pause"], managementCalls["resume"], call} {
@@ -151,7 +151,7 @@ func TestStatusDuringReplacement(t *testing.T) {
 // TestOneStreamOnSeveralNodes checks that a command for one stream succeeds although the leader of the subscription's
 // other shard does not know the stream.
 func TestOneStreamOnSeveralNodes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1, 2}})
 		declare(store, "mails", mails)
@@ -180,7 +180,7 @@ func TestSkipFailingIsNotRetried(t *testing.T) {
 		"the other leader is busy":         {[]Answer{skipped, failed(errs.Busy)}, true},
 		"the skip is unconfirmed":          {[]Answer{failed(errs.Unavailable), failed(errs.UnknownOutcome)}, true},
 	} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			store, topics := newMemStore(), &fakeTopics{}
 			topics.set(map[string][]uint32{"orders": {1, 2}})
 			declare(store, "mails", mails)

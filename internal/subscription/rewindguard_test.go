@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // countingDatabase is a SQL database whose subscriptions count their events in one table.
@@ -107,7 +108,7 @@ func TestNewLaneDoesNotRepeatStatements(t *testing.T) {
 		"topic added again": readded,
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
 				m, d, log, db := counted(t)
 				d.set(next)
 				db.want(t, 2)
@@ -129,7 +130,7 @@ func TestNewLaneDoesNotRepeatStatements(t *testing.T) {
 }
 
 func TestNewLaneOfOtherTopicsStarts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		_, d, log, db := counted(t)
 		log.append("refunds", "a", "Paid", 4)
 		log.append("orders", "a", "Paid", 1)
@@ -140,7 +141,7 @@ func TestNewLaneOfOtherTopicsStarts(t *testing.T) {
 }
 
 func TestLostCheckpointDoesNotRepeatStatements(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		m, _, log, db := counted(t)
 		saved := db.swap(map[Lane]Row{}, 2)
 		log.append("orders", "a", "Paid", 1)
@@ -166,7 +167,7 @@ func TestLostCheckpointDoesNotRepeatStatements(t *testing.T) {
 // TestIdleLaneNoticesRestore restores the database to an earlier checkpoint while no events arrive.
 func TestIdleLaneNoticesRestore(t *testing.T) {
 	for _, waits := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			m, _, log, db := counted(t)
 			lane := Lane{Subscription: "balances_1", Shard: 1}
 			dump, _ := db.Load(t.Context(), lane)

@@ -4,15 +4,15 @@ import (
 	"log/slog"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/supervisor"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func TestRotatedSecretReopensSink(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		var secret atomic.Value
 		var opened atomic.Int32
 		secret.Store("first")

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/sensitive"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // evenRevisions is a Condition that matches even revisions and fails on events of type Broken.
@@ -76,7 +77,7 @@ const table = `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table
 func TestLagWhilePaused(t *testing.T) {
 	for name, spec := range map[string]string{"http": mails, "postgres": table, "sqlite": file} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
 				d, log := &fakeResources{}, newMemLog()
 				receivers := map[string]Receiver{"http": {Sink: &memHook{}}, "postgres": {TxSink: newMemTable()}, "sqlite": {TxSink: newMemTable()}}
 				d.set(hook("mails", 1, false, spec))
@@ -134,7 +135,7 @@ func (f *fragileTable) Commit(ctx context.Context, lane Lane, known Row, next []
 // TestLagDuringOutage checks that the lag is known while the sink that stores the checkpoint is down, even to a new
 // leader.
 func TestLagDuringOutage(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, broken := &fakeResources{}, newMemLog(), &fragileTable{memTable: memTable{counts: map[string]int{}}}
 		d.set(hook("mails", 1, false, table))
 		receivers := map[string]Receiver{"postgres": {TxSink: broken}}
@@ -160,7 +161,7 @@ func TestLagDuringOutage(t *testing.T) {
 // TestRefusedFromTheStart checks that a sink that has accepted nothing yet is not mistaken for one that has lost its
 // checkpoint.
 func TestRefusedFromTheStart(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, full := &fakeResources{}, newMemLog(), newMemTable()
 		full.refuse = func(*Event) error { return &Failure{Fault: FaultSink, Code: "53100"} }
 		d.set(hook("mails", 1, false, table))
@@ -229,7 +230,7 @@ func (silent) Close() {}
 
 // TestUnresponsiveSink checks that the status reports a sink that has not responded for a long time.
 func TestUnresponsiveSink(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, false, mails))
 		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: silent{}}})
@@ -248,7 +249,7 @@ func TestUnresponsiveSink(t *testing.T) {
 
 // TestSkipIsNamed checks that the status contains a skip command that can be pasted into a shell.
 func TestSkipIsNamed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, false, mails))
 		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: &pickySink{refuses: "Ann's"}}})
@@ -262,7 +263,7 @@ func TestSkipIsNamed(t *testing.T) {
 
 // TestUndelivered checks that the age of parked events counts, although the position has passed them.
 func TestUndelivered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log, sink := &fakeResources{}, newMemLog(), &pickySink{refuses: "bad"}
 		d.set(hook("mails", 1, false, mails))
 		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: sink}})
@@ -285,7 +286,7 @@ func TestUndelivered(t *testing.T) {
 // TestFilterErrors checks that each event on which the filter fails is counted once, however often it is read.
 func TestFilterErrors(t *testing.T) {
 	for _, lanes := range []int{1, 3} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			d, log, sink := &fakeResources{}, newMemLog(), &memHook{}
 			spec := `{"topic":"orders","where":"data.total > 1","lanes":%d,"to":{"http":{"url":"http://m.example"}}}`
 			d.set(hook("mails", 1, false, fmt.Sprintf(spec, lanes)))
@@ -321,7 +322,7 @@ func TestFilterErrors(t *testing.T) {
 
 // TestNoConsumer checks that the status reports missing consumers and slow acknowledgments.
 func TestNoConsumer(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
 		m, _ := observe(t, d, log, nil)
@@ -358,7 +359,7 @@ func TestNoConsumer(t *testing.T) {
 // TestSummaries checks that counters never decrease when a subscription is reapplied, and that the number of names is
 // limited.
 func TestSummaries(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, newMemLog()
 		d.set()
 		m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: &memHook{}}})
@@ -391,7 +392,7 @@ func TestRateMeter(t *testing.T) {
 
 // TestAbandonedCommand checks that a command that could not start before its caller gave up is not executed later.
 func TestAbandonedCommand(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		table := &fragileTable{memTable: memTable{counts: map[string]int{}}}
 		table.unreachable.Store(true)
 		w, stop := start(t, ordersOf(Source{TxSink: table}), newMemLog())
@@ -425,7 +426,7 @@ func (l *fullLog) Append(ctx context.Context, c *event.Commit) (event.Outcome, e
 // soon as there is space.
 
 func TestCursorOnAFullDisk(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := &fullLog{memLog: newMemLog()}, &pickySink{}
 		log.append("orders", "a", "Paid", 10)
 		log.full.Store(true)
@@ -445,7 +446,7 @@ func TestCursorOnAFullDisk(t *testing.T) {
 
 // TestLagCountsEventsOfUsers checks that internal events do not count as lag.
 func TestLagCountsEventsOfUsers(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		d, log := &fakeResources{}, newMemLog()
 		d.set(hook("mails", 1, true, file))
 		m, _ := observe(t, d, log, map[string]Receiver{"sqlite": {TxSink: newMemTable()}})
@@ -461,7 +462,7 @@ func TestLagCountsEventsOfUsers(t *testing.T) {
 func TestStopReasonHasRemedy(t *testing.T) {
 	const gone = "the table is gone; restart the subscription, or resume it to go on with the next event"
 	for policy, want := range map[string]string{"": gone, `,"on_error":"stop"`: "(attempts: 5): refused" + thenResume} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			d, log := &fakeResources{}, newMemLog()
 			d.set(hook("mails", 1, false, strings.TrimSuffix(mails, "}")+policy+"}"))
 			m, _ := observe(t, d, log, map[string]Receiver{"http": {Sink: funcSink(func(e *Event) error {

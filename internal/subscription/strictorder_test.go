@@ -7,13 +7,13 @@ import (
 	"strconv"
 	"sync/atomic"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // inLanes serves a subscription with strict order and four lanes. more holds additional JSON fields.
@@ -73,7 +73,7 @@ func TestPoliciesInOrder(t *testing.T) {
 		`,"retry":{"attempts":6,"every":"5s"}`:                         {state: Retrying, tries: 13},
 	} {
 		t.Run(policy, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
 				bad, next, other := keyIn(1), keyIn(1)+"0", keyIn(2)
 				for LaneOf([]byte(next), 4) != 1 {
 					next += "0"
@@ -106,7 +106,7 @@ func TestPoliciesInOrder(t *testing.T) {
 
 // TestReplayThatFailsInOrder checks that an event whose replay fails is parked again and blocks nothing.
 func TestReplayThatFailsInOrder(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{refuses: keyIn(1)}
 		s := inLanes(t, log, sink, `,"on_error":"park_event","retry":{"attempts":1,"every":"5s"}`)
 		log.append("orders", keyIn(1), "Paid", 1)
@@ -125,7 +125,7 @@ func TestReplayThatFailsInOrder(t *testing.T) {
 
 // TestOneLane pauses, resumes, restarts and skips in one lane while the others continue.
 func TestOneLane(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{}
 		s := inLanes(t, log, sink, "")
 		one, other, number := keyIn(1), keyIn(2), uint32(1)
@@ -164,7 +164,7 @@ func TestOneLane(t *testing.T) {
 
 // TestSkipFailing checks that a skip affects only the failing event, even during a retry.
 func TestSkipFailing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{refuses: keyIn(1)}
 		s := inLanes(t, log, sink, "")
 		skip := func(lane uint32) errs.Code {
@@ -205,7 +205,7 @@ func (h *hangingSink) Deliver(ctx context.Context, events []Event) error {
 
 // TestSkipUnresponsive checks that an event can be skipped while the sink is not responding to it.
 func TestSkipUnresponsive(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, sink, lane := newMemLog(), &hangingSink{hung: make(chan struct{})}, uint32(1)
 		s := inLanes(t, log, sink, "")
 		log.append("orders", keyIn(1), "Paid", 2)
@@ -223,7 +223,7 @@ func TestSkipUnresponsive(t *testing.T) {
 
 // TestPolicySuspended checks that a suspended error policy does not apply until the subscription is resumed with it.
 func TestPolicySuspended(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, sink, no, yes := newMemLog(), &pickySink{refuses: "*"}, false, true
 		s := inLanes(t, log, sink, `,"on_error":"stop","retry":{"attempts":1,"every":"5s"}`)
 		for _, q := range []*gestav1.PauseSubscriptionRequest{{Paused: true, WithPolicy: &no}, {}} {
@@ -249,7 +249,7 @@ func TestPolicySuspended(t *testing.T) {
 
 // TestDisabled checks that a disabled subscription delivers nothing and cannot be resumed.
 func TestDisabled(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{}
 		s := inLanes(t, log, sink, `,"disabled":true`)
 		log.append("orders", keyIn(1), "Paid", 1)
@@ -290,7 +290,7 @@ func (r *watchedReader) Next(ctx context.Context) (event.Batch, error) {
 
 // TestIdleLanesCostNothing checks that lanes without events neither read nor write.
 func TestIdleLanesCostNothing(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := &watchedLog{memLog: newMemLog()}, &pickySink{}
 		inLanes(t, log, sink, "")
 		log.append("orders", keyIn(1), "Paid", 3)

@@ -7,11 +7,13 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // TestTrimmedWhileBuffered checks that a lane stops if retention deletes events that it has read but not delivered.
 func TestTrimmedWhileBuffered(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, one := newMemLog(), testSettings
 		one.Batch, one.Shared = 1, true
 		for range 3 {

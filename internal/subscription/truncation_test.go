@@ -6,9 +6,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 var copySpec = strings.Replace(upsertSpec, `"upsert"`, `"delete":"type == 'RowDeleted'","upsert"`, 1)
@@ -54,7 +54,7 @@ func truncateCopy(t *testing.T, before change, specs ...string) (*Subscriptions,
 
 func TestTruncationStopsAtRowsWithoutEvents(t *testing.T) {
 	for _, remedy := range []string{"resume", "skip"} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			m, table := truncateCopy(t, row("shop.orders", "1"), copySpec)
 			for range 2 {
 				table.want(t, "")
@@ -99,7 +99,7 @@ func TestTruncationDoesNotStop(t *testing.T) {
 		"several subscriptions":     {first, []string{copySpec, strings.Replace(copySpec, "shop.orders", "eu", 1)}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
 				_, table := truncateCopy(t, c.before, c.specs...)
 				table.wantSizes(t, 3)
 			})

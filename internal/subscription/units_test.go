@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 const (
@@ -165,7 +166,7 @@ func newCopy(t *testing.T, log *memLog, spec string) (*Subscriptions, *batchTabl
 // TestBatchesEndAtCommits uses limits below the size of a commit, and an outage that is followed by a slow start.
 func TestBatchesEndAtCommits(t *testing.T) {
 	for _, noCommits := range []bool{false, true} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			log, table := newMemLog(), &batchTable{memTable: newMemTable()}
 			log.noCommits = noCommits
 			for i := range 8 {
@@ -202,7 +203,7 @@ func TestPartsAreJoined(t *testing.T) {
 	} {
 		for _, spec := range []string{upsertSpec, mirrorSpec} {
 			t.Run(name, func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
+				testkit.Bubble(t, func(t *testing.T) {
 					log := newMemLog()
 					m, table := newCopy(t, log, spec)
 					log.part(1, false, rows(0, 1500)...)
@@ -224,7 +225,7 @@ func TestPartsAreJoined(t *testing.T) {
 }
 
 func TestSourceStopsBetweenParts(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		_, table := newCopy(t, log, upsertSpec)
 		m, mirror := newCopy(t, log, mirrorSpec)
@@ -246,7 +247,7 @@ func TestSourceStopsBetweenParts(t *testing.T) {
 
 // TestCopiedPartMetadata checks that a lane does not wait for a transaction that no source is writing.
 func TestCopiedPartMetadata(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, copied := newMemLog(), row("shop.orders", "1")
 		_, table := newCopy(t, log, mirrorSpec)
 		copied.metadata = map[string]string{"transaction": "0/1", "transaction_part": "1"}
@@ -257,7 +258,7 @@ func TestCopiedPartMetadata(t *testing.T) {
 
 // TestPartsAfterTheLimitAreNotWithheld checks that only the first unit of an oversized transaction is held in memory.
 func TestPartsAfterTheLimitAreNotWithheld(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, large := newMemLog(), strings.Repeat("x", 12<<20)
 		_, table := newCopy(t, log, upsertSpec)
 		for number := 1; number <= 3; number++ {
@@ -271,7 +272,7 @@ func TestPartsAfterTheLimitAreNotWithheld(t *testing.T) {
 
 // TestPartsBeyondTheLimit uses parts that are larger than the lane's memory budget.
 func TestPartsBeyondTheLimit(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, large := newMemLog(), strings.Repeat("x", 5<<20)
 		for number := 1; number <= 8; number++ {
 			log.part(number, number == 8, change{topic: "shop.orders", key: "1", typ: "Large", data: large})
@@ -282,7 +283,7 @@ func TestPartsBeyondTheLimit(t *testing.T) {
 }
 
 func TestRowsCarryTheirDefinition(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		log.transaction(row("shop.orders", "a/1"), row("shop.orders", "c/1"))
 		log.transaction(define("shop.orders", "a/", 1), define("shop.orders", "b/", 5), row("shop.orders", "a/2"), row("shop.orders", "b"))
@@ -305,7 +306,7 @@ func TestRowsCarryTheirDefinition(t *testing.T) {
 
 // TestTrimmedDefinitions deletes definitions that a lane has not read, both before it starts and while it is idle.
 func TestTrimmedDefinitions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		next := func(version uint64) change {
 			c := define("shop.orders", "", version)
@@ -332,7 +333,7 @@ func TestTrimmedDefinitions(t *testing.T) {
 }
 
 func TestOtherTopicsReadNoDefinitions(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log := newMemLog()
 		log.append("shop.orders", "1", "Paid", 3)
 		_, table := newCopy(t, log, upsertSpec)

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // memTable is an in-memory TxSink with one checkpoint row and a count per event.
@@ -126,7 +127,7 @@ func startBy(t *testing.T, src Source, set Settings, log Log) (*worker, func()) 
 // TestTableFollows checks the runtime end to end: despite worker restarts and lost responses, the table has each event
 // once.
 func TestTableFollows(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, table, n := newMemLog(), &memTable{counts: map[string]int{}}, 0
 		table.lose = func() bool { n++; return n%3 == 0 }
 		for i := range 10 {
@@ -171,7 +172,7 @@ func (m *memHook) Close() {}
 // TestSinkResumes checks that a graceful stop redelivers nothing, that an idle lane writes nothing, and that a restart
 // marks events as repeated.
 func TestSinkResumes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, hook := newMemLog(), &memHook{}
 		log.append("orders", "a", "Paid", 10)
 		_, stop := start(t, ordersOf(Source{Sink: hook}), log)
@@ -215,7 +216,7 @@ func (s *stuckSink) Deliver(ctx context.Context, events []Event) error {
 
 // TestStopWithDeliveryInFlight checks that a graceful stop redelivers only the events that were in flight.
 func TestStopWithDeliveryInFlight(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := newMemLog(), &stuckSink{}
 		log.append("orders", "a", "Paid", 10)
 		_, stop := start(t, ordersOf(Source{Sink: sink}), log)
@@ -247,7 +248,7 @@ func (l *failingReads) Read(ctx context.Context, spec event.ReadSpec) (event.Rea
 
 // TestIdleLaneReopensItsReader covers reads that end without a batch while nothing else wakes the worker.
 func TestIdleLaneReopensItsReader(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		log, table := &failingReads{memLog: newMemLog()}, newMemTable()
 		log.left.Store(5)
 		log.append("orders", "a", "Paid", 3)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // job is a task whose definition is a number. Its worker is that number, and 0 means paused.
@@ -101,7 +102,7 @@ func (f *fixture) worker(ctx context.Context) (n int, err error) {
 }
 
 func TestDoWaitsForStartAndReplacement(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		f := &fixture{}
 		f.set(map[string]int{"a": 1})
 		stop := f.run(t)
@@ -123,7 +124,7 @@ func TestDoWaitsForStartAndReplacement(t *testing.T) {
 }
 
 func TestDoRepeatsInterruptedCall(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		f, calls := &fixture{}, 0
 		f.set(map[string]int{"a": 1})
 		f.run(t)
@@ -142,7 +143,7 @@ func TestDoRepeatsInterruptedCall(t *testing.T) {
 }
 
 func TestSync(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		f := &fixture{}
 		f.set(map[string]int{"a": 1})
 		time.AfterFunc(placementTimeout/2, func() { f.run(t) })
@@ -163,7 +164,7 @@ func TestSync(t *testing.T) {
 }
 
 func TestFailureIsRetriedWithBackoff(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		refused := errors.New("refused")
 		f := &fixture{beforeStart: func() error { return refused }}
 		f.set(map[string]int{"a": 1})
@@ -176,7 +177,7 @@ func TestFailureIsRetriedWithBackoff(t *testing.T) {
 }
 
 func TestPanicStopsTaskUntilResumed(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		f := &fixture{}
 		f.beforeStart = func() error {
 			if f.starts.Load() == 1 {

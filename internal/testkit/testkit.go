@@ -39,11 +39,17 @@ func Scale(n int) int {
 // Seeds is like Scale for deterministic simulations. They also run a tenth of their seeds under the race detector, which
 // slows them down severalfold. The Makefile runs all seeds without it.
 func Seeds(n int) int {
-	if info, ok := debug.ReadBuildInfo(); ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"}) {
+	if raceDetector() {
 		return max(n/10, 1)
 	}
 	return Scale(n)
 }
+
+// raceDetector reports whether the test binary was built with the race detector.
+var raceDetector = sync.OnceValue(func() bool {
+	info, ok := debug.ReadBuildInfo()
+	return ok && slices.Contains(info.Settings, debug.BuildSetting{Key: "-race", Value: "true"})
+})
 
 // Eventually polls until condition returns true, and fails the test after Timeout.
 func Eventually(t testing.TB, description string, condition func() bool) {

@@ -5,7 +5,6 @@ import (
 	"net"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 )
 
@@ -16,7 +15,7 @@ var networks sync.Map
 // while every goroutine is blocked, so short timeouts between a client and a server are exact on a busy machine too.
 func VirtualTime(t *testing.T, test func(*testing.T)) {
 	t.Helper()
-	synctest.Test(t, func(t *testing.T) {
+	Bubble(t, func(t *testing.T) {
 		networks.Store(t, &memoryNetwork{listeners: map[string]*memoryListener{}})
 		t.Cleanup(func() {
 			<-time.After(time.Hour) // the clock stops with the test, so let pending timers fire first

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // memoryLog is a shard's log in memory.
@@ -212,7 +213,7 @@ type fixture struct {
 
 // run runs a test with a new fixture.
 func run(t *testing.T, test func(*fixture)) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		f := &fixture{T: t, limits: defaultLimits, control: Control{Enabled: true}, changed: make(chan struct{})}
 		f.log = &memoryLog{heads: map[[2]string]uint64{}, grown: make(chan struct{}), now: f.Now}
 		test(f)

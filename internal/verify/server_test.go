@@ -7,13 +7,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // cluster simulates two nodes with the source shop and its mirror copy, whose SQLite file is on the second node.
@@ -157,7 +157,7 @@ func (c *cluster) expectError(q *request, want errs.Code) {
 }
 
 func TestInvalidRequests(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.expectError(&request{Name: "nowhere"}, errs.NotFound)
 		c.expectError(&request{Name: "plain"}, errs.Invalid)
@@ -169,7 +169,7 @@ func TestInvalidRequests(t *testing.T) {
 }
 
 func TestRunWaitsForALongSnapshot(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.source.snapshot = true
 		c.write(6, &record{id: 6})
@@ -186,7 +186,7 @@ func TestRunWaitsForALongSnapshot(t *testing.T) {
 
 func TestStalledMirrorIsComparedAsItIs(t *testing.T) {
 	for _, state := range []string{"paused", "stopped", "retrying", "starting"} {
-		synctest.Test(t, func(t *testing.T) {
+		testkit.Bubble(t, func(t *testing.T) {
 			c := newCluster(t)
 			c.source.state, c.subscription.state = state, state
 			if r := c.finish(c.call(&request{Name: "copy"})); r.GetState() != Equal {
@@ -202,7 +202,7 @@ func TestStalledMirrorIsComparedAsItIs(t *testing.T) {
 }
 
 func TestUnreachableSourceIsUnverified(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.unreachable = errors.New("connection refused")
 		for _, tables := range [][]string{nil, {"items"}} {
@@ -214,7 +214,7 @@ func TestUnreachableSourceIsUnverified(t *testing.T) {
 }
 
 func TestCanceledAndAbandonedRunsFreeTheirSlots(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		c := newCluster(t)
 		c.source.snapshot = true
 		first, second := c.call(&request{Name: "copy"}), c.call(&request{Name: "copy"})

@@ -99,6 +99,16 @@ func hasReason(c *ast.CallExpr) bool {
 	return !isText || text.Kind == token.STRING && len(text.Value) > len(`"why"`)
 }
 
+func TestBubblesUseTestkit(t *testing.T) {
+	forEachSource(t, func(s source) {
+		calls(s, func(c *ast.CallExpr, f *ast.SelectorExpr) {
+			if pkg, ok := f.X.(*ast.Ident); ok && pkg.Name == "synctest" && f.Sel.Name == "Test" && s.pkg() != "internal/testkit" {
+				t.Errorf("%s: synctest.Test can crash the race detector: use testkit.Bubble", s.at(c.Pos()))
+			}
+		})
+	})
+}
+
 func TestTestsDoNotSleep(t *testing.T) {
 	asleep := map[string]bool{}
 	forEachSource(t, func(s source) {
@@ -108,7 +118,7 @@ func TestTestsDoNotSleep(t *testing.T) {
 			}
 			asleep[s.name] = true
 			if sleepers[s.name] == "" {
-				t.Errorf("%s: a test sleeps: wait for what it wants, or move a clock by hand", s.at(c.Pos()))
+				t.Errorf("%s: a test sleeps: wait for a condition, or use a fake clock", s.at(c.Pos()))
 			}
 		})
 	})

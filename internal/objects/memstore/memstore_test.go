@@ -4,12 +4,12 @@ import (
 	"context"
 	"errors"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/objects"
 	"github.com/gesta-db/gesta/internal/objects/memstore"
 	"github.com/gesta-db/gesta/internal/objects/objectstest"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 func TestConformance(t *testing.T) {
@@ -17,7 +17,7 @@ func TestConformance(t *testing.T) {
 }
 
 func TestFaults(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		for _, test := range []struct {
 			fault  memstore.Fault
 			err    error

@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -25,7 +24,7 @@ func script(t *testing.T, do func(*world)) {
 	t.Helper()
 	var trace bytes.Buffer
 	var err error
-	synctest.Test(t, func(*testing.T) {
+	testkit.Bubble(t, func(*testing.T) {
 		w := newWorld(Config{Seed: 1, Trace: &trace})
 		w.bootstrap()
 		do(w)

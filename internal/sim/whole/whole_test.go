@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/testkit"
@@ -65,7 +64,7 @@ func runSeed(t *testing.T, seed uint64, bank bool) (stats Stats) {
 	var trace bytes.Buffer
 	var err error
 	cfg := Config{Seed: seed, Lasts: *lasts, Bank: bank, Trace: &trace}
-	synctest.Test(t, func(*testing.T) { stats, err = Run(cfg) })
+	testkit.Bubble(t, func(*testing.T) { stats, err = Run(cfg) })
 	if err == nil {
 		return stats
 	}

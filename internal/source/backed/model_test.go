@@ -416,7 +416,7 @@ func TestSimulation(t *testing.T) {
 	for kind, name := range []string{"plain", "old brokers", "decisions"} {
 		t.Run(name, func(t *testing.T) {
 			for i := range uint64(count) {
-				synctest.Test(t, func(t *testing.T) {
+				testkit.Bubble(t, func(t *testing.T) {
 					w := kafkatest.NewWorld(first+i, map[string]int32{"t": parts})
 					defer w.Stop()
 					if w.Old = kind == 1; *seed != 0 {
