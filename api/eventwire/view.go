@@ -1,7 +1,5 @@
 package eventwire
 
-import "encoding/binary"
-
 // View holds the fields of an encoded recorded event without copying them. It is valid as long as the encoding is.
 type View struct {
 	// Event is the encoded gesta.v1.Event. ID and Type point into it.
@@ -26,14 +24,27 @@ func ViewRecorded(b []byte, v *View) error {
 	*v = View{}
 	last := uint64(0)
 	for i := 0; i < len(b); {
-		at := i
-		tag, next := varint(b, i)
+		tag, n, next := field(b, i)
 		if next < 0 || tag>>3 <= last {
-			return malformed("a field's tag", at)
+			return malformed("a field of a recorded event", i)
 		}
-		last = tag >> 3
-		if i = viewField(b, next, tag, v); i < 0 {
-			return malformed("a field of a recorded event", at)
+		switch i, last = next, tag>>3; tag {
+		case tagEvent:
+			v.Event = content(b, n, next)
+		case tagOffset:
+			v.Offset = n
+		case tagRevision:
+			v.Revision = n
+		case tagTopic:
+			v.Topic = content(b, n, next)
+		case tagKey:
+			v.Key = content(b, n, next)
+		case tagRecorded:
+			v.Recorded = int64(n)
+		case tagBegins:
+			v.Begins = n != 0
+		case tagEnds:
+			v.EndsCommit = n != 0
 		}
 	}
 	var err error
@@ -41,67 +52,34 @@ func ViewRecorded(b []byte, v *View) error {
 	return err
 }
 
-func viewField(b []byte, i int, tag uint64, v *View) (next int) {
-	switch tag {
-	case tagEvent:
-		v.Event, next = part(b, i)
-	case tagOffset:
-		v.Offset, next = varint(b, i)
-	case tagRevision:
-		v.Revision, next = varint(b, i)
-	case tagTopic:
-		v.Topic, next = part(b, i)
-	case tagKey:
-		v.Key, next = part(b, i)
-	case tagRecorded:
-		if len(b)-i < 8 {
-			return -1
-		}
-		v.Recorded = int64(binary.LittleEndian.Uint64(b[i:]))
-		return i + 8
-	case tagBegins:
-		var n uint64
-		n, next = varint(b, i)
-		v.Begins = n != 0
-	case tagEnds:
-		var n uint64
-		n, next = varint(b, i)
-		v.EndsCommit = n != 0
-	default:
-		return skip(b, i, tag)
-	}
-	return next
-}
-
 // ViewEvent returns the ID and type of a canonically encoded event, as slices of b. It ignores the other fields. Errors
 // wrap ErrMalformed.
 func ViewEvent(b []byte) (id, typ []byte, err error) {
 	i := 0
 	if i < len(b) && b[i] == tagID {
-		if id, i = part(b, i+1); i < 0 {
-			return nil, nil, malformed("an event's id", 0)
+		_, n, next := field(b, i)
+		if next < 0 {
+			return nil, nil, malformed("an event's id", i)
 		}
+		id, i = content(b, n, next), next
 	}
-	if at := i; i < len(b) && b[i] == tagType {
-		if typ, i = part(b, i+1); i < 0 {
-			return nil, nil, malformed("an event's type", at)
+	if i < len(b) && b[i] == tagType {
+		_, n, next := field(b, i)
+		if next < 0 {
+			return nil, nil, malformed("an event's type", i)
 		}
+		typ = content(b, n, next)
 	}
 	return id, typ, nil
 }
 
 // ViewVersion returns the schema version of a canonically encoded event, or 0 if the encoding is malformed.
 func ViewVersion(b []byte) uint32 {
-	for i := 0; i >= 0 && i < len(b); {
-		tag, next := varint(b, i)
-		if next < 0 || tag > tagSchemaVersion {
-			return 0
+	for i := 0; i >= 0 && i < len(b) && b[i] <= tagSchemaVersion; {
+		tag, n, next := field(b, i)
+		if i = next; tag == tagSchemaVersion {
+			return uint32(n)
 		}
-		if tag == tagSchemaVersion {
-			version, _ := varint(b, next)
-			return uint32(version)
-		}
-		i = skip(b, next, tag)
 	}
 	return 0
 }
@@ -109,21 +87,15 @@ func ViewVersion(b []byte) uint32 {
 // ViewPayload returns the schema version, content type and data of a canonically encoded event. The slices point into
 // b. Fields after a malformed one are returned as zero values.
 func ViewPayload(b []byte) (version uint32, contentType, data []byte) {
-	for i := 0; i >= 0 && i < len(b); {
-		tag, next := varint(b, i)
-		switch {
-		case next < 0 || tag > tagData:
-			return version, contentType, data
-		case tag == tagSchemaVersion:
-			var n uint64
-			n, i = varint(b, next)
+	for i := 0; i >= 0 && i < len(b) && b[i] <= tagData; {
+		tag, n, next := field(b, i)
+		switch i = next; tag {
+		case tagSchemaVersion:
 			version = uint32(n)
-		case tag == tagContentType:
-			contentType, i = part(b, next)
-		case tag == tagData:
-			data, i = part(b, next)
-		default:
-			i = skip(b, next, tag)
+		case tagContentType:
+			contentType = content(b, n, next)
+		case tagData:
+			data = content(b, n, next)
 		}
 	}
 	return version, contentType, data
@@ -143,18 +115,12 @@ func WalkTags(event []byte) Tags { return Tags{b: event} }
 // Next advances to the next tag. It returns false at the end, or if the encoding is malformed (see Err).
 func (t *Tags) Next() bool {
 	for t.at < len(t.b) && !t.bad {
-		tag, next := varint(t.b, t.at)
-		switch {
-		case next < 0:
-		case tag == tagTag:
-			t.tag, next = part(t.b, next)
-		default:
-			next = skip(t.b, next, tag)
-		}
+		tag, n, next := field(t.b, t.at)
 		if t.bad = next < 0; t.bad {
 			return false
 		}
 		if t.at = next; tag == tagTag {
+			t.tag = content(t.b, n, next)
 			return true
 		}
 	}
@@ -170,13 +136,4 @@ func (t *Tags) Err() error {
 		return malformed("a field of an event", t.at)
 	}
 	return nil
-}
-
-// part returns the length-prefixed bytes at b[i:].
-func part(b []byte, i int) (p []byte, next int) {
-	from, to := span(b, i)
-	if to < 0 {
-		return nil, -1
-	}
-	return b[from:to:to], to
 }

@@ -7,47 +7,58 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 )
 
-// varint decodes the varint at b[i:]. next is the index after it, or -1 if it is truncated or too long.
-func varint(b []byte, i int) (v uint64, next int) {
-	if i < len(b) && b[i] < 0x80 {
-		return uint64(b[i]), i + 1
-	}
-	return longVarint(b, i)
-}
-
-func longVarint(b []byte, i int) (uint64, int) {
-	v, n := binary.Uvarint(b[min(i, len(b)):])
-	if n <= 0 {
-		return 0, -1
-	}
-	return v, i + n
-}
-
-// span returns the bounds of the length-prefixed bytes at b[i:]. to is -1 if they are truncated.
-func span(b []byte, i int) (from, to int) {
-	if i < len(b) && b[i] < 0x80 {
-		if to = i + 1 + int(b[i]); to > len(b) {
-			return 0, -1
+// field decodes the field that starts at b[i], which must exist. next is the index after the field, or -1 if it is
+// malformed. v is the value of a varint or fixed64 field, or the length of a length-delimited one; see content.
+//
+// Decoders make one call per field, because calls dominate the cost of decoding a small event.
+func field(b []byte, i int) (tag, v uint64, next int) {
+	if tag, next = uint64(b[i]), i+1; tag < 1<<3 || tag >= 0x80 {
+		tag, next = longVarint(b, i)
+		if number := tag >> 3; next < 0 || number < uint64(protowire.MinValidNumber) || number > uint64(protowire.MaxValidNumber) {
+			return 0, 0, -1
 		}
-		return i + 1, to
 	}
-	n, from := longVarint(b, i)
-	if from < 0 || n > uint64(len(b)-from) {
-		return 0, -1
+	switch typ := protowire.Type(tag & 7); typ {
+	case protowire.VarintType, protowire.BytesType:
+		if next < len(b) && b[next] < 0x80 {
+			v, next = uint64(b[next]), next+1
+		} else if v, next = longVarint(b, next); next < 0 {
+			return 0, 0, -1
+		}
+		if typ == protowire.VarintType {
+			return tag, v, next
+		}
+		if v <= uint64(len(b)-next) {
+			return tag, v, next + int(v)
+		}
+	case protowire.Fixed64Type:
+		if len(b)-next >= 8 {
+			return tag, binary.LittleEndian.Uint64(b[next:]), next + 8
+		}
+	default: // no known field has such a type
+		if n := protowire.ConsumeFieldValue(protowire.Number(tag>>3), typ, b[next:]); n >= 0 {
+			return tag, 0, next + n
+		}
 	}
-	return from, from + int(n)
+	return 0, 0, -1
 }
 
-// skip skips the value of an unknown field, or of a known field with the wrong wire type, as the generated code does.
-func skip(b []byte, i int, tag uint64) (next int) {
-	if number := tag >> 3; number < uint64(protowire.MinValidNumber) || number > uint64(protowire.MaxValidNumber) || i > len(b) {
-		return -1
+// content returns the bytes of a length-delimited field, given the results of field.
+func content(b []byte, length uint64, next int) []byte { return b[next-int(length) : next : next] }
+
+// longVarint decodes the varint at b[i:]. next is the index after it, or -1 if it is truncated or too long.
+func longVarint(b []byte, i int) (v uint64, next int) {
+	for shift := uint(0); shift < 64 && i < len(b); shift += 7 {
+		c := b[i]
+		i++
+		if v |= uint64(c&0x7f) << shift; c < 0x80 {
+			if shift == 63 && c > 1 {
+				break
+			}
+			return v, i
+		}
 	}
-	n := protowire.ConsumeFieldValue(protowire.Number(tag>>3), protowire.Type(tag&7), b[i:])
-	if n < 0 {
-		return -1
-	}
-	return i + n
+	return 0, -1
 }
 
 func malformed(what string, at int) error {
