@@ -28,6 +28,9 @@ const (
 
 // IsType reports whether a content type denotes JSON. It returns false for the empty string.
 func IsType(contentType string) bool {
+	if contentType == TypeJSON {
+		return true
+	}
 	media := mediaType(contentType)
 	return media == TypeJSON || media == "text/json" || strings.HasSuffix(media, "+json")
 }
@@ -43,7 +46,7 @@ func Parse(data []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !json.Valid(text) {
+	if !Valid(text) {
 		return nil, invalidJSON(text)
 	}
 	return text, nil
@@ -67,7 +70,7 @@ func Classify(data []byte, declared string) (kept []byte, contentType string, er
 	}
 	text, err := Text(data)
 	switch {
-	case err == nil && json.Valid(text):
+	case err == nil && Valid(text):
 		return text, TypeJSON, nil
 	case beginsLikeJSON(data):
 		_, err = Parse(data)

@@ -3,13 +3,12 @@ package jsondata
 import (
 	"bytes"
 	"encoding/json"
-	"unicode/utf8"
 )
 
 // Value returns a JSON document in a form that can be embedded in other JSON, without surrounding whitespace or a byte
 // order mark. It returns nil if data is not JSON.
 func Value(data []byte) []byte {
-	if !utf8.Valid(data) || !json.Valid(data) {
+	if !Valid(data) {
 		text, err := Parse(data) // handles a byte order mark and UTF-16
 		if err != nil {
 			return nil
@@ -23,7 +22,7 @@ func Value(data []byte) []byte {
 // breaks. If data is not JSON, it returns dst unchanged and false.
 func AppendLine(dst, data []byte) ([]byte, bool) {
 	value := Value(data)
-	if value == nil || !bytes.ContainsAny(value, "\r\n") {
+	if value == nil || bytes.IndexByte(value, '\n') < 0 && bytes.IndexByte(value, '\r') < 0 {
 		return append(dst, value...), value != nil
 	}
 	line := bytes.NewBuffer(dst)

@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/kafka"
 	"github.com/gesta-db/gesta/internal/source"
 )
@@ -118,7 +119,7 @@ func (m *converter) wrap(e *source.Event, r *kgo.Record) {
 	case declared != "":
 		e.ContentType = declared
 	case len(r.Value) == 0:
-	case isJSON(r.Value):
+	case jsondata.Valid(r.Value):
 		e.ContentType = typeJSON
 	default:
 		e.ContentType = typeBytes

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/kafka"
 	"github.com/gesta-db/gesta/internal/kafka/confluent"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -194,7 +195,7 @@ func refuse(e *source.Event, r *kgo.Record, why error) {
 // needsRegistry reports whether a record's value appears to be Avro or Protobuf in Confluent's wire format.
 func needsRegistry(r *kgo.Record) bool {
 	_, payload, framed := confluent.Identify(headerOf(r, confluent.ValueHeader), r.Value)
-	return framed && len(payload) > 0 && !isJSON(payload)
+	return framed && len(payload) > 0 && !jsondata.Valid(payload)
 }
 
 // undecodedWarning describes the records that were stored although the source has no schema registry.

@@ -1,4 +1,4 @@
-package kafka
+package jsondata
 
 import (
 	"encoding/binary"
@@ -7,9 +7,9 @@ import (
 	"unicode/utf8"
 )
 
-// isJSON reports whether b is a single JSON document in UTF-8. It is equivalent to json.Valid and utf8.Valid but
-// several times faster, which matters because it runs on every record without a content type.
-func isJSON(b []byte) bool {
+// Valid reports whether b is a single JSON document in UTF-8, without a byte order mark. It is equivalent to json.Valid
+// and utf8.Valid, but several times faster.
+func Valid(b []byte) bool {
 	i := skipSpace(b, 0)
 	if i == len(b) || b[i] > '{' {
 		return false

@@ -1,4 +1,4 @@
-package kafka
+package jsondata
 
 import (
 	"encoding/json"
@@ -16,12 +16,12 @@ var documents = []string{
 	strings.Repeat("[", maxDepth) + strings.Repeat("]", maxDepth), strings.Repeat("[", maxDepth+1) + strings.Repeat("]", maxDepth+1), "", " ",
 }
 
-// TestIsJSON compares isJSON with the standard library, including on documents with one byte changed or removed.
-func TestIsJSON(t *testing.T) {
+// TestValid compares Valid with the standard library, including on documents with one byte changed or removed.
+func TestValid(t *testing.T) {
 	const special = `"\{}[],:-+.eE0123456789tfnu `
 	rng := rand.New(rand.NewPCG(1, 2))
 	for _, d := range documents {
-		if got, want := isJSON([]byte(d)), validJSON([]byte(d)); got != want {
+		if got, want := Valid([]byte(d)), validJSON([]byte(d)); got != want {
 			t.Errorf("%.80q: %v", d, got)
 		}
 		for range 3000 {
@@ -38,29 +38,29 @@ func TestIsJSON(t *testing.T) {
 			default:
 				b = append(b[:at], b[at+1:]...)
 			}
-			if got, want := isJSON(b), validJSON(b); got != want {
+			if got, want := Valid(b), validJSON(b); got != want {
 				t.Fatalf("%q: %v", b, got)
 			}
 		}
 	}
 }
 
-func FuzzIsJSON(f *testing.F) {
+func FuzzValid(f *testing.F) {
 	for _, d := range documents {
 		if len(d) < 1000 {
 			f.Add([]byte(d))
 		}
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		if got, want := isJSON(b), validJSON(b); got != want {
+		if got, want := Valid(b), validJSON(b); got != want {
 			t.Errorf("%q: %v", b, got)
 		}
 	})
 }
 
-func BenchmarkIsJSON(b *testing.B) {
+func BenchmarkValid(b *testing.B) {
 	value := []byte(`{"id":"` + strings.Repeat("abcdefghij klmno", 15) + `","total":12.5,"tags":["a","b"]}`)
-	for name, valid := range map[string]func([]byte) bool{"here": isJSON, "library": validJSON} {
+	for name, valid := range map[string]func([]byte) bool{"here": Valid, "library": validJSON} {
 		b.Run(name, func(b *testing.B) {
 			b.SetBytes(int64(len(value)))
 			for range b.N {
