@@ -133,6 +133,9 @@ func stateText(s *eventwire.State) (string, error) {
 }
 
 func appendMetadata(dst []byte, metadata map[string]string) []byte {
+	if len(metadata) == 0 {
+		return dst
+	}
 	var others []byte
 	recorded, found := metadata[eventwire.AttributeTypes]
 	typed := strings.Fields(recorded)
@@ -190,8 +193,9 @@ func isText(data []byte) bool {
 	})
 }
 
+// appendName writes the name of an attribute, which never contains a character that JSON escapes.
 func appendName(dst []byte, attr string) []byte {
-	return append(jsonquote.Append(append(dst, ','), attr), ':')
+	return append(append(append(dst, ',', '"'), attr...), '"', ':')
 }
 
 func appendText(dst []byte, attr, value string) []byte {
@@ -214,9 +218,9 @@ func appendTime(dst []byte, attr string, t time.Time) ([]byte, error) {
 	if t.IsZero() {
 		return dst, nil
 	}
-	text, err := t.UTC().MarshalText() // RFC 3339; fails unless the year has four digits
+	dst, err := t.UTC().AppendText(append(appendName(dst, attr), '"')) // RFC 3339; fails unless the year has four digits
 	if err != nil {
 		return nil, err
 	}
-	return appendText(dst, attr, string(text)), nil
+	return append(dst, '"'), nil
 }

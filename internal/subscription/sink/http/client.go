@@ -44,7 +44,8 @@ func newTransport() *http.Transport {
 		DialContext:         (&net.Dialer{Timeout: 30 * time.Second}).DialContext,
 		TLSHandshakeTimeout: 10 * time.Second,
 		ForceAttemptHTTP2:   true,
-		MaxIdleConnsPerHost: 64, // one for each delivery that can be in flight
+		MaxIdleConnsPerHost: 64,       // one for each delivery that can be in flight
+		WriteBufferSize:     64 << 10, // a typical batch needs one system call
 		IdleConnTimeout:     20 * time.Second,
 		HTTP2:               &http.HTTP2Config{SendPingTimeout: 10 * time.Second, PingTimeout: 10 * time.Second},
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -24,12 +25,21 @@ type message struct {
 	id     string
 }
 
+// itemOverhead is about how much larger an event is as a CloudEvent than in the log.
+const itemOverhead = 256
+
 func (o *Sink) message(events []subscription.Event) (*message, error) {
 	if o.committed != nil {
 		return committedMessage(o.committed, events)
 	}
-	m := &message{header: http.Header{"Content-Type": {o.contentType()}}}
-	names := sha256.New()
+	size := 0
+	for i := range events {
+		size += len(events[i].Recorded) + itemOverhead
+	}
+	m := &message{header: http.Header{"Content-Type": {o.contentType()}}, body: make([]byte, 0, size)}
+	stable := !o.batch || o.perCommit // any other batch can be divided differently when it is retried
+	needsID := stable || len(o.signers) > 0
+	var names []byte
 	if o.batch {
 		m.body = append(m.body, '[')
 	}
@@ -47,16 +57,21 @@ func (o *Sink) message(events []subscription.Event) (*message, error) {
 		if m.body, err = o.appendItem(m.body, &rec, &events[i]); err != nil {
 			return nil, eventFailure(err)
 		}
-		names.Write(subscription.AppendName(nil, events[i].Subscription, &rec, events[i].Restart))
+		if needsID {
+			names = subscription.AppendName(names, events[i].Subscription, &rec, events[i].Restart)
+		}
 	}
 	if o.batch {
 		m.body = append(m.body, ']')
 	}
-	m.id = hex.EncodeToString(names.Sum(nil))
+	if needsID {
+		sum := sha256.Sum256(names)
+		m.id = hex.EncodeToString(sum[:])
+	}
 	// net/http retries a POST on a connection that the server has closed only if this header is present. An empty
 	// header is not sent.
 	m.header["Idempotency-Key"] = nil
-	if !o.batch || o.perCommit { // any other batch can be divided differently when it is retried
+	if stable {
 		m.header.Set("Idempotency-Key", m.id)
 	}
 	if !o.batch && o.body != nil {
@@ -135,7 +150,7 @@ func cloudEvent(dst []byte, rec *eventwire.Recorded, e *subscription.Event) ([]b
 		return nil, err
 	}
 	dst = append(dst[:len(dst)-1], `,"gestarestart":"`...) // a string, because CloudEvents integers have 32 bits
-	dst = append(append(dst, itoa(e.Restart)...), '"')
+	dst = append(strconv.AppendInt(dst, e.Restart, 10), '"')
 	if e.Repeated {
 		dst = append(dst, `,"gestarepeated":true`...)
 	}

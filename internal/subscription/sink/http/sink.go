@@ -157,13 +157,13 @@ func (o *Sink) Deliver(ctx context.Context, events []subscription.Event) error {
 // dropUnencodable omits tombstones for which the custom body cannot be built because they have no data.
 func (o *Sink) dropUnencodable(events []subscription.Event) []subscription.Event {
 	unencodable := func(e subscription.Event) bool {
-		if o.body == nil || !e.Removes() {
+		if !e.Removes() {
 			return false
 		}
 		_, err := o.custom(nil, &e)
 		return err != nil && errs.AsPanic(err) == nil // a panic must fail the delivery, not drop the event
 	}
-	if !slices.ContainsFunc(events, unencodable) {
+	if o.body == nil || !slices.ContainsFunc(events, unencodable) {
 		return events
 	}
 	return slices.DeleteFunc(slices.Clone(events), unencodable)
