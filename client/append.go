@@ -55,6 +55,18 @@ type appendOptions struct {
 	newLife   bool
 }
 
+// applyAppendOptions returns the result of the options. It allocates only if there are any.
+func applyAppendOptions(opts []AppendOption) appendOptions {
+	if len(opts) == 0 {
+		return appendOptions{}
+	}
+	var o appendOptions
+	for _, opt := range opts {
+		opt(&o)
+	}
+	return o
+}
+
 // CommandID sets an idempotency key for the whole commit, in addition to the event IDs. It has at most 256 bytes and
 // must be unique within the first stream. The server derives missing event IDs from it, so it recognizes the same
 // commit with the same CommandID as a duplicate.

@@ -56,11 +56,7 @@ func (cl *call) recycle() {
 
 // encode encodes an AppendRequest into cl.request.
 func (cl *call) encode(ctx context.Context, streams []Append, opts []AppendOption) *Error {
-	var o appendOptions
-	for _, opt := range opts {
-		opt(&o)
-	}
-	cl.request = appendRequest(cl.request[:0], streams, o, traceparentOf(ctx))
+	cl.request = appendRequest(cl.request[:0], streams, applyAppendOptions(opts), traceparentOf(ctx))
 	if len(cl.request) > maxRequest {
 		return tooLarge(len(cl.request))
 	}

@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"fmt"
 
 	"google.golang.org/grpc/mem"
@@ -41,7 +42,12 @@ func (rawCodec) Unmarshal(in mem.BufferSlice, v any) error {
 	}
 	n := in.Len()
 	if f.keep || cap(f.data) < n {
-		f.data = make([]byte, n)
+		parts := make([][]byte, 0, 64)
+		for _, b := range in {
+			parts = append(parts, b.ReadOnlyData())
+		}
+		f.data = bytes.Join(parts, nil) // unlike make, it does not clear the memory first
+		return nil
 	}
 	f.data = f.data[:n]
 	in.CopyTo(f.data)

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"math/rand/v2"
 
+	"google.golang.org/protobuf/encoding/protowire"
+
 	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/handling"
@@ -33,11 +35,14 @@ func appendRequest(dst []byte, streams []Append, o appendOptions, traceparent st
 	return c.Bytes()
 }
 
+// streamOverhead is the typical size of the tags, lengths and expectation of a stream in a commit.
+const streamOverhead = 16
+
 // appendStream encodes the events and states of one stream of a commit.
 func appendStream(c *wire.Codec, a *Append, add eventDefaults) {
-	size := len(a.Topic) + len(a.Key)
+	size := len(a.Topic) + len(a.Key) + streamOverhead
 	for i := range a.Events {
-		size += sizeEvent(&a.Events[i], add)
+		size += 1 + protowire.SizeBytes(sizeEvent(&a.Events[i], add))
 	}
 	for i := range a.States {
 		size += len(a.States[i].Data)

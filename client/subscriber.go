@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"runtime"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -117,6 +118,7 @@ func (s *subscriber) sendAll(life context.Context) {
 	for {
 		select {
 		case <-s.ready:
+			runtime.Gosched() // let the handlers of the same frame finish, so that their verdicts share a message
 		case <-life.Done():
 			return
 		}

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"errors"
+	"slices"
 	"unsafe"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -177,9 +178,10 @@ func (c *Codec) Open(number uint32, present bool) bool {
 }
 
 // OpenAbout starts writing a nested message of about size bytes. A good estimate avoids moving the message when its
-// length is filled in.
+// length is filled in, and growing the buffer more than once.
 func (c *Codec) OpenAbout(number uint32, size int) {
 	length := protowire.SizeVarint(uint64(size))
+	c.b = slices.Grow(c.b, 1+length+size)
 	c.b = append(append(c.b, byte(number<<3|2)), make([]byte, length)...)
 	c.marks[c.depth] = mark{len(c.b), length}
 	c.depth++
