@@ -37,9 +37,13 @@ type slots struct {
 	n     int
 }
 
+// maxLoadEighths is how many eighths of a hash table may be used. Most lookups are misses, which probe 4 slots on average
+// at this load, but 32 at seven eighths.
+const maxLoadEighths = 5
+
 // newSlots returns a hash table that holds the expected number of positions without growing.
 func newSlots(expected int) slots {
-	size := 1 << bits.Len(uint(max(expected, 48)*8/7))
+	size := 1 << bits.Len(uint(max(expected, 32)*8/maxLoadEighths))
 	return slots{words: make([]uint64, size)}
 }
 
@@ -49,7 +53,7 @@ func word(hash uint64, i uint32) uint64 { return hash&^0xffffffff | uint64(i+1) 
 
 // put inserts position i under hash. hashOf returns the hashes of existing positions when the table grows.
 func (s *slots) put(hash uint64, i uint32, hashOf func(uint32) uint64) {
-	if s.n >= len(s.words)/8*7 {
+	if s.n >= len(s.words)/8*maxLoadEighths {
 		s.grow(hashOf)
 	}
 	s.place(word(hash, i), hash)

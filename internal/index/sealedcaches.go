@@ -76,7 +76,11 @@ func (sc *sealedCaches) coldHead(v *view, hash uint64, topic, key []byte) (Head,
 // SealedIDs appends the offsets of events or commands with this ID hash in the ingested segments of the ID window. They
 // are only candidates: the IDs may differ, and a few may already have left the window.
 func (sc *sealedCaches) SealedIDs(hash uint64, dst []uint64) ([]uint64, error) {
-	<-sc.warm.ids
+	select {
+	case <-sc.warm.ids: // unlike a blocking receive, this does not lock the closed channel
+	default:
+		<-sc.warm.ids
+	}
 	if sc.warm.err != nil {
 		return dst, sc.warm.err
 	}

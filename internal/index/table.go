@@ -6,7 +6,7 @@ import (
 	"sync/atomic"
 )
 
-// table is the active table: the in-memory index of one unsealed segment. It takes about 70 bytes per event, and 60
+// table is the active table: the in-memory index of one unsealed segment. It takes about 75 bytes per event, and 65
 // bytes plus the key per stream.
 //
 // There is one writer, which holds the lock for a whole Add, so readers see a commit completely or not at all. A frozen

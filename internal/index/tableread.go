@@ -30,6 +30,21 @@ func (t *table) ids(hash uint64, dst []uint64) []uint64 {
 	return dst
 }
 
+// hasID reports whether the table has one of the ID hashes.
+func (t *table) hasID(hashes []uint64) bool {
+	defer t.runlock(t.rlock())
+	words := t.byID.words
+	mask := uint64(len(words) - 1)
+	for _, hash := range hashes {
+		for at := hash & mask; words[at] != 0; at = (at + 1) & mask {
+			if w := words[at]; w>>32 == hash>>32 && t.idHash(uint32(w)-1) == hash {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // idOffset returns the offset of the event or command at a position from t.byID.
 func (t *table) idOffset(i uint32) uint64 {
 	if i&commandBit != 0 {

@@ -88,6 +88,12 @@ func (vh *viewHolder) ActiveIDs(hash uint64, dst []uint64) []uint64 {
 	return dst
 }
 
+// HasActiveID reports whether ActiveIDs has a result for any of the hashes. It locks each table once, so it is the
+// faster way to rule out duplicates in a large commit.
+func (vh *viewHolder) HasActiveID(hashes []uint64) bool {
+	return slices.ContainsFunc(vh.view.Load().active, func(t *table) bool { return t.hasID(hashes) })
+}
+
 // ActiveRemoval returns the entry of the newest removal record in the active tables, or 0 if there is none.
 func (vh *viewHolder) ActiveRemoval() (entry uint64) {
 	for _, t := range vh.view.Load().active {

@@ -77,8 +77,8 @@ func (n *Node) leadsShard(number uint32) bool {
 // shardLoad returns the offset of the newest event of a local replica, and reports whether many appends are queued.
 func (n *Node) shardLoad(number uint32) (newest uint64, busy bool) {
 	if l := n.engine.host.Local(number); l != nil {
-		s := l.Status()
-		return s.LastEvent, s.Queued > busyBytes
+		newest, queued := l.Activity()
+		return newest, queued > busyBytes
 	}
 	return 0, false
 }

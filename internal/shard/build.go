@@ -75,15 +75,17 @@ func (t *task) encodedSize() int {
 // newBuilder starts the next entry. need is the encoded size of its first task; the buffer also has room for the queued
 // tasks that are likely to follow.
 func (c *Core) newBuilder(need int, notBefore int64) *builder {
+	tasks, ids := 1, len(c.queue[0].ids)
 	for _, t := range c.queue[1:] {
 		if need >= c.cfg.Limits.EntryBytes {
 			break
 		}
-		need += t.encodedSize()
+		need, tasks, ids = need+t.encodedSize(), tasks+1, ids+len(t.ids)
 	}
+	f := &proposal{index: c.rep.Next(), tasks: make([]*task, 0, tasks), undo: make([]pendingUndo, 0, tasks), ids: make([]uint64, 0, ids)}
 	p := &c.proposed
 	b := builders.Get().(*builder)
-	*b = builder{data: b.data, shard: uint64(c.cfg.Number), lastOffset: p.lastOffset, lastTime: p.lastTime, firstReply: len(c.confirms.replies), proposal: &proposal{index: c.rep.Next()}}
+	*b = builder{data: b.data, shard: uint64(c.cfg.Number), lastOffset: p.lastOffset, lastTime: p.lastTime, firstReply: len(c.confirms.replies), proposal: f}
 	p.lastTime = max(c.now.UnixNano(), p.lastTime, notBefore)
 	b.prelude = event.Prelude{Term: c.rep.Status().Term, FirstOffset: p.lastOffset + 1, Recorded: p.lastTime}
 	b.data = slices.Grow(b.data, need+2*recordOverhead)
@@ -112,7 +114,7 @@ func (c *Core) write(b *builder, t *task) {
 		t.call.Outcome.Position = c.position(o.LastOffset)
 	}
 	for _, h := range t.ids {
-		c.proposed.ids[h] = b.proposal.index
+		c.proposed.ids.add(h)
 	}
 	b.proposal.ids = append(b.proposal.ids, t.ids...)
 	b.proposal.tasks = append(b.proposal.tasks, t)

@@ -23,7 +23,7 @@ func (s *store) Command(topic, key, id []byte) (o event.Outcome, digest [32]byte
 	}
 	defer s.release()
 	var room [4]uint64
-	if offsets, err := s.resolver.candidates(index.CommandHash(topic, key, id), room[:0]); err != nil || len(offsets) == 0 {
+	if offsets, err := s.resolver.candidates(index.CommandHash(topic, key, id), false, room[:0]); err != nil || len(offsets) == 0 {
 		return o, digest, false, s.reportCorruption(err) // the common case
 	}
 	return s.findCommand(topic, key, id)

@@ -7,7 +7,7 @@ type pendingState struct {
 	lastOffset uint64
 	lastTime   int64
 	heads      map[string]pendingHead // by streamKey
-	ids        map[uint64]uint64      // ID hash → entry index
+	ids        hashSet                // hashes of event and command IDs
 	scratch    []byte                 // buffer for building keys of heads
 }
 
@@ -28,7 +28,7 @@ type pendingUndo struct {
 
 // reset discards all pending state and continues from the given applied offset and time.
 func (p *pendingState) reset(lastOffset uint64, lastTime int64) {
-	*p = pendingState{lastOffset: lastOffset, lastTime: lastTime, heads: map[string]pendingHead{}, ids: map[uint64]uint64{}}
+	*p = pendingState{lastOffset: lastOffset, lastTime: lastTime, heads: map[string]pendingHead{}}
 }
 
 // head returns a stream's newest proposed event, or false if the stream has none in flight.
@@ -69,11 +69,9 @@ func (p *pendingState) rollback(f *proposal) {
 	p.forgetIDs(f)
 }
 
-// forgetIDs drops the ID hashes of an entry, except those that a later entry has proposed again.
+// forgetIDs drops the ID hashes of an entry. Those that a later entry has proposed again remain.
 func (p *pendingState) forgetIDs(f *proposal) {
 	for _, id := range f.ids {
-		if p.ids[id] == f.index {
-			delete(p.ids, id)
-		}
+		p.ids.remove(id)
 	}
 }

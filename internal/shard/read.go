@@ -23,6 +23,8 @@ const (
 	batchEvents = 4096
 	// initialArenaBytes is the initial size of a reader's buffer for events from disk.
 	initialArenaBytes = 16 << 10
+	// maxArenaBytes is the size up to which that buffer grows. A batch ends with a whole entry, usually of up to 1 MiB.
+	maxArenaBytes = batchBytes + 1<<20
 	// batchOffsets limits the offsets that a filter may skip before the reader reports its progress.
 	batchOffsets = 100_000
 )
@@ -281,7 +283,7 @@ func (r *reader) addToBatch(payload []byte, copied bool) {
 		start := len(r.arena)
 		if start+len(payload) > cap(r.arena) {
 			// Earlier events stay in the old array. Grow by doubling, since most readers need little.
-			r.arena = make([]byte, 0, max(min(2*cap(r.arena), batchBytes+batchBytes/4), initialArenaBytes, len(payload)))
+			r.arena = make([]byte, 0, max(min(2*cap(r.arena), maxArenaBytes), initialArenaBytes, len(payload)))
 			start = 0
 		}
 		r.arena = append(r.arena, payload...)

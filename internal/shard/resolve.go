@@ -39,6 +39,7 @@ func (r *resolver) resolve(t *task) error {
 		hashIDs(t)
 	}
 	commit := t.call.Commit
+	t.sealedOnly = !commit.AlreadyStored && !r.ix.HasActiveID(t.ids)
 	t.heads = slices.Grow(t.head1[:0], len(commit.Streams))
 	n := 0
 	for i := range commit.Streams {
@@ -89,11 +90,11 @@ func (r *resolver) head(t *task, i int) (index.Head, error) {
 }
 
 // candidates appends to room the offsets of the events whose ID has the given hash. Hashes can collide, so the caller
-// must compare each ID in full.
-func (r *resolver) candidates(hash uint64, room []uint64) ([]uint64, error) {
+// must compare each ID in full. sealedOnly skips the active tables.
+func (r *resolver) candidates(hash uint64, sealedOnly bool, room []uint64) ([]uint64, error) {
 	offsets, err := r.ix.SealedIDs(hash, room)
-	if err != nil {
-		return nil, err
+	if err != nil || sealedOnly {
+		return offsets, err
 	}
 	return r.ix.ActiveIDs(hash, offsets), nil
 }
@@ -102,7 +103,7 @@ func (r *resolver) candidates(hash uint64, room []uint64) ([]uint64, error) {
 // all events of the task.
 func (r *resolver) findID(t *task, s *event.Append, n, j int) error {
 	var room [4]uint64
-	offsets, err := r.candidates(t.ids[n], room[:0])
+	offsets, err := r.candidates(t.ids[n], t.sealedOnly, room[:0])
 	if err != nil {
 		return err
 	}

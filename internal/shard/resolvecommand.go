@@ -16,7 +16,7 @@ func (r *resolver) findCommand(t *task) error {
 	scopes := t.ids[len(t.ids)-len(streams):]
 	for i := range streams {
 		var room [4]uint64
-		offsets, err := r.candidates(scopes[i], room[:0])
+		offsets, err := r.candidates(scopes[i], t.sealedOnly, room[:0])
 		if err != nil {
 			return err
 		}

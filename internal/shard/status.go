@@ -72,6 +72,11 @@ func (s *Shard) Status() Status {
 	return st
 }
 
+// Activity returns Status.LastEvent and Status.Queued, at a fraction of the cost of Status.
+func (s *Shard) Activity() (lastEvent uint64, queued int64) {
+	return s.status.Load().LastEvent, s.admission.queued.Load()
+}
+
 // IndexBytes returns the size of the index on disk. It is separate from Status, which is called constantly and is much
 // cheaper.
 func (s *store) IndexBytes() int64 {

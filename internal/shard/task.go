@@ -24,6 +24,8 @@ type task struct {
 	// scope of each stream.
 	ids     []uint64
 	command bool // the commit has a command ID
+	// sealedOnly is set if the lookups found none of ids in an active table. Validation checks those tables again.
+	sealedOnly bool
 	// baseID is the hash of the event ID on which the commit depends. baseSealed is set if the first stream's sealed
 	// head has that ID, and baseMatches if its current head has it at validation.
 	baseID      uint64

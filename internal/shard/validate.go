@@ -122,7 +122,7 @@ func (c *Core) validate(t *task) verdict {
 		return c.validateHeads(t)
 	}
 	for _, h := range t.ids {
-		if _, inFlight := c.proposed.ids[h]; inFlight {
+		if c.proposed.ids.contains(h) {
 			return wait
 		}
 	}
@@ -148,6 +148,9 @@ func (c *Core) validate(t *task) verdict {
 // idsChecked reports whether every in-memory event that shares a hash with one of the task's IDs has been compared in
 // full.
 func (a *appliedState) idsChecked(t *task) bool {
+	if !a.ix.HasActiveID(t.ids) {
+		return true
+	}
 	var room [4]uint64
 	for _, h := range t.ids {
 		for _, offset := range a.ix.ActiveIDs(h, room[:0]) {

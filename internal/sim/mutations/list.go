@@ -218,8 +218,8 @@ var List = []Mutation{
 	{
 		Rule: "validate: ids in flight are not consulted",
 		File: "internal/shard/validate.go",
-		Old:  "		if _, inFlight := c.proposed.ids[h]; inFlight {",
-		New:  "		if _, inFlight := c.proposed.ids[h]; false && inFlight {",
+		Old:  "		if c.proposed.ids.contains(h) {",
+		New:  "		if false && c.proposed.ids.contains(h) {",
 	},
 	{
 		Rule: "validate: a stream starts at revision 1 regardless of its first append",
