@@ -19,26 +19,39 @@ func checkFields(request any) error {
 
 // checkKnown recursively rejects unknown fields. Silently ignoring a newer client's condition or filter would produce a
 // wrong result.
-func checkKnown(m protoreflect.Message, path string) error {
-	if unknown := m.GetUnknown(); len(unknown) > 0 {
-		return errUnknownField(path)
+func checkKnown(m protoreflect.Message, prefix string) error {
+	if path, found := findUnknown(m); found {
+		return errUnknownField(prefix + path)
 	}
-	var err error
-	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
-		if f.Message() == nil || f.IsMap() {
-			return true
+	return nil
+}
+
+// findUnknown returns the path of the first message within m that has an unknown field. It is empty for m itself, and
+// otherwise ends with a dot.
+func findUnknown(m protoreflect.Message) (path string, found bool) {
+	if len(m.GetUnknown()) > 0 {
+		return "", true
+	}
+	fields := m.Descriptor().Fields()
+	for i := range fields.Len() {
+		f := fields.Get(i)
+		if f.Message() == nil || f.IsMap() || !m.Has(f) {
+			continue
 		}
-		name := path + string(f.Name())
 		if !f.IsList() {
-			err = checkKnown(v.Message(), name+".")
-			return err == nil
+			if path, found := findUnknown(m.Get(f).Message()); found {
+				return string(f.Name()) + "." + path, true
+			}
+			continue
 		}
-		for i := 0; i < v.List().Len() && err == nil; i++ {
-			err = checkKnown(v.List().Get(i).Message(), fmt.Sprintf("%s[%d].", name, i))
+		list := m.Get(f).List()
+		for j := range list.Len() {
+			if path, found := findUnknown(list.Get(j).Message()); found {
+				return fmt.Sprintf("%s[%d].%s", f.Name(), j, path), true
+			}
 		}
-		return err == nil
-	})
-	return err
+	}
+	return "", false
 }
 
 func errUnknownField(path string) error {
