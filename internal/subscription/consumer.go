@@ -163,10 +163,10 @@ func (g *consumerGroups) extend(ctx context.Context, of string, all []string, le
 // the i-th attempt, and ask builds the request for the attempts with the given indexes. The result lists the attempts
 // that had already ended, and the names that no node has issued.
 func (g *consumerGroups) callOwners(ctx context.Context, n int, name func(int) string, ask func([]int) consumerRequest) (late []string, err error) {
-	owners := map[uint64][]int{}
+	owners, nodes := map[uint64][]int{}, g.nodes()
 	for i := range n {
 		owner, ok := attemptOwner(name(i))
-		if !ok || !slices.Contains(g.nodes(), owner) {
+		if !ok || !slices.Contains(nodes, owner) {
 			late = append(late, name(i))
 			continue
 		}
@@ -174,16 +174,22 @@ func (g *consumerGroups) callOwners(ctx context.Context, n int, name func(int) s
 	}
 	var mu sync.Mutex
 	var asked sync.WaitGroup
-	for owner, here := range owners {
-		asked.Go(func() {
-			q := ask(here)
-			a, failed := g.callNode(ctx, owner, &q)
-			mu.Lock()
-			defer mu.Unlock()
-			if late = append(late, a.GetLate()...); failed != nil {
-				err = failed
-			}
-		})
+	call := func(owner uint64) {
+		q := ask(owners[owner])
+		a, failed := g.callNode(ctx, owner, &q)
+		mu.Lock()
+		defer mu.Unlock()
+		if late = append(late, a.GetLate()...); failed != nil {
+			err = failed
+		}
+	}
+	for owner := range owners {
+		if owner != g.self() {
+			asked.Go(func() { call(owner) })
+		}
+	}
+	if owners[g.self()] != nil {
+		call(g.self()) // it does not block
 	}
 	asked.Wait()
 	return late, err

@@ -2,8 +2,8 @@ package subscription
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -56,7 +56,7 @@ func (a *attempts) take(consumer string, limit int, until time.Time) []*attempt 
 	taken := a.choose(consumer, limit)
 	n := len(taken)
 	for _, t := range taken {
-		t.name, t.consumer, t.until = fmt.Sprintf("%s%d", a.prefix, t.number), consumer, until
+		t.name, t.consumer, t.until = a.prefix+strconv.FormatUint(t.number, 10), consumer, until
 		a.inFlight[t.name] = t
 	}
 	if n > 0 {

@@ -237,7 +237,7 @@ func (c *Core) advancePosition() {
 	c.cursor.Position.Offset = offset
 }
 
-// Next returns the actions to perform now. Call it after every input, and at the time given in Work.Wake.
+// Next returns the actions to perform now. Call it after every input or series of calls to Delivered, and at the time given in Work.Wake.
 func (c *Core) Next(now time.Time) Work {
 	var w Work
 	c.now = now
@@ -269,10 +269,11 @@ func (c *Core) deliver() (all []*Delivery) {
 	for c.mayDeliver() {
 		if d := c.nextDelivery(); d != nil {
 			all = append(all, d)
-		} else if !c.expireSuspect() {
+		} else if c.window.notDue = 0; !c.expireSuspect() {
 			break
 		}
 	}
+	c.window.notDue = 0
 	return all
 }
 

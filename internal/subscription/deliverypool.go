@@ -55,10 +55,29 @@ func (w *worker) runDeliveries(next chan deliveryTask) {
 		if errs.Escalate(e.ctx, err) {
 			return // the delivery stays in flight, so it is not counted as a failure and the cursor cannot pass it
 		}
-		if !w.post(func() {
-			w.pool.release(next)
-			w.core.Delivered(time.Now(), e.delivery.ID, err)
-		}) {
+		select {
+		case w.results <- deliveryResult{next, e.delivery.ID, err}:
+		case <-w.done:
+			return
+		}
+	}
+}
+
+// deliveryResult reports that the goroutine with the input next has finished a delivery.
+type deliveryResult struct {
+	next chan deliveryTask
+	id   uint64
+	err  error
+}
+
+// settle passes a result to the core, with all others that are ready. One step then replaces all of these deliveries.
+func (w *worker) settle(r deliveryResult) {
+	for now := time.Now(); ; {
+		w.pool.release(r.next)
+		w.core.Delivered(now, r.id, r.err)
+		select {
+		case r = <-w.results:
+		default:
 			return
 		}
 	}

@@ -9,6 +9,9 @@ type window struct {
 	streams map[HoldKey]*stream
 	scan    uint64 // number of calls to pick, each of which is one scan of the items
 	units   uint64 // the last unit number
+	// notDue is the number of leading items that pick can skip. It is valid during one call of Core.deliver, in which no
+	// item becomes due.
+	notDue int
 
 	begun    bool                // the log reader has reported its first result
 	outdated bool                // the events must be read again
@@ -138,12 +141,15 @@ func (w *window) pick(set *Settings, h *health, mayRetry bool) []*item {
 	}
 	var picked []*item
 	bytes := 0
-	for _, it := range w.items {
+	for _, it := range w.items[w.notDue:] {
 		mayEnd := len(picked) > 0 && it.unit != picked[len(picked)-1].unit
 		if mayEnd && len(picked) >= h.batchSize {
 			break
 		}
 		if !it.due() || it.stream.failing && !mayRetry {
+			if len(picked) == 0 {
+				w.notDue++
+			}
 			continue
 		}
 		if bytes += len(it.event.Recorded); mayEnd && bytes > set.BatchBytes {

@@ -62,8 +62,9 @@ type worker struct {
 
 	supervised context.Context // set by run; identifies the lane to errs.Contain
 
-	in       chan func()   // functions to run on the loop; see post
-	done     chan struct{} // closed when the loop has ended
+	in       chan func()         // functions to run on the loop; see post
+	results  chan deliveryResult // results of deliveries, for the loop
+	done     chan struct{}       // closed when the loop has ended
 	group    sync.WaitGroup
 	commands []*command
 	// reader reads the log for the current epoch until stopReading is called.
@@ -124,7 +125,7 @@ func newWorker(src Source, set Settings, log Log, throttle Throttle, logger *slo
 	}
 	return &worker{
 		src: src, log: log, core: NewCore(set), logCursor: logCursor{log: log, key: cursorKey(src.Lane)}, throttle: throttle, logger: logger,
-		in: make(chan func()), done: make(chan struct{}), stopReading: func() {}, cancelGroup: func() {},
+		in: make(chan func()), results: make(chan deliveryResult), done: make(chan struct{}), stopReading: func() {}, cancelGroup: func() {},
 	}
 }
 
@@ -157,6 +158,8 @@ func (w *worker) run(ctx context.Context) {
 		select {
 		case f := <-w.in:
 			f()
+		case r := <-w.results:
+			w.settle(r)
 		case <-timer.C:
 		case <-ctx.Done():
 		}
@@ -450,6 +453,8 @@ func (w *worker) drainInFlight() {
 		select {
 		case f := <-w.in:
 			f()
+		case r := <-w.results:
+			w.settle(r)
 		case <-timer.C:
 			return
 		}
