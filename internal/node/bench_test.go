@@ -47,5 +47,6 @@ func benchmarkAppend(b *testing.B, callers int) {
 		})
 	}
 	wg.Wait()
+	b.StopTimer() // closing the node takes longer than a short run
 	b.ReportMetric(float64(b.N)/b.Elapsed().Seconds(), "events/s")
 }
