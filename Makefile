@@ -39,6 +39,10 @@ unexport GOROOT
 endif
 endif
 
+# grpcnotrace omits gRPC's debug pages. Their templates would keep the linker from removing unused methods.
+TAGS := -tags=grpcnotrace
+export GOFLAGS := $(filter-out $(TAGS),$(shell PATH='$(PATH)'; go env GOFLAGS 2>/dev/null)) $(TAGS)
+
 # The race detector needs a C compiler. Without one, the same tests run without it and print a note.
 HAVE_CC := $(shell PATH='$(PATH)'; command -v "$$(go env CC | cut -d' ' -f1)" 2>/dev/null)
 RACE_TEST = $(if $(HAVE_CC),CGO_ENABLED=1 $(TEST) -race,echo "NOTE: no C compiler found; testing without the race detector" >&2; $(TEST))

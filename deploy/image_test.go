@@ -148,7 +148,9 @@ func TestSameUserAndPorts(t *testing.T) {
 	}
 }
 
-// TestBuildCommand checks that the Dockerfile's build command produces a static binary.
+const maxBinaryBytes = 70 << 20
+
+// TestBuildCommand checks that the Dockerfile's build command produces a static binary within the size limit.
 func TestBuildCommand(t *testing.T) {
 	build, _ := stages(t)
 	var command string
@@ -162,6 +164,9 @@ func TestBuildCommand(t *testing.T) {
 	sh.Dir, sh.Env = "..", append(os.Environ(), "VERSION=v9.8.7", "TARGETOS=linux", "TARGETARCH="+runtime.GOARCH)
 	if text, err := sh.CombinedOutput(); err != nil || command == "" {
 		t.Fatalf("%q: %v\n%s", command, err, text)
+	}
+	if info, err := os.Stat(out); err == nil && info.Size() > maxBinaryBytes {
+		t.Errorf("the binary has %d MiB; check for a call of reflect's Method or MethodByName, which disables the linker's removal of unused methods", info.Size()>>20)
 	}
 	binary, err := elf.Open(out)
 	if err != nil {

@@ -17,7 +17,7 @@ COPY . .
 ARG VERSION=unknown
 ARG TARGETOS
 ARG TARGETARCH
-RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -ldflags "-s -w -X main.version=$VERSION" -o /out/gesta ./cmd/gesta
+RUN CGO_ENABLED=0 GOOS=$TARGETOS GOARCH=$TARGETARCH go build -trimpath -tags grpcnotrace -ldflags "-s -w -X main.version=$VERSION" -o /out/gesta ./cmd/gesta
 # A new volume inherits the ownership of its mount point in the image.
 RUN mkdir /out/data
 

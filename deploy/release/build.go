@@ -39,7 +39,7 @@ func (r *release) build(p platform, to string) error {
 	if err != nil {
 		return err
 	}
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags", r.ldflags, "-o", to, "./cmd/gesta")
+	cmd := exec.Command("go", "build", "-trimpath", "-tags", "grpcnotrace", "-ldflags", r.ldflags, "-o", to, "./cmd/gesta")
 	cmd.Dir, cmd.Stderr = r.root, os.Stderr
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOOS="+p.os, "GOARCH="+p.arch)
 	return cmd.Run()

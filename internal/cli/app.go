@@ -99,7 +99,6 @@ func groupSubcommands(k *kong.Kong) error {
 type app struct {
 	World
 	ctx             context.Context
-	parser          *kong.Kong
 	timeoutGiven    bool                   // --timeout was given explicitly
 	addrGiven       bool                   // --addr was given on the command line
 	onUnreachable   func(why string)       // called after each failed attempt to reach a server; may be nil
@@ -134,39 +133,66 @@ func Run(ctx context.Context, args []string, w World) (code int) {
 	return 0
 }
 
-// newGrammar returns the command tree, with the server settings added to each command that starts a server.
+// newGrammar returns the whole command tree.
 func newGrammar() *commands {
 	var grammar commands
-	grammar.Serve.Plugins = serveFlags(nil)
-	grammar.As.ChiefOfState.Plugins = serveFlags(chiefOfStateDefaults())
-	grammar.As.Goethe.Plugins = serveFlags(goetheDefaults())
-	grammar.As.BKES.Plugins = serveFlags(bkesDefaults())
-	grammar.As.Committed.Plugins = serveFlags(committedDefaults())
+	addSettings(&grammar.Serve)
+	addSettings(&grammar.As)
 	return &grammar
 }
 
-// newParser returns the parser for the whole command line, bound to a.
-func (a *app) newParser() (*kong.Kong, error) {
-	return kong.New(newGrammar(),
-		kong.Name("gesta"), kong.Description(description), groups, kong.Bind(a), kong.Writers(a.Out, a.Err),
+// addSettings adds the server settings to a top-level command, if it starts a server.
+func addSettings(command any) {
+	switch c := command.(type) {
+	case *serveCmd:
+		c.Plugins = serveFlags(nil)
+	case *asCmd:
+		c.ChiefOfState.Plugins = serveFlags(chiefOfStateDefaults())
+		c.Goethe.Plugins = serveFlags(goetheDefaults())
+		c.BKES.Plugins = serveFlags(bkesDefaults())
+		c.Committed.Plugins = serveFlags(committedDefaults())
+	}
+}
+
+// grammarOf returns a command tree with only the named top-level command, or the whole tree if there is no such command.
+// Building the parser for the whole tree takes longer than most commands do.
+func grammarOf(name string) any {
+	for f := range reflect.TypeFor[commands]().Fields() {
+		if f.Tag.Get("name") != name {
+			continue
+		}
+		grammar := reflect.New(reflect.StructOf([]reflect.StructField{{Name: f.Name, Type: f.Type, Tag: f.Tag}}))
+		addSettings(grammar.Elem().Field(0).Addr().Interface())
+		return grammar.Interface()
+	}
+	return newGrammar()
+}
+
+// newParser returns the parser for all commands.
+func (a *app) newParser() (*kong.Kong, error) { return a.newParserFor("") }
+
+// newParserFor returns a parser for the command lines that start with the given argument.
+func (a *app) newParserFor(first string) (*kong.Kong, error) {
+	return kong.New(grammarOf(first),
+		kong.Name("gesta"), kong.Description(description), groups, kong.Writers(a.Out, a.Err),
 		kong.Exit(func(code int) { panic(exitPanic(code)) }), kong.PostBuild(addFlagAliases), kong.PostBuild(groupSubcommands),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120, NoExpandSubcommands: true}))
 }
 
 // run parses a command line and runs the selected command.
 func (a *app) run(args []string) error {
-	parser, err := a.newParser()
-	if err != nil {
-		return err
-	}
-	a.parser = parser
 	if len(args) == 0 {
 		return a.showHelp()
 	}
 	if err := checkUTF8(args); err != nil {
 		return err
 	}
-	parsed, err := parser.Parse(joinRelativeTimes(rewriteConventionalArgs(args)))
+	args = joinRelativeTimes(rewriteConventionalArgs(args))
+	parser, err := a.newParserFor(args[0])
+	if err != nil {
+		return err
+	}
+	parsed, err := parse(parser, args)
 	if err != nil {
 		return usageError(err)
 	}
@@ -176,7 +202,7 @@ func (a *app) run(args []string) error {
 	if err := resolveFlagAliases(parsed); err != nil {
 		return err
 	}
-	return parsed.Run(a)
+	return runnerOf(selected(parsed)).Run(a)
 }
 
 // checkFlagValues rejects flags with an empty value, which usually comes from an unset shell variable. For example, an
@@ -251,11 +277,15 @@ func isRelativeTime(s string) bool { return len(s) > 1 && s[0] == '-' && s[1] >=
 
 // showHelp handles a command line without a command. It prints the help to standard error and exits with code 2.
 func (a *app) showHelp() error {
+	parser, err := a.newParser()
+	if err != nil {
+		return err
+	}
 	var text bytes.Buffer
-	a.parser.Stdout = &text
+	parser.Stdout = &text
 	func() {
 		defer func() { _ = recover() }()
-		_, _ = a.parser.Parse([]string{"--help"})
+		_, _ = parse(parser, []string{"--help"})
 	}()
 	fmt.Fprintln(a.Err, strings.TrimRight(text.String(), "\n"))
 	panic(exitPanic(2))

@@ -20,14 +20,18 @@ func (completionCmd) Help() string {
 }
 
 func (c *completionCmd) Run(a *app) error {
-	script := bashCompletion(a.parser.Model.Node)
+	parser, err := a.newParser()
+	if err != nil {
+		return err
+	}
+	script := bashCompletion(parser.Model.Node)
 	switch c.Shell {
 	case "zsh":
 		script = "autoload -U +X bashcompinit && bashcompinit\n" + script
 	case "fish":
-		script = fishCompletion(a.parser.Model.Node)
+		script = fishCompletion(parser.Model.Node)
 	}
-	_, err := fmt.Fprint(a.Out, script)
+	_, err = fmt.Fprint(a.Out, script)
 	return err
 }
 

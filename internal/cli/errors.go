@@ -35,14 +35,14 @@ func withHint(err error, lines ...string) error {
 // usageError wraps a parser error with the invalid code and usage hints.
 func usageError(err error) error {
 	coded := errs.New(errs.Invalid, "%w", err)
-	parse := asParseError(err)
-	if parse == nil {
+	var parse *parseError
+	if !errors.As(err, &parse) {
 		return withHint(coded, `run "gesta --help" for a list of commands`)
 	}
-	if parse.Context.Selected() == nil {
+	if parse.context.Selected() == nil {
 		return withHint(coded, append(parseHints(parse), `run "gesta --help" for usage`)...)
 	}
-	return withHint(coded, append(parseHints(parse), `run "gesta `+commandPath(parse.Context.Selected())+` --help" for usage`)...)
+	return withHint(coded, append(parseHints(parse), `run "gesta `+commandPath(parse.context.Selected())+` --help" for usage`)...)
 }
 
 // commandPath returns a command's full name without "gesta", for example "topics create".

@@ -27,7 +27,11 @@ func (c *manCmd) Run(a *app) error {
 	if err := os.MkdirAll(c.Dir, 0o755); err != nil {
 		return err
 	}
-	for name, text := range manual(a.parser.Model.Node, a.Version) {
+	parser, err := a.newParser()
+	if err != nil {
+		return err
+	}
+	for name, text := range manual(parser.Model.Node, a.Version) {
 		if err := os.WriteFile(filepath.Join(c.Dir, name+".1"), []byte(text), 0o644); err != nil {
 			return err
 		}

@@ -2,10 +2,7 @@ package cli
 
 import (
 	"encoding/json"
-	"errors"
 	"strings"
-
-	"github.com/alecthomas/kong"
 
 	"github.com/gesta-db/gesta/internal/errs"
 )
@@ -41,11 +38,8 @@ var foreignFlags = []struct{ command, flag, instead string }{
 
 // parseHints returns advice for a parse error: the available alternatives, or how the shell may have split the
 // arguments.
-func parseHints(parse *kong.ParseError) (lines []string) {
-	at := parse.Context.Selected()
-	if at == nil {
-		at = parse.Context.Model.Node
-	}
+func parseHints(parse *parseError) (lines []string) {
+	at := selected(parse.context)
 	for _, h := range foreignFlags {
 		if commandPath(at) == h.command && strings.Contains(parse.Error(), "unknown flag "+h.flag) {
 			lines = append(lines, h.instead)
@@ -79,13 +73,4 @@ func wrapLine(text string) (lines []string) {
 		lines, text = append(lines, text[:at]), text[at+1:]
 	}
 	return append(lines, text)
-}
-
-// asParseError returns err as a kong.ParseError. It returns nil if err is another error or has no parse context.
-func asParseError(err error) *kong.ParseError {
-	var parse *kong.ParseError
-	if errors.As(err, &parse) && parse.Context != nil {
-		return parse
-	}
-	return nil
 }
