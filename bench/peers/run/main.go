@@ -76,7 +76,7 @@ func parse(args []string) (config, error) {
 	set.StringVar(&c.dir, "dir", "bin/bench", "data `directory`, on the disk to measure")
 	set.StringVar(&c.out, "out", "docs", "output `directory` for benchmarks.md, .json and .svg; a quick run writes to bin/bench")
 	set.StringVar(&c.only, "only", "", "comma-separated `parts` to measure: "+strings.Join(partNames(), ", ")+"; other parts keep their previous results")
-	set.IntVar(&c.rounds, "rounds", 3, "number of rounds")
+	set.IntVar(&c.rounds, "rounds", 5, "number of rounds")
 	set.DurationVar(&c.warmup, "warmup", 700*time.Millisecond, "warm-up time before each measurement")
 	set.DurationVar(&c.measure, "measure", 2500*time.Millisecond, "duration of each measurement")
 	set.IntVar(&c.streams, "streams", 200_000, "number of 10-event streams in the stream load benchmark")

@@ -16,12 +16,17 @@ import (
 
 // withServer runs work against a server with a new data directory.
 func (b *bench) withServer(ctx context.Context, work func(context.Context, *gesta.Server) error) error {
+	return b.withBinary(ctx, b.binary, work)
+}
+
+// withBinary is like withServer for any gesta binary.
+func (b *bench) withBinary(ctx context.Context, binary string, work func(context.Context, *gesta.Server) error) error {
 	dir, done, err := b.tempDir()
 	if err != nil {
 		return err
 	}
 	defer done()
-	s, err := gesta.Start(ctx, b.binary, dir)
+	s, err := gesta.Start(ctx, binary, dir)
 	if err != nil {
 		return err
 	}

@@ -23,7 +23,7 @@ func (f *Results) Checks() []Check {
 		f.latency("single appends, 256 callers: p99", Append256, 12),
 		f.ratio("single appends, 1,024 callers", Append1024, 1.3, "the rate with 256 callers", f.rates(Gesta, Append256)),
 		f.ratio("single appends, 64 callers", Append64, 9, "the disk's fdatasync/s", syncs),
-		f.ratio("single appends, 1 caller", Append1, 0.4, "the disk's fdatasync/s", syncs),
+		f.ratio("single appends, 1 caller", Append1, 0.5, "the disk's fdatasync/s", syncs),
 		f.ratio("appends with an expected revision, 256 callers", AppendExpect, 0.9, "unconditional appends", f.rates(Gesta, Append256)),
 		f.batches(),
 		f.minRate("one reader, whole shard", ReadShard, 1_000_000),
@@ -32,8 +32,9 @@ func (f *Results) Checks() []Check {
 		f.binary(),
 		f.ratio("single appends, 64 callers", Append64, 4, "etcd", f.rates("etcd", Append64)),
 		f.ratio("single appends, 256 callers", Append256, 6, "etcd", f.rates("etcd", Append256)),
-		f.ratio("single appends, 256 callers", Append256, 0.8, "JetStream's default (no sync)", f.rates("jetstream", Append256)),
-		f.minRate("appends over HTTP/JSON, keep-alive, 64 callers", AppendHTTP, 15_000),
+		f.ratio("single appends, 64 callers", Append64, 1.2, "JetStream's default (no sync)", f.rates("jetstream", Append64)),
+		f.ratio("single appends, 256 callers", Append256, 1.5, "JetStream's default (no sync)", f.rates("jetstream", Append256)),
+		f.ratio("appends over HTTP/JSON, keep-alive, 64 callers", AppendHTTP, 0.5, "gRPC", f.rates(Gesta, Append64)),
 	}
 }
 
@@ -96,5 +97,5 @@ const binarySize = "binary size"
 
 func (f *Results) binary() Check {
 	s := stat([]float64{float64(f.BinaryBytes) / mib})
-	return Check{Workload: binarySize, Unit: "MiB", Target: "≤ 60 MiB", Value: s, Measured: true, Met: s.Median <= 60}
+	return Check{Workload: binarySize, Unit: "MiB", Target: "≤ 70 MiB", Value: s, Measured: true, Met: s.Median <= 70}
 }

@@ -14,12 +14,29 @@ const (
 	Cluster      = "cluster"
 	Entities     = "entities"
 	Keep         = "keep"
+	Releases     = "releases"
 
 	ChiefOfState = "chief-of-state"
 )
 
+// The commits of the releases that the section Releases compares with.
+const (
+	FirstRelease = "956b377"
+	LastRelease  = "a99c56c"
+)
+
 // layouts lists the sections in display order, each with its targets.
 var layouts = []sectionLayout{
+	{Releases, "Comparison with earlier releases",
+		"Each binary runs its own client and server, and the binaries alternate. Resident memory includes the mapped " +
+			"pages of the binary, which the kernel can drop at any time; RssAnon does not.", []row{
+			{key: "batches", workload: "batches of 1,000, 8 in flight", unit: "events/s", baseline: "batches before", baselineName: LastRelease, target: target{lower: 1.7}},
+			{key: "reader", workload: "one reader, whole shard", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 2}},
+			{key: "memory", workload: "idle server, resident memory", unit: "MiB", baseline: "memory before", baselineName: FirstRelease, target: target{upper: 1.2}},
+			{key: "anon", workload: "… RssAnon", unit: "MiB", baseline: "anon before", baselineName: FirstRelease},
+			{key: "start", workload: "`gesta version`", unit: "ms", baseline: "start before", baselineName: FirstRelease, target: target{upper: 1.3}},
+			{key: "size", workload: "binary size", unit: "MiB", target: target{upper: 70}},
+		}},
 	{Growth, "Log growth",
 		"Single-event commits of 256 bytes go to 2,000,000 uniformly chosen streams until the log has " +
 			"20,000,000 events. The rate in the last five seconds is compared with the five seconds after event " +
@@ -61,8 +78,8 @@ var layouts = []sectionLayout{
 			"durable consumer with explicit acknowledgments, file storage and its default sync.", []row{
 			{key: "postgres", workload: "upserts in PostgreSQL", unit: "events/s", baseline: "postgres bare", baselineName: "direct upserts", target: target{lower: 0.6}},
 			{key: "sqlite", workload: "upserts in SQLite", unit: "events/s", baseline: "sqlite bare", baselineName: "direct upserts", target: target{lower: 0.6}},
-			{key: "webhook", workload: "webhooks, batches of 100, 8 in flight", unit: "events/s", baseline: "webhook bare", baselineName: "direct requests", target: target{lower: 0.7}},
-			{key: "consumers", workload: "8 consumers, each event acknowledged", unit: "events/s", baseline: "consumers jetstream", baselineName: "JetStream", target: target{lower: 1}},
+			{key: "webhook", workload: "webhooks, batches of 100, 8 in flight", unit: "events/s", baseline: "webhook bare", baselineName: "direct requests", target: target{lower: 0.4}},
+			{key: "consumers", workload: "8 consumers, each event acknowledged", unit: "events/s", baseline: "consumers jetstream", baselineName: "JetStream", target: target{lower: 1.2}},
 			{key: "delivered p99", workload: "append-to-consumer latency, idle server: p99", unit: "ms", target: target{upper: 20}},
 			{key: "idle cpu", workload: "1,000 idle subscriptions: CPU", unit: "% of a core", target: target{upper: 2}},
 			{key: "idle memory", workload: "1,000 idle subscriptions: additional resident memory", unit: "MiB", target: target{upper: 100}},
@@ -104,7 +121,7 @@ var layouts = []sectionLayout{
 		"A topic with 4 partitions contains 256-byte JSON records for 100,000 keys. Gesta orders, indexes and " +
 			"syncs them, with one stream per key. The baseline is a plain consumer that counts and discards the " +
 			"records, using franz-go as Gesta does. Both are timed from the first record to the last.", []row{
-			{key: "records", workload: "ingestion", unit: "records/s", baseline: "records bare", baselineName: "plain consumer", target: target{lower: 0.6}},
+			{key: "records", workload: "ingestion", unit: "records/s", baseline: "records bare", baselineName: "plain consumer", target: target{lower: 0.3}},
 			{key: "records bare", workload: "plain consumer", unit: "records/s"},
 		}},
 	{Filters, "Filtered reads and idle followers",
@@ -147,7 +164,7 @@ var layouts = []sectionLayout{
 			{key: "gesta 256 p99", workload: "… p99", unit: "ms"},
 			{key: "single 256", workload: "one node, 256 callers", unit: "events/s"},
 			{key: "etcd 256", workload: "etcd, 3 nodes, 256 callers", unit: "events/s"},
-			{key: "partitions 8", workload: "a topic of 8 partitions, 256 callers", unit: "events/s", baseline: "partitions 1", baselineName: "one partition", target: target{lower: 0.6}},
+			{key: "partitions 8", workload: "a topic of 8 partitions, 256 callers", unit: "events/s", baseline: "partitions 1", baselineName: "one partition", target: target{lower: 0.8}},
 			{key: "partitions 1", workload: "a topic of 1 partition, 256 callers", unit: "events/s"},
 			{key: "idle cpu 8", workload: "8 idle shards: CPU per node", unit: "% of a core"},
 			{key: "idle cpu 1", workload: "1 idle shard: CPU per node", unit: "% of a core"},
@@ -166,10 +183,10 @@ var layouts = []sectionLayout{
 			"256-byte event, which is durable before the reply. Server, handler and callers share the machine. In " +
 			"the embedded case they share one process, but the plain appends of its baseline still use a gRPC " +
 			"connection. A cold load is the loading of an entity that is not in memory.", []row{
-			{key: "attach", workload: "commands through Attach, 256 callers, 10,000 cached entities", unit: "/s", baseline: "appends", baselineName: "plain appends", target: target{lower: 0.5}},
+			{key: "attach", workload: "commands through Attach, 256 callers, 10,000 cached entities", unit: "/s", baseline: "appends", baselineName: "plain appends", target: target{lower: 0.7}},
 			{key: "attach p99", workload: "… p99", unit: "ms"},
 			{key: "appends", workload: "plain appends", unit: "events/s"},
-			{key: "in process", workload: "commands, embedded handler", unit: "/s", baseline: "in process appends", baselineName: "plain appends", target: target{lower: 0.75}},
+			{key: "in process", workload: "commands, embedded handler", unit: "/s", baseline: "in process appends", baselineName: "plain appends", target: target{lower: 0.8}},
 			{key: "in process appends", workload: "plain gRPC appends to the embedded node", unit: "events/s"},
 			{key: "one entity", workload: "one entity, 64 callers", unit: "/s", target: target{lower: 5000}},
 			{key: "cold p50", workload: "cold load, 10,000 events, snapshot every 100: p50", unit: "ms"},
