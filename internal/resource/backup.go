@@ -3,10 +3,11 @@ package resource
 import (
 	"net/url"
 	"path"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/lazy"
 )
 
 // Backup continuously copies the cluster's events and metadata to a directory or an S3-compatible bucket. A new cluster
@@ -123,10 +124,10 @@ func (b *Backup) check(report reportFunc) {
 	checkTexts(b, report)
 }
 
-var bucketName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{1,61}[A-Za-z0-9]$`)
+var bucketName = lazy.Regexp(`^[A-Za-z0-9][A-Za-z0-9._-]{1,61}[A-Za-z0-9]$`)
 
 func (s *BackupS3) check(report reportFunc) {
-	if !bucketName.MatchString(s.Bucket) {
+	if !bucketName().MatchString(s.Bucket) {
 		report("to.s3.bucket", "is %.80q, which is not a bucket name; specify a path within the bucket as prefix", s.Bucket)
 	}
 	if p := strings.Trim(s.Prefix, "/"); p != "" && path.Clean("/"+p) != "/"+p {

@@ -3,9 +3,10 @@ package resource
 import (
 	"fmt"
 	"net"
-	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/gesta-db/gesta/internal/lazy"
 )
 
 // KafkaCluster holds the connection settings for a Kafka cluster.
@@ -159,7 +160,7 @@ type KafkaTopic struct {
 }
 
 // kafkaTopicName matches valid Kafka topic names.
-var kafkaTopicName = regexp.MustCompile(`^[a-zA-Z0-9._-]{1,249}$`)
+var kafkaTopicName = lazy.Regexp(`^[a-zA-Z0-9._-]{1,249}$`)
 
 // checkKafkaTopic reports an invalid Kafka topic name as a problem with the given field.
 func checkKafkaTopic(report reportFunc, field, name string) {
@@ -170,7 +171,7 @@ func checkKafkaTopic(report reportFunc, field, name string) {
 
 // CheckKafkaTopic returns an error if name is not a valid Kafka topic name.
 func CheckKafkaTopic(name string) error {
-	if kafkaTopicName.MatchString(name) && name != "." && name != ".." {
+	if kafkaTopicName().MatchString(name) && name != "." && name != ".." {
 		return nil
 	}
 	return fmt.Errorf("is %.80q, which is not a valid Kafka topic name; use a-z, A-Z, 0-9, dot, dash and underscore", name)

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/lazy"
 	"github.com/gesta-db/gesta/internal/suggest"
 )
 
@@ -151,7 +152,7 @@ func SplitTable(name string) (schema, table string) {
 }
 
 // slotName matches a valid name of a PostgreSQL replication slot, or no name.
-var slotName = regexp.MustCompile(`^[a-z0-9_]{0,63}$`)
+var slotName = lazy.Regexp(`^[a-z0-9_]{0,63}$`)
 
 func (s *Source) check(report reportFunc) {
 	systems := 0
@@ -169,7 +170,7 @@ func (s *Source) check(report reportFunc) {
 	if s.Postgres != nil && s.Postgres.ManagePublication && s.Postgres.Publication == "" {
 		report("postgres.manage_publication", "requires publication, which names the publication to manage")
 	}
-	if s.Postgres != nil && !slotName.MatchString(s.Postgres.Slot) {
+	if s.Postgres != nil && !slotName().MatchString(s.Postgres.Slot) {
 		report("postgres.slot", "is %.80q; use at most 63 lowercase letters, digits and underscores", s.Postgres.Slot)
 	}
 	switch rows := s.rows(); {

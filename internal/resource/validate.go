@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/lazy"
 	"github.com/gesta-db/gesta/internal/suggest"
 )
 
@@ -59,7 +60,7 @@ func checkTexts(body any, report reportFunc) {
 	walk(body, func(field string, v any) {
 		switch v := v.(type) {
 		case Text:
-			if v.Secret != "" && !secretName.MatchString(v.Secret) {
+			if v.Secret != "" && !secretName().MatchString(v.Secret) {
 				report(field, "refers to the secret %.60q; secret names may contain only a-z, 0-9 and dashes", v.Secret)
 			}
 		case Template:
@@ -75,7 +76,7 @@ type sinkConfig interface {
 	check(s *Subscription, report reportFunc)
 }
 
-var secretName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,62}[a-z0-9])?$`)
+var secretName = lazy.Regexp(`^[a-z0-9]([a-z0-9-]{0,62}[a-z0-9])?$`)
 
 // checkTopic rejects an invalid topic name.
 func checkTopic(report reportFunc, field, name string) {

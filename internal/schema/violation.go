@@ -2,10 +2,10 @@ package schema
 
 import (
 	"fmt"
-	"regexp"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/lazy"
 )
 
 // Violation describes where data or a schema is invalid, and which rule it breaks. It never contains a value from the
@@ -56,11 +56,11 @@ func (v *Violation) Unwrap() error { return v.Panic }
 func (v *Violation) Error() string { return strings.TrimSpace(v.Field + " " + v.Rule) }
 
 // plainName matches the names that need no quotes in a path.
-var plainName = regexp.MustCompile(`^[\pL_$][\pL\pN_$-]{0,59}$`)
+var plainName = lazy.Regexp(`^[\pL_$][\pL\pN_$-]{0,59}$`)
 
 // memberPath returns the path of an object's member.
 func memberPath(path, name string) string {
-	if !plainName.MatchString(name) {
+	if !plainName().MatchString(name) {
 		return fmt.Sprintf("%s[%.60q]", path, name)
 	}
 	if path == "" {

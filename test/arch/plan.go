@@ -37,6 +37,7 @@ var foundation = map[string]rule{
 	"internal/retry":      {layer: layerFoundation},
 	"internal/supervisor": {layer: layerFoundation, imports: []string{"internal/errs", "internal/retry"}},
 	"internal/sensitive":  {layer: layerFoundation},
+	"internal/lazy":       {layer: layerFoundation},
 	"internal/suggest":    {layer: layerFoundation},
 	"internal/usertext":   {layer: layerFoundation},
 	"internal/yamltext":   {layer: layerFoundation, imports: []string{"internal/usertext"}},

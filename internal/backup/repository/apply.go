@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"errors"
 	"math"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/lazy"
 	"github.com/gesta-db/gesta/internal/objects"
 )
 
@@ -274,7 +274,7 @@ func deleteFrom[T any](c *Catalog, list []T, remove func(T) bool) []T {
 	return kept
 }
 
-var pointName = regexp.MustCompile(`^[a-zA-Z][a-zA-Z0-9._-]{0,63}$`)
+var pointName = lazy.Regexp(`^[a-zA-Z][a-zA-Z0-9._-]{0,63}$`)
 
 // monthlyPrefix starts the names of monthly points.
 const monthlyPrefix = "monthly-"
@@ -282,7 +282,7 @@ const monthlyPrefix = "monthly-"
 // CheckPointName returns errs.Invalid unless name is allowed for a restore point. No such name can be mistaken for a
 // time.
 func CheckPointName(name string) error {
-	if !pointName.MatchString(name) {
+	if !pointName().MatchString(name) {
 		return errs.New(errs.Invalid, "invalid restore point name %q: start with a letter, and use at most 64 letters, digits, dots, dashes and underscores", name).With("field", "name")
 	}
 	if name == "latest" || strings.HasPrefix(name, monthlyPrefix) {

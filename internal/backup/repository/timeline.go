@@ -2,11 +2,11 @@ package repository
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/lazy"
 	"github.com/gesta-db/gesta/internal/objects"
 )
 
@@ -16,10 +16,10 @@ const (
 	erasurePrefix = "erasures/"
 )
 
-var timelineID = regexp.MustCompile(`^[a-z0-9][a-z0-9-]{0,63}$`)
+var timelineID = lazy.Regexp(`^[a-z0-9][a-z0-9-]{0,63}$`)
 
 func checkTimelineID(id string) error {
-	if !timelineID.MatchString(id) || slices.Contains([]string{timelinePrefix, erasurePrefix, keyPrefix, objects.TempPrefix}, id+"/") {
+	if !timelineID().MatchString(id) || slices.Contains([]string{timelinePrefix, erasurePrefix, keyPrefix, objects.TempPrefix}, id+"/") {
 		return errs.New(errs.Invalid, "invalid timeline ID %q", id).With("field", "timeline")
 	}
 	return nil

@@ -10,15 +10,17 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/gesta-db/gesta/internal/lazy"
 )
 
 var (
 	// totalsLabel matches the label of a totals row.
-	totalsLabel = regexp.MustCompile(`(?i)^((grand |sub)?totals?|totale|totaal|sum|summe|suma|somme|gesamt\pL*|итого|合计|合計) ?:?$`)
+	totalsLabel = lazy.Regexp(`(?i)^((grand |sub)?totals?|totale|totaal|sum|summe|suma|somme|gesamt\pL*|итого|合计|合計) ?:?$`)
 	// roundedIdentifier matches the form in which Excel saves a number of more than 11 digits.
 	roundedIdentifier = regexp.MustCompile(`^[1-9]([.,]\d{1,5})?E\+(1[1-9]|2\d)$`)
 	// withUnit matches a number with a currency or unit.
-	withUnit = regexp.MustCompile(`^[-+−]?(\p{Sc} ?-?\d[\d.,' ]*|\d[\d.,' ]*(\p{Zs}?[\p{Sc}%]|\p{Zs}\pL{1,3}))$`)
+	withUnit = lazy.Regexp(`^[-+−]?(\p{Sc} ?-?\d[\d.,' ]*|\d[\d.,' ]*(\p{Zs}?[\p{Sc}%]|\p{Zs}\pL{1,3}))$`)
 	// dateName matches the name of a column that probably holds dates.
 	dateName = regexp.MustCompile(`(?i)(^|[^a-z])(date|day|datum|fecha)$|^date[^a-z]|[_ ](at|on)$|(?-i:[a-z](Date|At))$`)
 )
@@ -211,7 +213,7 @@ func (t *Table) inferTypes() error {
 		if err := cmp.Or(c.setType(stats[i], proven), c.checkInferred(stats[i])); err != nil {
 			t.Ambiguities = append(t.Ambiguities, err)
 		}
-		if c.Type == Text && given[i] == "" && withUnit.MatchString(c.Example) {
+		if c.Type == Text && given[i] == "" && withUnit().MatchString(c.Example) {
 			t.Notes = append(t.Notes, fmt.Sprintf("column %.40q is text, because values such as %.40q have a currency or unit", c.Name, c.Example))
 		}
 		columns = append(columns, c)
@@ -244,7 +246,7 @@ func (t *Table) collect(stats []*columnStats) error {
 	}
 	t.reportMerged(merged)
 	label := slices.IndexFunc(last.cells, func(c string) bool { return c != "" })
-	if t.options.SkipFooter == nil && label >= 0 && totalsLabel.MatchString(last.cells[label]) {
+	if t.options.SkipFooter == nil && label >= 0 && totalsLabel().MatchString(last.cells[label]) {
 		t.Ambiguities = append(t.Ambiguities, errorAt(last.line, "the last row starts with %q and may hold totals", last.cells[label]).
 			or("--skip-footer", "1", "to ignore it").or("--skip-footer", "0", "to import it"))
 	}

@@ -15,13 +15,13 @@ import (
 	"context"
 	"errors"
 	"net"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/lazy"
 )
 
 const (
@@ -98,10 +98,10 @@ func (s *Service) Seeds(ctx context.Context) ([]string, error) {
 }
 
 // nameRE matches a DNS name. It allows underscores, which are invalid in host names but occur in service names.
-var nameRE = regexp.MustCompile(`^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*\.?$`)
+var nameRE = lazy.Regexp(`^[A-Za-z0-9_-]{1,63}(\.[A-Za-z0-9_-]{1,63})*\.?$`)
 
 func checkName(name string) error {
-	if len(name) > 253 || !nameRE.MatchString(name) {
+	if len(name) > 253 || !nameRE().MatchString(name) {
 		return errs.New(errs.Invalid, "invalid DNS name %q; use letters, digits, hyphens and dots", name)
 	}
 	return nil

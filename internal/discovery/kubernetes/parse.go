@@ -6,12 +6,13 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/lazy"
 )
 
 var (
-	labelName  = regexp.MustCompile(`^([a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)
-	labelValue = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)
-	dnsLabel   = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
+	labelName  = lazy.Regexp(`^([a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?/)?[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)
+	labelValue = lazy.Regexp(`^[A-Za-z0-9]([A-Za-z0-9._-]{0,61}[A-Za-z0-9])?$`)
+	dnsLabel   = lazy.Regexp(`^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$`)
 )
 
 // Parse parses LABEL=VALUE[,LABEL=VALUE…][,namespace=NAMESPACE][,port=NAME]. The namespace defaults to the pod's own.
@@ -47,15 +48,15 @@ func (p *Pods) set(name, value string) error {
 	switch name {
 	case "namespace":
 		p.namespace = value
-		return checkText(value, "namespace", dnsLabel)
+		return checkText(value, "namespace", dnsLabel())
 	case "port":
 		p.port = value
 		return checkPort(value)
 	}
-	if err := checkText(name, "label name", labelName); err != nil {
+	if err := checkText(name, "label name", labelName()); err != nil {
 		return err
 	}
-	return checkText(value, "label value", labelValue)
+	return checkText(value, "label value", labelValue())
 }
 
 func checkText(text, what string, form *regexp.Regexp) error {
@@ -66,7 +67,7 @@ func checkText(text, what string, form *regexp.Regexp) error {
 }
 
 func checkPort(port string) error {
-	if n, err := strconv.ParseInt(port, 10, 64); err == nil && (n < 1 || n > 65535) || !dnsLabel.MatchString(port) {
+	if n, err := strconv.ParseInt(port, 10, 64); err == nil && (n < 1 || n > 65535) || !dnsLabel().MatchString(port) {
 		return errs.New(errs.Invalid, "port=%s must be a container port name or a number from 1 to 65535", port)
 	}
 	return nil

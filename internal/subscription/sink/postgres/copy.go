@@ -60,7 +60,7 @@ func copyType(origin sqlsink.Origin) string {
 	t := origin.Type()
 	builtIn := !t.UserDefined && (t.Element == nil || !t.Element.UserDefined)
 	switch {
-	case origin.Table.Engine == tabledef.Postgres && builtIn && typeSyntax.MatchString(t.Native) && !objectReference.MatchString(t.Native):
+	case origin.Table.Engine == tabledef.Postgres && builtIn && typeSyntax().MatchString(t.Native) && !objectReference.MatchString(t.Native):
 		return t.Native
 	case t.Kind == tabledef.Array && t.Element != nil:
 		return portableType(t.Element) + "[]"

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/lazy"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
 	"github.com/gesta-db/gesta/internal/tabledef"
@@ -22,7 +23,7 @@ func (d *mirrorDialect) ColumnTypes(ctx context.Context, s *session, def *tabled
 			types[i] = portableType(&c.Type)
 			continue
 		}
-		if !typeSyntax.MatchString(c.Type.Native) {
+		if !typeSyntax().MatchString(c.Type.Native) {
 			return nil, &subscription.Failure{Fault: subscription.FaultSink, Table: def.QualifiedName(), Column: c.Name,
 				Message: fmt.Sprintf("%.100q is not a type name; leave the table out of the subscription's topics", c.Type.Native)}
 		}
@@ -96,8 +97,8 @@ const identifier = `(?:[\pL_][\pL\pN_$]*|"(?:[^"\x00]|"")+")`
 
 var (
 	// typeSyntax rules out comments, strings and further clauses. The server then checks that the text is a type.
-	typeSyntax = regexp.MustCompile(`^` + identifier + `(?:\.` + identifier + `)?(?: [a-z]+|\([\w, -]+\))*(?:\[\])*$`)
-	typeName   = regexp.MustCompile(`^(?:(` + identifier + `)\.)?(` + identifier + `)(?:\[\])*$`)
+	typeSyntax = lazy.Regexp(`^` + identifier + `(?:\.` + identifier + `)?(?: [a-z]+|\([\w, -]+\))*(?:\[\])*$`)
+	typeName   = lazy.Regexp(`^(?:(` + identifier + `)\.)?(` + identifier + `)(?:\[\])*$`)
 	// objectReference matches the types whose values name objects of the source database.
 	objectReference = regexp.MustCompile(`^reg(?:class|collation|namespace|oper|operator|proc|procedure|role|type)\b`)
 )
@@ -115,7 +116,7 @@ func (d *mirrorDialect) nativeType(ctx context.Context, s *session, t *tabledef.
 	if t.Kind == tabledef.Array {
 		element, suffix = t.Element, "[]"
 	}
-	if parts := typeName.FindStringSubmatch(t.Native); parts != nil && element.Kind == tabledef.Enum {
+	if parts := typeName().FindStringSubmatch(t.Native); parts != nil && element.Kind == tabledef.Enum {
 		name := mirror.Name{Schema: unquote(parts[1]), Table: unquote(parts[2])}
 		if name.Schema == "" || name.Schema == "public" {
 			name.Schema = *d.schema.Load()

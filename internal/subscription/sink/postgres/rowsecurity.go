@@ -3,9 +3,9 @@ package postgres
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/lazy"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
@@ -23,12 +23,12 @@ const (
 )
 
 // changedTable matches the table of an UPDATE, DELETE or MERGE. Other uses of these words yield no existing table.
-var changedTable = regexp.MustCompile(`(?i)\b(update|delete\s+from|merge\s+into)\s+(?:only\s+)?(` +
+var changedTable = lazy.Regexp(`(?i)\b(update|delete\s+from|merge\s+into)\s+(?:only\s+)?(` +
 	identifier + `(?:\s*\.\s*` + identifier + `)?)`)
 
 // accessesOf returns the tables that a custom statement updates or deletes from.
 func accessesOf(statement string) (all []access) {
-	for _, at := range changedTable.FindAllStringSubmatch(statement, -1) {
+	for _, at := range changedTable().FindAllStringSubmatch(statement, -1) {
 		commands := map[string]string{"u": updates, "d": deletes, "m": updatesAndDeletes}[strings.ToLower(at[1][:1])]
 		all = append(all, access{at[2], commands})
 	}

@@ -2,12 +2,12 @@ package sqlsink
 
 import (
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/lazy"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -173,7 +173,7 @@ func (c *compiler) columns(field string, from map[string]resource.Column) []Colu
 
 func (c *compiler) column(field, name string, from resource.Column) Column {
 	column := Column{Name: name, Type: from.Type, perItem: c.usesItem(from.Value), copies: copiedColumn(from.Value)}
-	if from.Type != "" && !typeName.MatchString(from.Type) {
+	if from.Type != "" && !typeName().MatchString(from.Type) {
 		c.refuse(field+"."+name+".type", "is %.60q, which is not a valid SQL type such as numeric(12,2)", from.Type)
 	}
 	switch v := c.value(field+"."+name, from.Value); {
@@ -187,7 +187,7 @@ func (c *compiler) column(field, name string, from resource.Column) Column {
 }
 
 // typeName keeps anything but a type name out of generated SQL. The database checks whether the type exists.
-var typeName = regexp.MustCompile(`^[\pL_][\pL\pN_ .]*(\([0-9]+( ?, ?[0-9]+)?\))?[\pL ]*(\[\])?$`)
+var typeName = lazy.Regexp(`^[\pL_][\pL\pN_ .]*(\([0-9]+( ?, ?[0-9]+)?\))?[\pL ]*(\[\])?$`)
 
 func (c *compiler) refuse(field, format string, args ...any) {
 	if c.err == nil {

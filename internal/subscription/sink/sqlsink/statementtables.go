@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/lazy"
 )
 
 // Syntax holds the lexical rules that are needed to find the tables in custom statements.
@@ -25,7 +26,7 @@ const (
 var (
 	standardToken = regexp.MustCompile(`[eE]` + escapedString + `|'(?:[^']|'')*'|(?s:\$\$.*?\$\$)` + otherTokens)
 	mysqlToken    = regexp.MustCompile(escapedString + `|#[^\n]*` + otherTokens)
-	plainName     = regexp.MustCompile(`^[\pL_][\pL\pN_$]*$`)
+	plainName     = lazy.Regexp(`^[\pL_][\pL\pN_$]*$`)
 )
 
 // token is a lexical element of a statement. name is what it denotes as an identifier, or "".
@@ -49,7 +50,7 @@ func (x Syntax) scan(sql string) (all tokens) {
 			continue
 		case len(t.text) > 2 && (quote == `"` || quote == "`"):
 			t.name = strings.ReplaceAll(t.text[1:len(t.text)-1], quote+quote, quote)
-		case !plainName.MatchString(t.text):
+		case !plainName().MatchString(t.text):
 		case x.Lowercase:
 			t.name = strings.ToLower(t.text)
 		default:
