@@ -13,7 +13,7 @@ ONLY      ?=
 VULNDB    ?= https://vuln.go.dev
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
-# Every tier builds with the flags of the binary, so that they all share one set of compiled packages.
+# Every tier builds with the same flags, so that they all share one set of compiled packages.
 export CGO_ENABLED := 0
 PACKAGE_TIMEOUT = 30m
 TEST = go run -trimpath ./internal/testrun -trimpath -vet=off -count=1 -timeout $(PACKAGE_TIMEOUT)
@@ -40,8 +40,9 @@ endif
 endif
 
 # grpcnotrace omits gRPC's debug pages. Their templates would keep the linker from removing unused methods.
-TAGS := -tags=grpcnotrace
-export GOFLAGS := $(filter-out $(TAGS),$(shell PATH='$(PATH)'; go env GOFLAGS 2>/dev/null)) $(TAGS)
+# Profile-guided optimization compiles every package again, so the tests do without it.
+PGO ?= $(if $(filter build demo release bench bench-compare bench-console,$(MAKECMDGOALS)),auto,off)
+export GOFLAGS := $(filter-out -tags=grpcnotrace -pgo=%,$(shell PATH='$(PATH)'; go env GOFLAGS 2>/dev/null)) -tags=grpcnotrace -pgo=$(PGO)
 
 # The race detector needs a C compiler. Without one, the same tests run without it and print a note.
 HAVE_CC := $(shell PATH='$(PATH)'; command -v "$$(go env CC | cut -d' ' -f1)" 2>/dev/null)
@@ -55,13 +56,13 @@ BUF   := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
 .PHONY: help build demo test test-all test-race test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
 .PHONY: console lint-console test-console screenshots bench-console
 .PHONY: unit deploy vulnerabilities soak generate
-.PHONY: baseline release release-test bench bench-compare mutate fuzz soak-hostile clean
+.PHONY: baseline release release-test bench bench-compare pgo mutate fuzz soak-hostile clean
 .NOTPARALLEL:
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-build: ## build bin/gesta
+build: ## build bin/gesta (PGO=off compiles faster)
 	go build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/gesta
 
 console: ## bundle the web console into internal/console/dist, which is committed; needs Node
@@ -190,6 +191,9 @@ bench-console: build ## measure the console's time to the first rows, and its he
 bench-compare: ## compare the main paths with the last release; fails if one is over 10 % slower (ARGS='-base REV -only REGEXP')
 	go build -trimpath -o bin/bench/ ./bench/compare
 	@bin/bench/compare $(ARGS)
+
+pgo: ## record the profile for profile-guided optimization from a mixed workload
+	go run -trimpath ./bench/profile cmd/gesta/default.pgo
 
 fuzz: ## run every fuzz target for FUZZTIME (30s)
 	@set -e; for pkg in $$(go list -f '{{.Dir}}' ./...); do grep -qs '^func Fuzz' $$pkg/*_test.go || continue; \

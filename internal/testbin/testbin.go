@@ -70,8 +70,8 @@ func build(pkg string) (string, error) {
 		return "", err
 	}
 	defer unlock()
-	// These are the flags of "make build", so the compiled packages come from the build cache.
-	cmd := exec.Command("go", "build", "-trimpath", "-ldflags=-s -w", "-o", program, "./"+pkg)
+	// These are the flags of "make test", so the compiled packages come from the build cache.
+	cmd := exec.Command("go", "build", "-trimpath", "-pgo=off", "-ldflags=-s -w", "-o", program, "./"+pkg)
 	cmd.Dir, cmd.Env = root, append(os.Environ(), "CGO_ENABLED=0")
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return "", fmt.Errorf("cannot build %s: %w\n%s", pkg, err, out)

@@ -295,6 +295,7 @@ var plan = map[string]rule{
 	"cmd/gesta": {layer: layerTop, imports: []string{"internal/cli"}},
 
 	"bench/compare":  {layer: layerTop, imports: []string{"client", "internal/cli/localcluster"}}, // compares the performance of two builds
+	"bench/profile":  {layer: layerTop, imports: []string{"internal/cli"}},                        // records the profile for the compiler
 	"bench/cosbench": {layer: layerTop, imports: []string{"internal/compat/chiefofstate/cospb"}},  // load generator for Chief of State servers
 
 	// The root package embeds a node in a Go program. It combines the node and the client.
@@ -337,7 +338,7 @@ var restrictedImports = map[string][]string{
 	"github.com/santhosh-tekuri":      {"internal/schema"},
 	"github.com/bufbuild":             {"internal/schema"},
 	"github.com/MicahParks/jwkset":    {"internal/authn/oidc"},
-	"github.com/google/pprof":         {"internal/node"},
+	"github.com/google/pprof":         {"internal/node", "bench/profile"},
 	"github.com/golang-jwt/jwt":       {"internal/authn/oidc"},
 	"github.com/go-sql-driver/mysql":  {"internal/mysql", "internal/subscription/sink/mysql", "internal/source/mysql", "internal/compat/committed"},
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},

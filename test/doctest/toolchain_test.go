@@ -172,7 +172,7 @@ func TestBuildsWithoutGo(t *testing.T) {
 	tests := regexp.MustCompile(`_test\.go$|(^|/)testdata/|^(docs|deploy|examples|bench|test)/`)
 	f := newBareMachine(t, func(name string) bool { return !tests.MatchString(name) })
 	f.publish(goArchive(t))
-	out, err := f.run("make", "build")
+	out, err := f.run("make", "build", "PGO=off")
 	if err != nil || !strings.Contains(out, "Go is not installed; downloading "+f.from) {
 		t.Fatalf("make build: %v\n%s", err, out)
 	}
