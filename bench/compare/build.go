@@ -14,7 +14,7 @@ import (
 func describe(revision string) string { return cmp.Or(revision, "the working tree") }
 
 // build returns the gesta binary of a git revision, or of the working tree if revision is empty. Binaries of revisions
-// are cached in bin/released under their abbreviated commit hash, where the compatibility tests also keep theirs.
+// are cached in bin/bench under their abbreviated commit hash. Those of the compatibility tests are not optimized.
 func build(ctx context.Context, root, scratch, revision string) (string, error) {
 	if revision == "" {
 		binary := filepath.Join(scratch, "gesta")
@@ -24,7 +24,7 @@ func build(ctx context.Context, root, scratch, revision string) (string, error) 
 	if err != nil {
 		return "", fmt.Errorf("revision %q is not in the git history; check the name, or fetch the full history: %w", revision, err)
 	}
-	binary := filepath.Join(root, "bin", "released", "gesta-"+commit)
+	binary := filepath.Join(root, "bin", "bench", "gesta-"+commit)
 	if _, err := os.Stat(binary); err == nil {
 		return binary, nil
 	}
