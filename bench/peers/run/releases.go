@@ -9,8 +9,6 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sys/unix"
-
 	"github.com/gesta-db/gesta/bench/peers/internal/gesta"
 	"github.com/gesta-db/gesta/bench/peers/internal/process"
 	"github.com/gesta-db/gesta/bench/peers/internal/report"
@@ -75,11 +73,14 @@ func (s *section) bulkRates(ctx context.Context, binary string, record func(stri
 
 // footprint measures a binary's size, the memory of its idle server, and the time that it takes to run a trivial command.
 func (s *section) footprint(ctx context.Context, binary string, record func(string, float64)) error {
-	size, err := uncache(binary)
+	info, err := os.Stat(binary)
+	if err == nil {
+		err = uncache(binary)
+	}
 	if err != nil {
 		return err
 	}
-	record("size", float64(size)/mib)
+	record("size", float64(info.Size())/mib)
 	err = s.withBinary(ctx, binary, func(ctx context.Context, server *gesta.Server) error {
 		err := sleep(ctx, s.idle)
 		record("memory", float64(process.RSS(server.Pid()))/mib)
@@ -100,22 +101,4 @@ func (s *section) footprint(ctx context.Context, binary string, record func(stri
 	slices.Sort(took)
 	record("start", took[len(took)/2])
 	return nil
-}
-
-// uncache drops a file from the page cache and returns its size. How much of a program the kernel maps on each page fault
-// depends on how the file got into the cache.
-func uncache(name string) (size int64, err error) {
-	f, err := os.Open(name)
-	if err != nil {
-		return 0, err
-	}
-	defer f.Close()
-	info, err := f.Stat()
-	if err != nil {
-		return 0, err
-	}
-	if err := f.Sync(); err != nil {
-		return 0, err
-	}
-	return info.Size(), unix.Fadvise(int(f.Fd()), 0, 0, unix.FADV_DONTNEED)
 }
