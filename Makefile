@@ -40,9 +40,13 @@ endif
 endif
 
 # grpcnotrace omits gRPC's debug pages. Their templates would keep the linker from removing unused methods.
-# Profile-guided optimization compiles every package again, so the tests do without it.
+# Profile-guided optimization compiles every package again, so it is disabled for tests.
+COMMA := ,
 PGO ?= $(if $(filter build demo release bench bench-compare bench-console,$(MAKECMDGOALS)),auto,off)
-export GOFLAGS := $(filter-out -tags=grpcnotrace -pgo=%,$(shell PATH='$(PATH)'; go env GOFLAGS 2>/dev/null)) -tags=grpcnotrace -pgo=$(PGO)
+GIVEN_FLAGS := $(shell PATH='$(PATH)'; go env GOFLAGS 2>/dev/null)
+GIVEN_TAGS  := $(lastword $(filter -tags=%,$(GIVEN_FLAGS)))
+TAGS        := $(if $(findstring grpcnotrace,$(GIVEN_TAGS)),$(GIVEN_TAGS),$(if $(GIVEN_TAGS),$(GIVEN_TAGS)$(COMMA),-tags=)grpcnotrace)
+export GOFLAGS := $(filter-out -tags=% -pgo=%,$(GIVEN_FLAGS)) $(TAGS) -pgo=$(PGO)
 
 # The race detector needs a C compiler. Without one, the same tests run without it and print a note.
 HAVE_CC := $(shell PATH='$(PATH)'; command -v "$$(go env CC | cut -d' ' -f1)" 2>/dev/null)
