@@ -162,6 +162,7 @@ func TestBuildCommand(t *testing.T) {
 	out := filepath.Join(t.TempDir(), "gesta")
 	sh := exec.Command("sh", "-c", strings.Replace(command, "/out/gesta", out, 1))
 	sh.Dir, sh.Env = "..", append(os.Environ(), "VERSION=v9.8.7", "TARGETOS=linux", "TARGETARCH="+runtime.GOARCH)
+	sh.Env = append(sh.Env, "GOFLAGS="+strings.ReplaceAll(os.Getenv("GOFLAGS"), "grpcnotrace", "")) // the command must set the tag
 	if text, err := sh.CombinedOutput(); err != nil || command == "" {
 		t.Fatalf("%q: %v\n%s", command, err, text)
 	}
