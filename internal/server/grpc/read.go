@@ -90,7 +90,7 @@ func sendAll(ctx context.Context, frames *framer, r event.Reader, follow bool) e
 
 // readSpec validates a request and converts it to an event.ReadSpec.
 func (srv *Server) readSpec(q *gestav1.ReadRequest) (spec event.ReadSpec, err error) {
-	if err := checkKnown(q.ProtoReflect(), ""); err != nil {
+	if err := checkFields(q); err != nil {
 		return spec, err
 	}
 	if err := srv.readScope(q, &spec); err != nil {

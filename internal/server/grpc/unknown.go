@@ -9,19 +9,13 @@ import (
 	"github.com/gesta-db/gesta/internal/errs"
 )
 
-// checkFields rejects requests with fields that this version does not know.
+// checkFields rejects requests with fields that this version does not know. Silently ignoring a newer client's condition or
+// filter would produce a wrong result.
 func checkFields(request any) error {
 	if m, ok := request.(proto.Message); ok {
-		return checkKnown(m.ProtoReflect(), "")
-	}
-	return nil
-}
-
-// checkKnown recursively rejects unknown fields. Silently ignoring a newer client's condition or filter would produce a
-// wrong result.
-func checkKnown(m protoreflect.Message, prefix string) error {
-	if path, found := findUnknown(m); found {
-		return errUnknownField(prefix + path)
+		if path, found := findUnknown(m.ProtoReflect()); found {
+			return errUnknownField(path)
+		}
 	}
 	return nil
 }
