@@ -3,7 +3,7 @@ package index
 import "slices"
 
 // NewestExcluding returns the offset of the newest event, at or before last, that is in none of the given topics, or 0 if
-// there is none. It skips the later segments by their counts, and reads postings only in the one that contains that event.
+// there is none. It skips segments that contain only those topics, without reading their postings.
 func (ix *Index) NewestExcluding(topics []string, last uint64) (uint64, error) {
 	for v := ix.view.Load(); last > 0; {
 		u := v.containing(last)

@@ -189,7 +189,7 @@ func (g *consumerGroups) callOwners(ctx context.Context, n int, name func(int) s
 		}
 	}
 	if owners[g.self()] != nil {
-		call(g.self()) // it does not block
+		call(g.self()) // the local call does not block
 	}
 	asked.Wait()
 	return late, err

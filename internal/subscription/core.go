@@ -237,7 +237,7 @@ func (c *Core) advancePosition() {
 	c.cursor.Position.Offset = offset
 }
 
-// Next returns the actions to perform now. Call it after every input or series of calls to Delivered, and at the time given in Work.Wake.
+// Next returns the actions to perform now. Call it after every input or batch of delivery results, and at Work.Wake.
 func (c *Core) Next(now time.Time) Work {
 	var w Work
 	c.now = now

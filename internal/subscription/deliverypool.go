@@ -70,7 +70,7 @@ type deliveryResult struct {
 	err  error
 }
 
-// settle passes a result to the core, with all others that are ready. One step then replaces all of these deliveries.
+// settle passes r and all other ready results to the core, so that one step handles them all.
 func (w *worker) settle(r deliveryResult) {
 	for now := time.Now(); ; {
 		w.pool.release(r.next)
