@@ -55,10 +55,11 @@ func (s *hashSet) add(h uint64) {
 
 // remove removes one occurrence of h, if there is one.
 func (s *hashSet) remove(h uint64) {
-	if h == 0 || s.used == 0 {
-		if h == 0 && s.zeros > 0 {
-			s.zeros--
-		}
+	if h == 0 {
+		s.zeros = max(s.zeros-1, 0)
+		return
+	}
+	if s.used == 0 {
 		return
 	}
 	free := s.find(h)
