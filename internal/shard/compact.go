@@ -34,15 +34,18 @@ type compactionTask struct {
 //
 // The removal record must be in a sealed segment on this replica, and with it the events that supersede the removed
 // ones. An unsealed entry can still be truncated, which would lose both the old and the new events.
-func nextCompaction(log *seglog.Log, l *removalView, worth func(seglog.Segment, *event.List) bool) (compactionTask, bool) {
+//
+// The segment's table must have been ingested, which happens after the segment is sealed. Until then, sealSegment owns
+// the table file that compaction overwrites.
+func nextCompaction(log *seglog.Log, ix *index.Index, l *removalView, worth func(seglog.Segment, *event.List) bool) (compactionTask, bool) {
 	if len(l.hidden) == 0 {
 		return compactionTask{}, false
 	}
-	sealed := log.SealedBefore(0)
+	sealed, ingested := log.SealedBefore(0), ix.Newest()
 	for i := range l.hidden {
 		list := &l.hidden[i]
 		removal := l.newestFor(list.Segment)
-		if s, ok := log.Segment(list.Segment); ok && removal > s.Generation && removal < sealed && worth(s, list) {
+		if s, ok := log.Segment(list.Segment); ok && s.First <= ingested && removal > s.Generation && removal < sealed && worth(s, list) {
 			return compactionTask{segment: s, removal: removal, list: list}, true
 		}
 	}

@@ -64,7 +64,7 @@ func (k *maintainer) compact(worth func(seglog.Segment, *event.List) bool) {
 	defer k.compactMu.Unlock()
 	c, failed := k.newCompactor(), map[uint64]bool{}
 	for {
-		d, ok := nextCompaction(k.s.disk.Log, k.s.removed.load(), func(s seglog.Segment, list *event.List) bool { return !failed[s.First] && worth(s, list) })
+		d, ok := nextCompaction(k.s.disk.Log, k.s.ix, k.s.removed.load(), func(s seglog.Segment, list *event.List) bool { return !failed[s.First] && worth(s, list) })
 		if !ok || k.stopped() {
 			return
 		}

@@ -240,14 +240,14 @@ func TestCompactionWaitsForItsRemoval(t *testing.T) {
 	r := newRig(t).open().mustServe()
 	defer r.close()
 	r.fill("x", 3)
-	until(t, "a segment is sealed", func() bool { return r.s.Segments()[0].Sealed })
+	until(t, "a segment is ingested", func() bool { return r.s.ix.Newest() > 0 })
 	list := event.List{Segment: 1, Gone: event.NewOffsets(1, 1)}
 	list.Gone.Add(1)
 	all := func(seglog.Segment, *event.List) bool { return true }
 	for entry, want := range map[uint64]bool{1: true, r.s.disk.Log.Last(): false} {
 		l := newRemovalState()
 		l.apply(entry, &event.Removal{Lists: []event.List{list}})
-		if _, due := nextCompaction(r.s.disk.Log, l.load(), all); due != want {
+		if _, due := nextCompaction(r.s.disk.Log, r.s.ix, l.load(), all); due != want {
 			t.Errorf("a segment is compacted by entry %d: %v", entry, due)
 		}
 	}

@@ -469,3 +469,48 @@ func TestErasureReachesFetchedFiles(t *testing.T) {
 		t.Fatalf("fetched files remain: %v, %v", names, err)
 	}
 }
+
+// TestRewritesWaitForIngestion stops a replica between sealing its segments and ingesting their tables. Neither
+// compaction nor a repair may replace a segment then, because the index would describe a different file.
+func TestRewritesWaitForIngestion(t *testing.T) {
+	g := newGroup(t, 3)
+	m := g.members[1]
+	if m == g.mustLead() {
+		m = g.members[2]
+	}
+	m.lazy = true
+	g.fill(6)
+	g.remove(0, 3)
+	g.fill(2)
+	g.until("all replicas are in sync", g.inSync)
+	segments := m.s.Segments()
+	for _, s := range segments[:len(segments)-1] {
+		if err := m.s.disk.Log.Seal(s.First); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for _, each := range g.members {
+		if err := work(each.s); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if s := m.s.Segments()[1]; s.Generation > 0 {
+		t.Fatalf("%s was compacted before its table was ingested", s.Name)
+	}
+	g.flip(m, 1, func(s seglog.Segment) int64 { return s.Bytes - 40 })
+	scrub := g.scrub(m)
+	NewScrubber(scrub.ScrubOptions, m.s).Round(t.Context())
+	if len(scrub.repaired) != 0 {
+		t.Fatalf("segments %v were replaced before their tables were ingested", scrub.repaired)
+	}
+
+	m.lazy = false
+	if err := m.s.Seal(); err != nil {
+		t.Fatal(err)
+	}
+	NewScrubber(scrub.ScrubOptions, m.s).Round(t.Context())
+	if len(scrub.repaired) != 1 {
+		t.Fatalf("repaired %v, unrepaired %v", scrub.repaired, scrub.damages)
+	}
+	g.mustCompactAlike()
+}

@@ -3,6 +3,7 @@ package shard
 import (
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/seglog"
 )
@@ -52,6 +53,9 @@ func (c *compactor) replace(first uint64, from string) error {
 	}
 	if hasGeneration(c.log, other) {
 		return c.log.Replace(first, from)
+	}
+	if first > c.ix.Newest() { // sealSegment still owns the table file
+		return errs.New(errs.Unavailable, "cannot replace segment %s until it has been indexed; the next scrub retries", other.Name)
 	}
 	w := c.newTableBuilder(first)
 	var own *event.Removal // the newest removal record in the segment itself

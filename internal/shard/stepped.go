@@ -128,14 +128,14 @@ func (s *Stepped) Remove(deferred bool, build func(*event.Removal) error, done f
 
 // Due reports whether this replica has files to compact or delete.
 func (s *Stepped) Due() bool {
-	_, ok := nextCompaction(s.disk.Log, s.core.removed.load(), func(seglog.Segment, *event.List) bool { return true })
+	_, ok := nextCompaction(s.disk.Log, s.ix, s.core.removed.load(), func(seglog.Segment, *event.List) bool { return true })
 	return ok || canDeleteTrimmed(s.disk.Log, s.core.removed.load(), false)
 }
 
 // Compact rewrites one segment without its removed events. It returns false if no segment is due.
 func (s *Stepped) Compact() (bool, error) {
 	all := func(seglog.Segment, *event.List) bool { return true }
-	d, ok := nextCompaction(s.disk.Log, s.core.removed.load(), all)
+	d, ok := nextCompaction(s.disk.Log, s.ix, s.core.removed.load(), all)
 	if !ok {
 		return false, nil
 	}
