@@ -103,9 +103,6 @@ func (b *Budget) Wait(ctx context.Context, n int) error {
 
 // WaitUntil reserves n bytes, or returns a Busy error if they are not available by the deadline.
 func (b *Budget) WaitUntil(ctx context.Context, n int, deadline time.Time) error {
-	if full, _ := b.take(int64(n)); full == nil {
-		return nil // the usual case needs no timer
-	}
 	waiting, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
 	if err := b.Wait(waiting, n); err == nil || ctx.Err() != nil {
