@@ -20,6 +20,7 @@ type consumer struct {
 	subscriptionID string // the subscription's ID
 	name           string
 	lease          time.Duration // how long the consumer holds an event unless it extends the lease
+	opaque         bool          // see consumerRequest.opaque
 
 	ctx       context.Context // cancels pending long polls
 	mu        sync.Mutex
@@ -59,7 +60,7 @@ func (c *consumer) take(limit int) (taken []*gestav1.Delivery) {
 	size := 0
 	for _, node := range c.readyNodes() {
 		ctx, cancel := context.WithTimeout(c.ctx, peerTimeout)
-		q := consumerRequest{Do: doTake, Subscription: c.subscriptionID, Consumer: c.name, Most: limit - len(taken), Lease: c.lease}
+		q := consumerRequest{Do: doTake, Subscription: c.subscriptionID, Consumer: c.name, Most: limit - len(taken), Lease: c.lease, opaque: c.opaque}
 		a, err := c.groups.callNode(ctx, node, &q)
 		cancel()
 		taken, size = append(taken, a.GetDeliveries()...), size+proto.Size(a)

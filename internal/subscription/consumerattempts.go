@@ -13,7 +13,7 @@ import (
 
 // attempt is one delivery of an event to at most one consumer.
 type attempt struct {
-	event Event
+	event *Event
 	// ended reports the result to the core. It is called once and does not block.
 	ended func(error)
 
@@ -43,20 +43,20 @@ func newAttempts(prefix string) attempts {
 }
 
 // offer makes an event available to consumers.
-func (a *attempts) offer(e Event, lane *groupSink, ended func(error)) *attempt {
+func (a *attempts) offer(t *attempt) {
 	a.number++
-	t := &attempt{event: e, lane: lane, ended: ended, number: a.number}
+	t.number = a.number
 	a.isolation.offered(t)
 	a.due = append(a.due, t)
-	return t
 }
 
 // take leases up to limit available events to a consumer until the given time.
 func (a *attempts) take(consumer string, limit int, until time.Time) []*attempt {
 	taken := a.choose(consumer, limit)
 	n := len(taken)
+	name := append(make([]byte, 0, 64), a.prefix...)
 	for _, t := range taken {
-		t.name, t.consumer, t.until = a.prefix+strconv.FormatUint(t.number, 10), consumer, until
+		t.name, t.consumer, t.until = string(strconv.AppendUint(name, t.number, 10)), consumer, until
 		a.inFlight[t.name] = t
 	}
 	if n > 0 {
@@ -94,16 +94,28 @@ func (a *attempts) extend(name string, until time.Time) bool {
 	return t != nil
 }
 
-// withdraw cancels an attempt whose result is no longer needed.
-func (a *attempts) withdraw(t *attempt) {
+// withdraw ends an attempt with err, whether it is queued or in flight. It does nothing if the attempt has ended.
+func (a *attempts) withdraw(t *attempt, err error) {
 	if a.inFlight[t.name] == t {
-		a.end(t, nil)
+		a.end(t, err)
 		return
 	}
 	if i := slices.Index(a.due, t); i >= 0 {
 		a.due = slices.Delete(a.due, i, i+1)
 		a.isolation.dequeued(t)
+		t.ended(err)
 	}
+}
+
+// withdrawQueued ends with err the attempts of a lane that no consumer has taken.
+func (a *attempts) withdrawQueued(lane *groupSink, err error) {
+	a.due = slices.DeleteFunc(a.due, func(t *attempt) bool {
+		if t.lane == lane {
+			a.isolation.dequeued(t)
+			t.ended(err)
+		}
+		return t.lane == lane
+	})
 }
 
 // leave reclaims all of a consumer's events. If the consumer was lost while it held a single event, that event may have

@@ -35,7 +35,7 @@ func (c *simConsumers) deliver(s *simWorker, d *Delivery) {
 		a = &n
 		c.attempts[s] = a
 	}
-	a.offer(d.Events[0], nil, func(err error) { s.core.Delivered(c.now, d.ID, err) })
+	a.offer(&attempt{event: &d.Events[0], ended: func(err error) { s.core.Delivered(c.now, d.ID, err) }})
 	var take func()
 	take = func() {
 		a.expireLeases(c.now)
@@ -54,14 +54,14 @@ func (c *simConsumers) finish(a *attempts, t *attempt) {
 	case c.chance(10):
 		a.leave(t.consumer, c.r.IntN(2) == 0)
 		c.late = append(c.late, func() {
-			if c.effect(&t.event); a.settle(t.name, nil) {
+			if c.effect(t.event); a.settle(t.name, nil) {
 				c.t.Fatalf("step %d: a verdict on %s counted after its consumer was lost", c.steps, t.name)
 			}
 		})
 	case c.poison[t.event.View.Offset]:
 		a.settle(t.name, &Failure{Message: "the handler failed"})
 	default:
-		c.effect(&t.event)
+		c.effect(t.event)
 		a.settle(t.name, nil)
 	}
 }
@@ -71,7 +71,7 @@ func TestRestartReclaimsEvents(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, h := newMemLog(), &hub{attempts: newAttempts("0-x-")}
 		log.append("orders", "a", "Paid", 1)
-		w, stop := start(t, ordersOf(Source{Sink: &groupSink{hub: h, ending: make(chan struct{})}}), log)
+		w, stop := start(t, ordersOf(Source{Sink: &groupSink{hub: h}}), log)
 		defer stop()
 		synctest.Wait()
 		before := h.lease("c", 5, time.Minute)
@@ -271,7 +271,7 @@ func TestIsolation(t *testing.T) {
 		for _, o := range offsets {
 			e := Event{}
 			e.View.Offset = o
-			a.offer(e, nil, func(error) {})
+			a.offer(&attempt{event: &e, ended: func(error) {}})
 		}
 	}
 	took := func(consumer string, want ...uint64) (all []*attempt) {
@@ -320,7 +320,7 @@ func TestFramesOfConsumers(t *testing.T) {
 	for i, size := range []int{frameBytes / 2, frameBytes / 4, frameBytes / 2, 3 * frameBytes, 10} {
 		e := Event{Recorded: make([]byte, size)}
 		e.View.Offset = uint64(i + 1)
-		a.offer(e, nil, func(error) {})
+		a.offer(&attempt{event: &e, ended: func(error) {}})
 	}
 	var got []int
 	for len(a.due) > 0 {
@@ -362,7 +362,7 @@ func TestShortLeaseWithLongLease(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		h := &hub{attempts: newAttempts("0-x-")}
 		for range 2 {
-			h.put(Event{}, nil, func(error) {})
+			h.put(t.Context(), &attempt{event: &Event{}, ended: func(error) {}})
 		}
 		h.lease("long", 1, time.Hour)
 		<-time.After(time.Second)

@@ -45,37 +45,36 @@ func (h *hub) hasConsumers(now time.Time) bool {
 // expiryInterval limits how often the hub scans for expired leases.
 const expiryInterval = 100 * time.Millisecond
 
-// deliver offers one event of a lane and waits for the result.
-func (h *hub) deliver(ctx context.Context, e Event, lane *groupSink) error {
-	got := make(chan error, 1)
-	t := h.put(e, lane, func(err error) { got <- err })
-	select {
-	case err := <-got:
-		return err
-	case <-lane.ending:
-		if h.withdrawIfQueued(t) {
-			return &Failure{Fault: FaultTransient, Message: "the worker stopped before a consumer received the event"}
-		}
-	case <-ctx.Done():
-	}
-	select {
-	case err := <-got:
-		return err
-	case <-ctx.Done():
-	}
+// put offers attempts to the consumers. It fails them if ctx is done or their lane is stopping. Checking ctx under the
+// lock ensures that no attempt of a canceled epoch is offered after cancelAll.
+func (h *hub) put(ctx context.Context, all ...*attempt) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	h.withdraw(t)
-	return ctx.Err()
+	canceled := ctx.Err()
+	for _, t := range all {
+		switch {
+		case canceled != nil:
+			t.ended(canceled)
+		case t.lane != nil && t.lane.stopping:
+			t.ended(workerStopped())
+		default:
+			h.offer(t)
+		}
+	}
+	h.wake()
 }
 
-// put offers an event to the consumers. ended is called with the result of the attempt.
-func (h *hub) put(e Event, lane *groupSink, ended func(error)) *attempt {
+// workerStopped returns the result of an attempt that was still queued when its worker stopped.
+func workerStopped() error {
+	return &Failure{Fault: FaultTransient, Message: "the worker stopped before a consumer received the event"}
+}
+
+// cancel ends an attempt with context.Canceled, unless it has already ended.
+func (h *hub) cancel(t *attempt) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	t := h.offer(e, lane, ended)
-	h.wake()
-	return t
+	defer h.wakeIfChanged()
+	h.withdraw(t, context.Canceled)
 }
 
 // wake wakes the consumers that are waiting for events. The caller must hold h.mu.
@@ -92,17 +91,6 @@ func (h *hub) wakeIfChanged() {
 	if h.isolation.changed {
 		h.wake()
 	}
-}
-
-// withdrawIfQueued withdraws an attempt unless a consumer has taken it, and reports whether it did.
-func (h *hub) withdrawIfQueued(t *attempt) bool {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if t.name != "" {
-		return false
-	}
-	h.withdraw(t)
-	return true
 }
 
 // lease assigns up to limit events to a consumer for the duration of a lease.
@@ -193,14 +181,22 @@ func (h *hub) disconnect(consumer string, lost bool) {
 // groupSink is the Sink through which one lane delivers to a consumer group.
 type groupSink struct {
 	*hub
-	ending chan struct{}
-	once   sync.Once
-	log    Log // the log that the events come from
+	log      Log  // the log that the events come from
+	stopping bool // End has been called; guarded by hub.mu
 }
 
 // Deliver offers the delivery's only event to the consumers and waits for the result.
 func (s *groupSink) Deliver(ctx context.Context, events []Event) error {
-	return s.deliver(ctx, events[0], s)
+	got := make(chan error, 1)
+	t := &attempt{event: &events[0], lane: s, ended: func(err error) { got <- err }}
+	s.put(ctx, t)
+	select {
+	case err := <-got:
+		return err
+	case <-ctx.Done():
+		s.cancel(t)
+		return <-got
+	}
 }
 
 // slowAckThreshold is how long an event may remain unacknowledged before the status reports it.
@@ -227,7 +223,26 @@ func (s *groupSink) stallReason(now time.Time) string {
 }
 
 // End withdraws the events that no consumer has taken. The worker calls it before it stops.
-func (s *groupSink) End() { s.once.Do(func() { close(s.ending) }) }
+func (s *groupSink) End() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer s.wakeIfChanged()
+	s.stopping = true
+	s.withdrawQueued(s, workerStopped())
+}
+
+// cancelAll ends all of the lane's attempts with context.Canceled.
+func (s *groupSink) cancelAll() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	defer s.wakeIfChanged()
+	s.withdrawQueued(s, context.Canceled)
+	for _, t := range s.inFlight {
+		if t.lane == s {
+			s.end(t, context.Canceled)
+		}
+	}
+}
 
 // Close does nothing, because the hub outlives the worker.
 func (s *groupSink) Close() {}

@@ -46,6 +46,7 @@ func (a *isolation) offered(t *attempt) {
 func (a *isolation) dequeued(t *attempt) {
 	if t.isolated {
 		a.available--
+		a.changed = true // a consumer may have been draining in order to take it
 	}
 }
 

@@ -32,6 +32,9 @@ type consumerRequest struct {
 	Lost         bool          `json:",omitempty"`
 	Attempts     []string      `json:",omitempty"`
 	Verdicts     []verdict     `json:",omitempty"`
+
+	// opaque is set if the response is only going to be marshaled, so that its events need not be decoded.
+	opaque bool
 }
 
 // The peer method for consumer groups, and its operations.
@@ -64,7 +67,7 @@ func (g *consumerGroups) callNode(ctx context.Context, node uint64, q *consumerR
 
 // handleConsumers serves a consumerRequest from another node.
 func (g *consumerGroups) handleConsumers(ctx context.Context, body []byte) ([]byte, error) {
-	var q consumerRequest
+	q := consumerRequest{opaque: true}
 	if err := json.Unmarshal(body, &q); err != nil {
 		return nil, errs.New(errs.Invalid, "malformed peer request for a consumer group: %w", err)
 	}
@@ -87,7 +90,7 @@ func (g *consumerGroups) serveConsumerRequest(ctx context.Context, q *consumerRe
 	switch q.Do {
 	case doTake:
 		for _, t := range h.giveRemaining(ctx, q.Consumer, q.Most, q.Lease) {
-			d, err := t.message()
+			d, err := t.message(q.opaque)
 			if err != nil {
 				return nil, err
 			}
@@ -121,8 +124,9 @@ func attemptOwner(name string) (uint64, bool) {
 	return owner, ok && err == nil
 }
 
-// message returns the attempt as it is sent to a consumer.
-func (t *attempt) message() (*gestav1.Delivery, error) {
+// message returns the attempt as it is sent to a consumer. If opaque is set, the event's fields are not accessible: they
+// are carried as unknown fields, which are marshaled unchanged.
+func (t *attempt) message(opaque bool) (*gestav1.Delivery, error) {
 	d := &gestav1.Delivery{
 		Attempt: t.name, Event: &gestav1.RecordedEvent{}, Failures: uint32(t.event.Failures),
 		Restart: t.event.Restart, Repeated: t.event.Repeated, Late: t.event.Late,
@@ -131,6 +135,10 @@ func (t *attempt) message() (*gestav1.Delivery, error) {
 		d.State = &gestav1.EntityState{
 			Type: s.Type, Version: s.Version, ContentType: s.ContentType, Data: s.Data, Revision: t.event.View.Revision,
 		}
+	}
+	if opaque {
+		d.Event.ProtoReflect().SetUnknown(t.event.Recorded)
+		return d, nil
 	}
 	return d, proto.Unmarshal(t.event.Recorded, d.GetEvent())
 }

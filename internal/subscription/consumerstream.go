@@ -72,6 +72,7 @@ func (s *Server) ServeConsumer(frames Frames) error {
 		consumer: s.local.groups.newConsumer(ctx, id, streamLease), frames: frames, inFlight: map[string]bool{},
 		requests: make(chan *gestav1.ConsumeRequest, requestsAhead), recvDone: make(chan struct{}),
 	}
+	c.opaque = true
 	go c.receive(ctx)
 	first.Name = ""
 	if err = c.accept(first); err == nil {

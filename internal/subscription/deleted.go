@@ -19,13 +19,25 @@ import (
 // recheckAfter is how long after it was read an event may be delivered without checking that it still exists.
 const recheckAfter = time.Second
 
+// needsRecheck reports whether the event has been buffered for so long that it may have been deleted.
+func (e *Event) needsRecheck(now time.Time) bool { return now.Sub(e.readAt) > recheckAfter }
+
+// anyNeedsRecheck reports whether any of the events needs a recheck.
+func anyNeedsRecheck(events []Event, now time.Time) bool {
+	for i := range events {
+		if events[i].needsRecheck(now) {
+			return true
+		}
+	}
+	return false
+}
+
 // dropDeleted returns the events that have not been deleted since they were read. It returns an error if retention has
 // trimmed one of them, because a lane must not skip those silently. table is set if the sink can be rebuilt, and
 // selects the remedy that the error suggests.
 func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Event, error) {
 	now := time.Now()
-	waited := func(e Event) bool { return now.Sub(e.readAt) > recheckAfter }
-	if !slices.ContainsFunc(events, waited) {
+	if !anyNeedsRecheck(events, now) {
 		return events, nil
 	}
 	erased, err := firstLocalOffset(ctx, log, event.ReadSpec{
@@ -40,7 +52,7 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 		e := &events[i]
 		// An action is also deleted with its sender's topic, which leaves no erasure record.
 		mayBeDeleted := e.View.Offset < erased || string(e.View.Topic) == event.Outbox
-		if waited(*e) && !e.isDefinition() && (mayBeDeleted || !checked[string(e.View.Topic)]) {
+		if e.needsRecheck(now) && !e.isDefinition() && (mayBeDeleted || !checked[string(e.View.Topic)]) {
 			checked[string(e.View.Topic)] = true
 			offset, err := firstLocalOffset(ctx, log, event.ReadSpec{
 				Scope: event.ScopeStream, Topic: e.View.Topic, Key: e.View.Key, From: event.Point{Kind: event.Number, Number: e.View.Revision},
@@ -139,17 +151,17 @@ func firstOffset(ctx context.Context, log Log, spec event.ReadSpec) (uint64, err
 	}
 }
 
-// giveRemaining is like give, but drops events that were deleted while they were queued.
+// giveRemaining is like lease, but drops events that were deleted while they were queued.
 func (h *hub) giveRemaining(ctx context.Context, consumer string, limit int, lease time.Duration) []*attempt {
 	for {
-		given := h.lease(consumer, limit, lease)
+		given, now := h.lease(consumer, limit, lease), time.Now()
 		var names []string
 		var verdicts []error
 		taken := slices.DeleteFunc(slices.Clone(given), func(t *attempt) bool {
-			if t.lane == nil || t.lane.log == nil {
+			if t.lane == nil || t.lane.log == nil || !t.event.needsRecheck(now) {
 				return false
 			}
-			some, err := dropDeleted(ctx, t.lane.log, []Event{t.event}, false)
+			some, err := dropDeleted(ctx, t.lane.log, []Event{*t.event}, false)
 			if err == nil && len(some) > 0 {
 				return false
 			}

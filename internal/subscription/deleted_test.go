@@ -87,7 +87,7 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		defer stop()
 		one := testSettings
 		one.Batch, one.Shared = 1, true
-		_, end := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h, ending: make(chan struct{})}}), one, log)
+		_, end := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h}}), one, log)
 		defer end()
 		<-time.After(time.Minute)
 		log.remove(2)

@@ -2,6 +2,7 @@ package subscription
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/internal/errs"
@@ -48,37 +49,70 @@ func (h *deliveryPool) stop() {
 	h.idle = h.idle[:0]
 }
 
-// runDeliveries performs the tasks from next until it is closed.
+// runDeliveries performs the tasks from next until it is closed or the worker has stopped.
 func (w *worker) runDeliveries(next chan deliveryTask) {
-	for e := range next {
+	for {
+		var e deliveryTask
+		select {
+		case e = <-next:
+		case <-w.done:
+		}
+		if e.delivery == nil {
+			return
+		}
 		err := w.deliver(e.ctx, e.delivery)
 		if errs.Escalate(e.ctx, err) {
 			return // the delivery stays in flight, so it is not counted as a failure and the cursor cannot pass it
 		}
-		select {
-		case w.results <- deliveryResult{next, e.delivery.ID, err}:
-		case <-w.done:
-			return
-		}
+		w.results.add(deliveryResult{next, e.delivery.ID, err})
 	}
 }
 
-// deliveryResult reports that the goroutine with the input next has finished a delivery.
+// deliveryResult reports that a delivery has finished.
 type deliveryResult struct {
-	next chan deliveryTask
+	next chan deliveryTask // the input of the goroutine that performed it, if any
 	id   uint64
 	err  error
 }
 
-// settle passes r and all other ready results to the core, so that one step handles them all.
-func (w *worker) settle(r deliveryResult) {
-	for now := time.Now(); ; {
-		w.pool.release(r.next)
-		w.core.Delivered(now, r.id, r.err)
+// resultQueue carries delivery results from any goroutine to the worker's loop.
+type resultQueue struct {
+	ready chan struct{} // signals that there are results
+
+	mu      sync.Mutex
+	results []deliveryResult
+}
+
+// add queues a result without blocking.
+func (q *resultQueue) add(r deliveryResult) {
+	q.mu.Lock()
+	q.results = append(q.results, r)
+	first := len(q.results) == 1
+	q.mu.Unlock()
+	if first {
 		select {
-		case r = <-w.results:
+		case q.ready <- struct{}{}:
 		default:
-			return
 		}
+	}
+}
+
+// take removes and returns the queued results.
+func (q *resultQueue) take() []deliveryResult {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	taken := q.results
+	q.results = make([]deliveryResult, 0, len(taken))
+	return taken
+}
+
+// settle passes all queued results to the core, so that one step handles them all.
+func (w *worker) settle() {
+	now := time.Now()
+	for _, r := range w.results.take() {
+		if r.next != nil {
+			w.pool.release(r.next)
+		}
+		w.core.Delivered(now, r.id, r.err)
 	}
 }

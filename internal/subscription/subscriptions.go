@@ -282,7 +282,7 @@ func (m *Subscriptions) source(s *subscription, lane Lane, log Log) (src Source,
 		return src, s.settings(), err
 	}
 	if s.spec.To.Kind() == "" {
-		src.Sink = &groupSink{hub: m.groups.hubOf(s.id), ending: make(chan struct{})}
+		src.Sink = &groupSink{hub: m.groups.hubOf(s.id)}
 		return src, s.settings(), nil
 	}
 	receiver, err := m.open(s)
@@ -314,10 +314,16 @@ const (
 	maxBusyWaits = 10
 )
 
+// Busy implements Throttle.
+func (m *Subscriptions) Busy(shard uint32) bool {
+	_, busy := m.o.Shard(shard)
+	return busy
+}
+
 // Acquire implements Throttle. It briefly delays a delivery while appends are queued on the shard.
 func (m *Subscriptions) Acquire(ctx context.Context, shard uint32) error {
 	for range maxBusyWaits {
-		if _, busy := m.o.Shard(shard); !busy {
+		if !m.Busy(shard) {
 			return nil
 		}
 		if retry.Sleep(ctx, busyWait) != nil {

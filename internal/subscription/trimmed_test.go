@@ -20,7 +20,7 @@ func TestTrimmedWhileBuffered(t *testing.T) {
 			log.append("orders", "a", "Paid", 1)
 		}
 		h := &hub{attempts: newAttempts("")}
-		w, stop := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h, ending: make(chan struct{})}}), one, log)
+		w, stop := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h}}), one, log)
 		defer stop()
 		<-time.After(time.Hour)
 		if s := w.status(t.Context(), 3); s.State == Stopped {

@@ -62,9 +62,9 @@ type worker struct {
 
 	supervised context.Context // set by run; identifies the lane to errs.Contain
 
-	in       chan func()         // functions to run on the loop; see post
-	results  chan deliveryResult // results of deliveries, for the loop
-	done     chan struct{}       // closed when the loop has ended
+	in       chan func()   // functions to run on the loop; see post
+	results  resultQueue   // results of deliveries, for the loop
+	done     chan struct{} // closed when the loop has ended
 	group    sync.WaitGroup
 	commands []*command
 	// reader reads the log for the current epoch until stopReading is called.
@@ -92,6 +92,8 @@ type worker struct {
 type Throttle interface {
 	// Acquire waits briefly while appends are queued on the shard. It returns an error if ctx is done.
 	Acquire(ctx context.Context, shard uint32) error
+	// Busy reports whether Acquire would wait.
+	Busy(shard uint32) bool
 }
 
 // command is an operator request that is queued for a lane's core.
@@ -125,7 +127,7 @@ func newWorker(src Source, set Settings, log Log, throttle Throttle, logger *slo
 	}
 	return &worker{
 		src: src, log: log, core: NewCore(set), logCursor: logCursor{log: log, key: cursorKey(src.Lane)}, throttle: throttle, logger: logger,
-		in: make(chan func()), results: make(chan deliveryResult), done: make(chan struct{}), stopReading: func() {}, cancelGroup: func() {},
+		in: make(chan func()), results: resultQueue{ready: make(chan struct{}, 1)}, done: make(chan struct{}), stopReading: func() {}, cancelGroup: func() {},
 	}
 }
 
@@ -138,6 +140,7 @@ func (w *worker) run(ctx context.Context) {
 	w.account.begin(w.src.memory, w.core.set.WindowBytes)
 	defer func() {
 		cancel()
+		w.cancelGroupDeliveries()
 		w.count()
 		w.rememberReached()
 		close(w.done)
@@ -158,8 +161,8 @@ func (w *worker) run(ctx context.Context) {
 		select {
 		case f := <-w.in:
 			f()
-		case r := <-w.results:
-			w.settle(r)
+		case <-w.results.ready:
+			w.settle()
 		case <-timer.C:
 		case <-ctx.Done():
 		}
@@ -185,7 +188,7 @@ func (w *worker) step(ctx context.Context) time.Time {
 		if k.Load {
 			w.spawn(func() { w.load(ctx) })
 		}
-		for _, d := range k.Deliver {
+		for _, d := range w.offerToGroup(ctx, k.Deliver) {
 			deliveryCtx, end := context.WithCancel(w.deliveryContext(ctx))
 			d.cancel = end
 			w.pool.submit(w, deliveryTask{deliveryCtx, d})
@@ -205,15 +208,6 @@ func (w *worker) step(ctx context.Context) time.Time {
 			return earliest(earliest(k.Wake, w.copyCursor(ctx)), earliest(w.checkTrimmed(ctx), w.verifyCheckpoint(ctx)))
 		}
 	}
-}
-
-// deliveryContext returns the parent context for a delivery. Consumer group deliveries are canceled with their epoch,
-// so that they cannot overlap with those of the next one.
-func (w *worker) deliveryContext(ctx context.Context) context.Context {
-	if _, shared := w.src.Sink.(*groupSink); shared {
-		return w.groupCtx
-	}
-	return ctx
 }
 
 // spawn runs f in a goroutine that run waits for. A panic in f stops the lane.
@@ -301,7 +295,8 @@ func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error)
 	return at, row, err
 }
 
-// deliver passes events to the sink and returns the result.
+// deliver passes events to the sink and returns the result. Most deliveries to a consumer group bypass it, so a new step
+// must also be considered in offerToGroup.
 func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	defer d.cancel()
 	if !w.core.set.Mirror { // the queued appends are usually the changes that a mirror has to keep up with
@@ -353,7 +348,7 @@ func (w *worker) read(ctx context.Context) {
 	at, epoch, ok := w.core.From()
 	if ok && epoch != w.epoch {
 		w.stopReading()
-		w.cancelGroup()
+		w.cancelGroupDeliveries()
 		w.groupCtx, w.cancelGroup = context.WithCancel(ctx)
 		ctx, cancel := context.WithCancel(ctx)
 		f := &logReader{w: w, epoch: epoch, at: at, accepted: w.core.cursor.Accepted, room: make(chan struct{}, 1)}
@@ -453,8 +448,8 @@ func (w *worker) drainInFlight() {
 		select {
 		case f := <-w.in:
 			f()
-		case r := <-w.results:
-			w.settle(r)
+		case <-w.results.ready:
+			w.settle()
 		case <-timer.C:
 			return
 		}

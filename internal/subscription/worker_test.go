@@ -94,6 +94,7 @@ func (m *memTable) len() int {
 type noThrottle struct{}
 
 func (noThrottle) Acquire(context.Context, uint32) error { return nil }
+func (noThrottle) Busy(uint32) bool                      { return false }
 
 var testSettings = Settings{Concurrency: 4, Batch: 50, BatchBytes: 1 << 20, Attempts: 5, AtLeast: time.Minute, WindowBytes: 1 << 20, Window: 1000}
 

@@ -1,0 +1,46 @@
+package subscription
+
+import (
+	"context"
+	"time"
+)
+
+// offerToGroup passes deliveries to the lane's consumer group, if it has one, and returns those that it did not pass. A
+// delivery consists of one event, and a goroutine for each would dominate the cost. Deliveries that may block (for
+// throttling, entity states or a deletion check) or whose migration failed are left to worker.deliver.
+func (w *worker) offerToGroup(ctx context.Context, all []*Delivery) (others []*Delivery) {
+	sink, shared := w.src.Sink.(*groupSink)
+	if !shared || len(all) == 0 || w.src.State != nil || w.throttle.Busy(w.src.Lane.Shard) {
+		return all
+	}
+	offers, now := make([]*attempt, 0, len(all)), time.Now()
+	for _, d := range all {
+		e := &d.Events[0]
+		if e.migrateErr != nil || e.needsRecheck(now) {
+			others = append(others, d)
+			continue
+		}
+		t := &attempt{event: e, lane: sink, ended: func(err error) { w.results.add(deliveryResult{id: d.ID, err: err}) }}
+		d.cancel = func() { sink.cancel(t) }
+		offers = append(offers, t)
+	}
+	sink.put(ctx, offers...)
+	return others
+}
+
+// deliveryContext returns the parent context for a delivery. Consumer group deliveries are canceled with their epoch,
+// so that they cannot overlap with those of the next one.
+func (w *worker) deliveryContext(ctx context.Context) context.Context {
+	if _, shared := w.src.Sink.(*groupSink); shared {
+		return w.groupCtx
+	}
+	return ctx
+}
+
+// cancelGroupDeliveries cancels the consumer group deliveries of the current epoch.
+func (w *worker) cancelGroupDeliveries() {
+	w.cancelGroup()
+	if sink, shared := w.src.Sink.(*groupSink); shared {
+		sink.cancelAll()
+	}
+}
