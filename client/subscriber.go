@@ -35,6 +35,8 @@ type subscriber struct {
 	mu       sync.Mutex
 	verdicts []*gestav1.Verdict
 	tasks    map[string]context.CancelFunc // by attempt ID
+	queue    []handlerTask
+	starting bool // a goroutine has been started for the queue, but has not dequeued a task yet
 	leaving  bool
 }
 
@@ -217,7 +219,15 @@ func readDelivery(b []byte) (attempt string, d *Delivery, err error) {
 	return attempt, d, nil
 }
 
-// startHandler handles a delivery in a new goroutine, unless the subscriber is shutting down.
+// handlerTask is a delivery that is waiting for its handler.
+type handlerTask struct {
+	ctx      context.Context
+	end      context.CancelFunc
+	attempt  string
+	delivery *Delivery
+}
+
+// startHandler queues a delivery for its handler, unless the subscriber is shutting down.
 func (s *subscriber) startHandler(ctx context.Context, attempt string, d *Delivery) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -226,14 +236,51 @@ func (s *subscriber) startHandler(ctx context.Context, attempt string, d *Delive
 	}
 	ctx, end := context.WithCancel(ctx)
 	s.tasks[attempt] = end
+	s.queue = append(s.queue, handlerTask{ctx, end, attempt, d})
+	s.ensureRunner()
+}
+
+// ensureRunner starts a goroutine for the queued tasks, unless one is about to start. A task therefore never waits for
+// another task's handler, but fast handlers share a goroutine. The caller must hold s.mu.
+func (s *subscriber) ensureRunner() {
+	if len(s.queue) == 0 || s.starting {
+		return
+	}
+	s.starting = true
 	s.working.Go(func() {
-		v := &gestav1.Verdict{Attempt: attempt, Retry: true, Reason: "handler called runtime.Goexit"}
-		defer func() {
-			s.finish(v, ctx.Err() != nil)
-			end()
-		}()
-		v = verdictOf(attempt, s.callHandler(ctx, d))
+		for t, ok := s.nextTask(true); ok; t, ok = s.nextTask(false) {
+			s.runTask(t)
+		}
 	})
+}
+
+// nextTask removes the first queued task, if there is one. first is set in the first call of each goroutine.
+func (s *subscriber) nextTask(first bool) (t handlerTask, ok bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if first {
+		s.starting = false
+	}
+	if len(s.queue) == 0 {
+		return t, false
+	}
+	t, s.queue[0] = s.queue[0], handlerTask{}
+	s.queue = s.queue[1:]
+	s.ensureRunner()
+	return t, true
+}
+
+// errGoexit is the result of a handler that ended its goroutine.
+var errGoexit = errors.New("handler called runtime.Goexit")
+
+// runTask calls the handler for a delivery and queues the verdict.
+func (s *subscriber) runTask(t handlerTask) {
+	err := errGoexit
+	defer func() {
+		s.finish(verdictOf(t.attempt, err), t.ctx.Err() != nil)
+		t.end()
+	}()
+	err = s.callHandler(t.ctx, t.delivery)
 }
 
 // callHandler calls the user's handler and converts a panic to an error.
@@ -266,11 +313,12 @@ const maxReasonBytes = 200
 // verdictOf converts the result of the user's handler to a verdict for the server.
 func verdictOf(attempt string, err error) *gestav1.Verdict {
 	v := &gestav1.Verdict{Attempt: attempt}
+	if err == nil {
+		return v
+	}
 	var park *parked
 	var later *Retry
 	switch {
-	case err == nil:
-		return v
 	case errors.As(err, &park):
 		v.Park, v.Reason = true, park.reason
 	case errors.As(err, &later):
