@@ -14,7 +14,8 @@ type Batch struct {
 }
 
 // Batches yields the remaining events in the batches in which they arrive, and then closes the reader. Unlike All, it
-// reports progress while a filter matches nothing. It stops after yielding an error.
+// reports progress while a filter matches nothing. It stops after yielding an error. With [ReadOptions.Reuse], the events
+// of a batch are valid until the next batch.
 func (r *Reader) Batches() iter.Seq2[Batch, error] {
 	return func(yield func(Batch, error) bool) {
 		defer r.Close()
@@ -36,7 +37,7 @@ func (r *Reader) nextBatch() (Batch, error) {
 			r.fail(errReaderClosed)
 		case r.unread:
 			var b Batch
-			for e := r.decode(); e != nil; e = r.decode() {
+			for e := r.decode(false); e != nil; e = r.decode(false) {
 				b.Events = append(b.Events, e)
 			}
 			if b.Position = r.Position(); r.err == nil && (len(b.Events) > 0 || b.Position != before) {

@@ -31,6 +31,7 @@ func (c *Client) prefetch(ctx context.Context, scope Scope, o ReadOptions) *pref
 	p := &prefetcher{batches: make(chan batch, 1)}
 	live := false
 	o.OnLive = func() { live = true }
+	o.Reuse = false // a batch holds many events
 	p.reader = c.Read(ctx, scope, o)
 	go func() {
 		defer close(p.batches)
@@ -94,7 +95,7 @@ func (r *Reader) batch() (b batch, err error) {
 	}
 	b.size = len(r.in.data)
 	for r.unread && r.err == nil {
-		if e := r.decode(); e != nil {
+		if e := r.decode(false); e != nil {
 			b.events = append(b.events, e)
 		}
 	}

@@ -82,6 +82,10 @@ type ReadOptions struct {
 	// CommitEnds sets EndsCommit on the last matching event of each commit. It cannot be combined with Backwards. A
 	// server that does not support it returns CodeUnsupported.
 	CommitEnds bool
+	// Reuse lets Next overwrite the event that it returned before, including the bytes of its Data and its strings. This
+	// avoids most allocations and makes long reads faster. Use [Clone] or [strings.Clone] to keep an event or a string
+	// beyond the next call, even as a map key. [Client.Project] ignores it.
+	Reuse bool
 	// OnLive is called by Next when a read with Follow has caught up with the log, before it waits for new events. It
 	// is called again after each reconnect.
 	OnLive func()
@@ -142,14 +146,14 @@ var readDesc = grpc.StreamDesc{StreamName: "Read", ServerStreams: true}
 // must close the Reader.
 func (c *Client) Read(ctx context.Context, scope Scope, o ReadOptions) *Reader {
 	r := &Reader{client: c, scope: scope, opts: o, from: o.From}
-	r.in.keep = true
+	r.in.keep = !o.Reuse
 	r.ctx, r.stop = context.WithCancel(ctx)
 	return r
 }
 
 // Next returns the next event, or io.EOF after the last one. The caller owns the event, but its Data and strings share
-// memory with neighboring events; use [Clone] to retain a few events out of many. After an error, every call returns
-// the same error.
+// memory with neighboring events; use [Clone] to retain a few events out of many. With [ReadOptions.Reuse], the event
+// is valid only until the next call. After an error, every call returns the same error.
 //
 // Errors:
 //   - CodeInvalid for an invalid starting point or filter.
@@ -165,7 +169,7 @@ func (r *Reader) Next() (*Recorded, error) {
 			break
 		}
 		if r.unread {
-			if e := r.decode(); e != nil {
+			if e := r.decode(r.opts.Reuse); e != nil {
 				return e, nil
 			}
 			continue

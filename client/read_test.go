@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"strconv"
 	"testing"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/gesta-db/gesta/api/eventwire"
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/testkit"
@@ -109,6 +111,65 @@ func TestCallerCanRetainEvents(t *testing.T) {
 		if c := Clone(e); c.ID != e.ID || string(c.Data) != string(e.Data) || &c.Data[0] == &e.Data[0] {
 			t.Fatalf("clone %+v of %+v", c, e)
 		}
+	}
+}
+
+func TestCloneSharesNoMemory(t *testing.T) {
+	frame, err := proto.Marshal(&gestav1.RecordedEvent{
+		Topic: "topic", Key: "key", Offset: 1, Revision: 1,
+		Event: &gestav1.Event{
+			Id: "id", Type: "type", ContentType: "text/plain", Data: []byte("data"), Source: "source",
+			Metadata: map[string]string{"name": "value"}, Tags: []string{"tag"},
+		},
+		State: &gestav1.CarriedState{Type: "state", ContentType: "text/plain", Data: []byte("snapshot")},
+	})
+	var e, want Recorded
+	if err := errors.Join(err, eventwire.AliasRecorded(frame, &e), eventwire.DecodeRecorded(frame, &want)); err != nil {
+		t.Fatal(err)
+	}
+	got := Clone(&e)
+	if clear(frame); !reflect.DeepEqual(got, &want) {
+		t.Errorf("after the frame was overwritten, the clone is %+v with state %+v, want %+v", got, got.State, want)
+	}
+}
+
+func TestReuseReturnsTheSameEvents(t *testing.T) {
+	f := newFake(t)
+	f.frames = 7
+	f.fill("t", "a long key", 40)
+	f.fill("u", "k", 40)
+	c := newClient(t, Options{}, f)
+	read := func(o ReadOptions) (events []*Recorded, positions []string, addresses map[*Recorded]bool) {
+		r := c.Read(t.Context(), ShardScope(1), o)
+		addresses = map[*Recorded]bool{}
+		for e, err := range r.All() {
+			if err != nil {
+				t.Fatal(err)
+			}
+			events, positions, addresses[e] = append(events, Clone(e)), append(positions, r.Position()), true
+		}
+		return events, positions, addresses
+	}
+	want, wantPositions, _ := read(ReadOptions{})
+	got, positions, addresses := read(ReadOptions{Reuse: true})
+	if len(got) != 80 || !reflect.DeepEqual(got, want) || !reflect.DeepEqual(positions, wantPositions) {
+		t.Errorf("with Reuse, got %d events at %v; want the %d at %v", len(got), positions, len(want), wantPositions)
+	}
+	if len(addresses) != 1 {
+		t.Errorf("the reader allocated %d events, want 1", len(addresses))
+	}
+
+	got = nil
+	for b, err := range c.Read(t.Context(), ShardScope(1), ReadOptions{Reuse: true}).Batches() {
+		if err != nil {
+			t.Fatal(err)
+		}
+		for _, e := range b.Events {
+			got = append(got, Clone(e))
+		}
+	}
+	if !reflect.DeepEqual(got, want) {
+		t.Errorf("with Reuse, Batches returned %d events that differ from the %d stored", len(got), len(want))
 	}
 }
 

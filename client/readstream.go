@@ -31,8 +31,9 @@ func (r *Reader) closeStream() {
 	}
 }
 
-// decode returns the next event of the frame. It returns nil at the end of the frame or for a malformed event.
-func (r *Reader) decode() *Recorded {
+// decode returns the next event of the frame. It returns nil at the end of the frame or for a malformed event. If
+// reuse is set, the next call overwrites the event.
+func (r *Reader) decode(reuse bool) *Recorded {
 	if r.unread = len(r.events) > 0; !r.unread {
 		return nil
 	}
@@ -44,7 +45,9 @@ func (r *Reader) decode() *Recorded {
 		r.fail(&Error{Code: CodeInternal, Message: "malformed event from server: " + err.Error(), cause: err})
 		return nil
 	}
-	r.chunk, r.events = r.chunk[1:], r.events[1:]
+	if r.events = r.events[1:]; !reuse {
+		r.chunk = r.chunk[1:]
+	}
 	r.read++
 	r.fresh = false
 	r.at.Offset = e.Offset
@@ -294,6 +297,11 @@ func Clone(r *Recorded) *Recorded {
 	c.ID, c.Type, c.ContentType, c.Source = strings.Clone(r.ID), strings.Clone(r.Type), strings.Clone(r.ContentType), strings.Clone(r.Source)
 	c.Topic, c.Key = strings.Clone(r.Topic), strings.Clone(r.Key)
 	c.Data = bytes.Clone(r.Data)
+	if r.State != nil {
+		s := *r.State
+		s.Type, s.ContentType, s.Data = strings.Clone(s.Type), strings.Clone(s.ContentType), bytes.Clone(s.Data)
+		c.State = &s
+	}
 	c.Tags = nil
 	for _, t := range r.Tags {
 		c.Tags = append(c.Tags, strings.Clone(t))

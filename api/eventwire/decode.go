@@ -22,8 +22,8 @@ func AliasEvent(b []byte, e *Event) error {
 	return mergeEvent(b, e)
 }
 
-// AliasRecorded is like DecodeRecorded, but does not copy. The strings and Data of r point into b, which must never be
-// modified afterwards. It does not allocate for an event without metadata and tags.
+// AliasRecorded is like DecodeRecorded, but does not copy. The strings and Data of r point into b, which must not be
+// modified while they are in use. It does not allocate for an event without metadata and tags.
 func AliasRecorded(b []byte, r *Recorded) error {
 	*r = Recorded{}
 	var recorded int64
@@ -118,7 +118,7 @@ func mergeEvent(b []byte, e *Event) error {
 
 // text returns b as a string without copying it, and reports whether it is valid UTF-8.
 //
-// The bytes never change: they are either in DecodeEvent's private copy or guaranteed by the caller of AliasEvent.
+// The bytes do not change while in use: they are in DecodeEvent's private copy, or AliasEvent's caller guarantees it.
 // Strings and Data never overlap, so writing to Data cannot change a string.
 func text(b []byte) (s string, ok bool) {
 	return unsafe.String(unsafe.SliceData(b), len(b)), utf8.Valid(b)

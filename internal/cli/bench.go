@@ -68,6 +68,7 @@ type benchReadCmd struct {
 
 	Shard uint32 `name:"shard" default:"1" placeholder:"N" help:"Shard to read (default 1)."`
 	Limit uint64 `name:"limit" placeholder:"N" help:"Stop after N events."`
+	Reuse bool   `name:"reuse" help:"Decode each event into the memory of the previous one."`
 }
 
 type benchLoadCmd struct {
@@ -163,7 +164,7 @@ func verifiedAppends(r bench.AppendResult, skipped bool) string {
 
 func (c *benchReadCmd) Run(a *app) error {
 	return a.bench(c.remote, c.output, func(t bench.Target) (any, bool, []string, error) {
-		r, err := bench.Read(a.ctx, bench.ReadConfig{Target: t, Shard: c.Shard, Limit: c.Limit})
+		r, err := bench.Read(a.ctx, bench.ReadConfig{Target: t, Shard: c.Shard, Limit: c.Limit, Reuse: c.Reuse})
 		return r, r.Verified, []string{
 			"events/s", perSecond(r.EventsPerSecond), "MiB/s", fmt.Sprintf("%.1f", r.MiBPerSecond), "first event", fmt.Sprintf("%.2f ms", r.FirstMs),
 			"events", thousands(r.Events) + " in " + fmt.Sprintf("%.1f s", r.Seconds),

@@ -14,6 +14,7 @@ type ReadConfig struct {
 	Target
 	Shard uint32 // the shard to read [1]
 	Limit uint64 // maximum number of events; 0 means no limit
+	Reuse bool   // see client.ReadOptions.Reuse
 }
 
 // ReadResult holds the results of the read benchmark.
@@ -41,7 +42,7 @@ func Read(ctx context.Context, cfg ReadConfig) (ReadResult, error) {
 	stop := cfg.watch(Measuring, cfg.Limit, read.Load)
 	defer stop()
 	began := time.Now()
-	rd := c.Read(ctx, client.ShardScope(or(cfg.Shard, 1)), client.ReadOptions{Limit: cfg.Limit})
+	rd := c.Read(ctx, client.ShardScope(or(cfg.Shard, 1)), client.ReadOptions{Limit: cfg.Limit, Reuse: cfg.Reuse})
 	defer rd.Close()
 	res := ReadResult{Verified: true}
 	last, bytes := uint64(0), uint64(0)
