@@ -41,7 +41,7 @@ func OpenMySQLSource(ctx context.Context, dir, kind string) (*MySQLSource, error
 	p := mysqlFlavors[kind]
 	bin := findServerDir(ctx, p.server, kind)
 	if bin == "" {
-		return nil, fmt.Errorf("cannot find %s for %s in PATH", p.server, kind)
+		return nil, fmt.Errorf("cannot find %s for %s; install it with tools/servers", p.server, kind)
 	}
 	if kind == "mysql" {
 		base := "--basedir=" + filepath.Dir(bin)
@@ -92,10 +92,11 @@ func OpenMySQLSource(ctx context.Context, dir, kind string) (*MySQLSource, error
 	return i, nil
 }
 
-// findServerDir returns the directory in PATH that contains the server. It checks the version, because MariaDB also
-// installs a binary under MySQL's name.
+// findServerDir returns the directory that contains the server, searching PATH and then the directory in which
+// tools/servers installs MySQL. It checks the version, because MariaDB also installs a binary under MySQL's name.
 func findServerDir(ctx context.Context, server, kind string) string {
-	for _, dir := range filepath.SplitList(os.Getenv("PATH")) {
+	installed, _ := filepath.Glob("/usr/local/lib/mysql-*/bin") // the pattern is valid
+	for _, dir := range append(filepath.SplitList(os.Getenv("PATH")), installed...) {
 		version, err := exec.CommandContext(ctx, filepath.Join(dir, server), "--no-defaults", "--version").Output()
 		if err == nil && strings.Contains(string(version), "MariaDB") == (kind == "mariadb") {
 			return dir
