@@ -102,10 +102,7 @@ func (b *bench) single(ctx context.Context) error {
 		b.kinds = peer.Kinds()
 		b.installPostgres(ctx)
 	}
-	if err := b.describe(ctx); err != nil {
-		b.results = old
-		return err
-	}
+	b.describe(ctx)
 	began := time.Now()
 	err := b.allRounds(ctx)
 	b.results.Seconds = time.Since(began).Seconds()
@@ -222,11 +219,13 @@ func (b *bench) write() error {
 	if err != nil {
 		return err
 	}
-	for suffix, text := range map[string]string{".md": b.results.Page(string(old)), ".json": string(raw), ".svg": b.results.Chart()} {
+	for suffix, text := range map[string]string{
+		".md": b.results.Page(string(old)), ".json": string(raw), ".svg": b.results.Chart(), "-ratios.svg": b.results.RatioChart(),
+	} {
 		if err := os.WriteFile(name+suffix, []byte(text), 0o644); err != nil {
 			return err
 		}
 	}
-	fmt.Fprintln(os.Stderr, "wrote", name+".md, .json, .svg")
+	fmt.Fprintln(os.Stderr, "wrote", name+".md, .json and the charts")
 	return nil
 }

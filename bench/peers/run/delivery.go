@@ -305,7 +305,7 @@ func (s *section) appendsDuringDeliveryRound(ctx context.Context, server *gesta.
 		return err
 	}
 	began := time.Now()
-	if err := appends("appends beside"); err != nil {
+	if err := appends("appends concurrent"); err != nil {
 		return err
 	}
 	took := time.Since(began).Seconds()
@@ -313,7 +313,7 @@ func (s *section) appendsDuringDeliveryRound(ctx context.Context, server *gesta.
 	if err != nil {
 		return err
 	}
-	s.record(round+1, "table beside", m[fmt.Sprintf(`gesta_subscription_delivered_total{subscription="%s"}`, name)]/took)
+	s.record(round+1, "table concurrent", m[fmt.Sprintf(`gesta_subscription_delivered_total{subscription="%s"}`, name)]/took)
 	_, err = server.Run(ctx, "delete", "subscription", name)
 	return err
 }

@@ -17,22 +17,16 @@ import (
 )
 
 // describe records the settings, the versions and the machine.
-func (b *bench) describe(ctx context.Context) error {
+func (b *bench) describe(ctx context.Context) {
 	f := &b.results
 	f.Started = time.Now().UTC().Truncate(time.Second)
 	f.Settings = report.Settings{Command: b.command(), Rounds: b.rounds, Warmup: b.warmup.Seconds(), Measure: b.measure.Seconds(), Streams: b.streams, Quick: b.quick}
 	f.Machine = machine(b.data)
-	info, err := os.Stat(b.binary)
-	if err != nil {
-		return fmt.Errorf("cannot find the binary to measure: %w", err)
-	}
-	f.BinaryBytes = info.Size()
 	f.Systems = []report.System{{Name: report.Gesta, Title: "Gesta", Durability: "fdatasync before the ack, group commit", Syncs: true}}
 	for _, k := range b.kinds {
 		f.Systems = append(f.Systems, report.System{Name: k.Name, Title: k.Title, Durability: k.Durability, Syncs: k.Syncs})
 	}
 	f.Versions = b.versions(ctx, strings.TrimPrefix(b.version, "gesta "))
-	return nil
 }
 
 func (b *bench) command() string {

@@ -50,8 +50,8 @@ func (s *section) measureErasure(ctx context.Context) error {
 		s.record(i+1, "rewrite", r.Rewrite)
 		s.record(i+1, "alone", r.Appends)
 		s.record(i+1, "alone p99", r.AppendsP99)
-		s.record(i+1, "beside", r.During)
-		s.record(i+1, "beside p99", r.DuringP99)
+		s.record(i+1, "concurrent", r.During)
+		s.record(i+1, "concurrent p99", r.DuringP99)
 	}
 	s.record(1, "segments", f.Segments)
 	s.record(1, "touched", f.Touched)

@@ -1,5 +1,5 @@
 // Command run benchmarks Gesta against its targets and against other databases. After each part it updates the
-// generated block of benchmarks.md, benchmarks.json and benchmarks.svg. Parts that are not run keep their results from
+// generated block of benchmarks.md, benchmarks.json and the charts. Parts that are not run keep their results from
 // the JSON file. A part that fails or is interrupted is recorded with its partial results, and a failure does not
 // prevent the next part from running.
 //
@@ -74,7 +74,7 @@ func parse(args []string) (config, error) {
 	set.StringVar(&c.binary, "gesta", "bin/gesta", "gesta `binary` to measure")
 	set.StringVar(&c.tools, "tools", "bin/bench", "`directory` that contains the other databases' server binaries")
 	set.StringVar(&c.dir, "dir", "bin/bench", "data `directory`, on the disk to measure")
-	set.StringVar(&c.out, "out", "docs", "output `directory` for benchmarks.md, .json and .svg; a quick run writes to bin/bench")
+	set.StringVar(&c.out, "out", "docs", "output `directory` for benchmarks.md, .json and the charts; a quick run writes to bin/bench")
 	set.StringVar(&c.only, "only", "", "comma-separated `parts` to measure: "+strings.Join(partNames(), ", ")+"; other parts keep their previous results")
 	set.IntVar(&c.rounds, "rounds", 5, "number of rounds")
 	set.DurationVar(&c.warmup, "warmup", 700*time.Millisecond, "warm-up time before each measurement")
@@ -82,13 +82,13 @@ func parse(args []string) (config, error) {
 	set.IntVar(&c.streams, "streams", 200_000, "number of 10-event streams in the stream load benchmark")
 	set.Uint64Var(&c.growEvents, "grow-events", 20_000_000, "number of events in the growth benchmark")
 	set.IntVar(&c.growStreams, "grow-streams", 2_000_000, "number of streams in the growth benchmark")
-	set.DurationVar(&c.growTime, "grow-time", 170*time.Second, "time limit for the growth benchmark")
+	set.DurationVar(&c.growTime, "grow-time", 10*time.Minute, "time limit for the growth benchmark")
 	set.IntVar(&c.filterEvents, "filter-events", 1_000_000, "number of events in the filter benchmark, which selects one in 1,000")
 	set.IntVar(&c.failovers, "failover-rounds", 20, "number of leader kills in the three-node failover benchmark")
 	set.Int64Var(&c.catchUp, "catch-up", 2048, "`MiB` of log that a new node replicates in the catch-up benchmark")
 	set.IntVar(&c.entities, "entities", 1_000_000, "number of entities that receive one command each")
 	set.IntVar(&c.delivered, "delivered", 200_000, "number of events to deliver to tables, webhooks and consumer groups")
-	set.IntVar(&c.captured, "captured", 200_000, "number of rows in the CDC benchmarks")
+	set.IntVar(&c.captured, "captured", 100_000, "number of rows in the CDC benchmarks")
 	set.IntVar(&c.rewritten, "rewritten", 1024, "`MiB` of log to rewrite in the retention benchmark")
 	set.IntVar(&c.updates, "updates", 10_000_000, "number of updates in the compaction benchmark")
 	set.BoolVar(&c.peers, "peers", true, "also measure the other databases")

@@ -54,7 +54,11 @@ func (s *section) bulkRates(ctx context.Context, binary string, record func(stri
 		}{
 			{"batches", []string{"append", "--batch", "1000", "--in-flight", "8", "--warmup", s.warmup.String(), "--duration", s.bench.measure.String()}},
 			{"reader", []string{"read"}},
+			{"reuse", []string{"read", "--reuse"}},
 		} {
+			if w.key == "reuse" && !gesta.Supports(ctx, binary, "--reuse", "bench", "read") {
+				continue
+			}
 			c, err := server.Bench(ctx, w.args...)
 			if err != nil {
 				return err

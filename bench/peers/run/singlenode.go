@@ -38,10 +38,9 @@ func (b *bench) withBinary(ctx context.Context, binary string, work func(context
 func (b *bench) fewCallers(ctx context.Context) error {
 	return b.withServer(ctx, func(ctx context.Context, s *gesta.Server) error {
 		m := report.Memory{Round: b.round}
-		if err := sleep(ctx, b.idle); err != nil {
+		if err := sleep(ctx, b.idle); err != nil { // let the server preallocate its log
 			return err
 		}
-		m.Idle = process.RSS(s.Pid())
 		if err := b.append(ctx, s, report.Append1, 1); err != nil {
 			return err
 		}

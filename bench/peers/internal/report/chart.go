@@ -30,7 +30,7 @@ func (f *Results) Chart() string {
 		c.y += groupGap
 	}
 	f.threeNodes(&c)
-	return c.document()
+	return c.document("Acknowledged appends per second, 256-byte events", "Bar: median; line: minimum to maximum. Dashed: acknowledged without fsync.")
 }
 
 // clusters lists the systems that were measured with three nodes.
@@ -90,27 +90,37 @@ func (c *chart) drawBar(s System, r Stat) {
 	case !s.Syncs:
 		class = "unsynced"
 	}
-	fmt.Fprintf(&c.body, `  <rect x="%d" y="%d" width="%.1f" height="%d" class="%s"/>`+"\n", labelWidth, c.y, c.length(r.Median), barHeight, class)
-	fmt.Fprintf(&c.body, `  <path d="M%.1f %d H%.1f" class="range"/>`+"\n", labelWidth+c.length(r.Min), middle, labelWidth+c.length(r.Max))
+	c.bar(labelWidth, labelWidth+c.length(r.Median), class)
+	c.spread(labelWidth+c.length(r.Min), labelWidth+c.length(r.Max))
 	c.text(labelWidth+int(c.length(r.Max))+8, middle+4, "value", withCommas(r.Median))
 	c.y += barHeight + barGap
+}
+
+// bar draws a bar in the current row.
+func (c *chart) bar(left, right float64, class string) {
+	fmt.Fprintf(&c.body, `  <rect x="%.1f" y="%d" width="%.1f" height="%d" class="%s"/>`+"\n", left, c.y, right-left, barHeight, class)
+}
+
+// spread draws the line from minimum to maximum in the current row.
+func (c *chart) spread(left, right float64) {
+	fmt.Fprintf(&c.body, `  <path d="M%.1f %d H%.1f" class="range"/>`+"\n", left, c.y+barHeight/2, right)
 }
 
 func (c *chart) length(v float64) float64 {
 	return v / c.upper * (chartWidth - labelWidth - valueWidth)
 }
 
-func (c *chart) document() string {
-	const head = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %d %d" width="%d" height="%d" role="img" aria-label="Acknowledged appends per second, by system">
+func (c *chart) document(title, note string) string {
+	const head = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 %[1]d %[2]d" width="%[1]d" height="%[2]d" role="img" aria-label="%[3]s">
   <style>
     text { font: 13px system-ui, sans-serif; fill: #333 }
     .title { font-weight: 600; font-size: 15px } .group { font-weight: 600 } .label { text-anchor: end } .note { font-size: 11px; fill: #666 }
     .gesta { fill: #0f766e } .peer { fill: #94a3b8 } .unsynced { fill: none; stroke: #94a3b8; stroke-dasharray: 4 3 } .range { stroke: #111; stroke-width: 1.5 }
   </style>
   <rect width="100%%" height="100%%" fill="#fff"/>
-  <text x="0" y="18" class="title">Acknowledged appends per second, 256-byte events</text>
+  <text x="0" y="18" class="title">%[3]s</text>
 `
 	height := c.y + 6
-	c.text(0, height-14, "note", "Bar: median; line: minimum to maximum. Dashed: acknowledged without fsync.")
-	return fmt.Sprintf(head, chartWidth, height, chartWidth, height) + c.body.String() + "</svg>\n"
+	c.text(0, height-14, "note", note)
+	return fmt.Sprintf(head, chartWidth, height, html.EscapeString(title)) + c.body.String() + "</svg>\n"
 }

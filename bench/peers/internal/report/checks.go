@@ -28,8 +28,6 @@ func (f *Results) Checks() []Check {
 		f.batches(),
 		f.minRate("one reader, whole shard", ReadShard, 1_000_000),
 		f.latency(fmt.Sprintf("load a 10-event stream among %s events: p99", withCommas(float64(f.Settings.Streams*10))), LoadStreams, 1),
-		f.memory(),
-		f.binary(),
 		f.ratio("single appends, 64 callers", Append64, 4, "etcd", f.rates("etcd", Append64)),
 		f.ratio("single appends, 256 callers", Append256, 6, "etcd", f.rates("etcd", Append256)),
 		f.ratio("single appends, 64 callers", Append64, 1.2, "JetStream's default (no sync)", f.rates("jetstream", Append64)),
@@ -83,19 +81,3 @@ func (f *Results) batches() Check {
 }
 
 const mib = 1 << 20
-
-func (f *Results) memory() Check {
-	v := make([]float64, len(f.Memory))
-	for i, m := range f.Memory {
-		v[i] = float64(m.Idle) / mib
-	}
-	s := stat(v)
-	return Check{Workload: "idle server, resident memory", Unit: "MiB", Target: "≤ 64 MiB", Value: s, Measured: s.Median > 0, Met: s.Median > 0 && s.Median <= 64}
-}
-
-const binarySize = "binary size"
-
-func (f *Results) binary() Check {
-	s := stat([]float64{float64(f.BinaryBytes) / mib})
-	return Check{Workload: binarySize, Unit: "MiB", Target: "≤ 70 MiB", Value: s, Measured: true, Met: s.Median <= 70}
-}

@@ -32,6 +32,7 @@ var layouts = []sectionLayout{
 			"pages of the binary, which the kernel can drop at any time; RssAnon does not.", []row{
 			{key: "batches", workload: "batches of 1,000, 8 in flight", unit: "events/s", baseline: "batches before", baselineName: LastRelease, target: target{lower: 1.7}},
 			{key: "reader", workload: "one reader, whole shard", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 2}},
+			{key: "reuse", workload: "… with `ReadOptions.Reuse`", unit: "events/s", baseline: "reader before", baselineName: LastRelease, target: target{lower: 2}},
 			{key: "memory", workload: "idle server, resident memory", unit: "MiB", baseline: "memory before", baselineName: FirstRelease, target: target{upper: 1.2}},
 			{key: "anon", workload: "… RssAnon", unit: "MiB", baseline: "anon before", baselineName: FirstRelease},
 			{key: "start", workload: "`gesta version`", unit: "ms", baseline: "start before", baselineName: FirstRelease, target: target{upper: 1.3}},
@@ -84,8 +85,8 @@ var layouts = []sectionLayout{
 			{key: "idle cpu", workload: "1,000 idle subscriptions: CPU", unit: "% of a core", target: target{upper: 2}},
 			{key: "idle memory", workload: "1,000 idle subscriptions: additional resident memory", unit: "MiB", target: target{upper: 100}},
 			{key: "idle writes", workload: "1,000 idle subscriptions: writes to the log", unit: "writes", target: target{upper: 0.5}},
-			{key: "appends beside", workload: "appends during delivery to a table, 64 callers", unit: "events/s", baseline: "appends alone", baselineName: "appends alone", target: target{lower: 0.7}},
-			{key: "table beside", workload: "delivery to a table during appends", unit: "events/s", baseline: "table alone", baselineName: "delivery alone", target: target{lower: 0.2}},
+			{key: "appends concurrent", workload: "appends during delivery to a table, 64 callers", unit: "events/s", baseline: "appends alone", baselineName: "appends alone", target: target{lower: 0.7}},
+			{key: "table concurrent", workload: "delivery to a table during appends", unit: "events/s", baseline: "table alone", baselineName: "delivery alone", target: target{lower: 0.2}},
 		}},
 	{Capture, "PostgreSQL CDC",
 		"The source takes a snapshot of a table and then reads a backlog of changes: one single-row transaction " +
@@ -203,9 +204,9 @@ var layouts = []sectionLayout{
 			"key. Server and callers share one process.", []row{
 			{key: "rewrite", workload: "rewriting segments", unit: "MiB/s", baseline: "copy", baselineName: "copying", target: target{lower: 0.4}},
 			{key: "copy", workload: "copying segments", unit: "MiB/s"},
-			{key: "beside", workload: "appends while segments are rewritten, 64 callers", unit: "events/s", baseline: "alone", baselineName: "appends alone", target: target{lower: 0.8}},
+			{key: "concurrent", workload: "appends while segments are rewritten, 64 callers", unit: "events/s", baseline: "alone", baselineName: "appends alone", target: target{lower: 0.8}},
 			{key: "alone", workload: "appends alone", unit: "events/s"},
-			{key: "beside p99", workload: "appends while segments are rewritten: p99", unit: "ms", baseline: "alone p99", baselineName: "appends alone", target: target{upper: 2}},
+			{key: "concurrent p99", workload: "appends while segments are rewritten: p99", unit: "ms", baseline: "alone p99", baselineName: "appends alone", target: target{upper: 2}},
 			{key: "alone p99", workload: "appends alone: p99", unit: "ms"},
 			{key: "segments", workload: "segments in the log", unit: "segments"},
 			{key: "touched", workload: "… rewritten to erase a single-segment stream", unit: "segments", target: target{upper: 1}},

@@ -64,9 +64,7 @@ func (f *Results) conditions(b *strings.Builder) {
 func (f *Results) resultsTable(b *strings.Builder) {
 	b.WriteString("### Throughput and latency\n\n" + resultsHeader)
 	for _, check := range f.Checks() {
-		if check.Workload != binarySize { // a property of the build; it would go stale between runs
-			check.write(b)
-		}
+		check.write(b)
 	}
 	b.WriteString("\n")
 	f.memoryNote(b)

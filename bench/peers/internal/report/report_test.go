@@ -11,11 +11,11 @@ import (
 
 // sampleResults returns three rounds on a disk with 1,000 syncs per second. The last round runs at half speed.
 func sampleResults() *Results {
-	f := &Results{Settings: Settings{Rounds: 3, Streams: 200_000}, BinaryBytes: 20 << 20}
+	f := &Results{Settings: Settings{Rounds: 3, Streams: 200_000}}
 	f.Systems = []System{{Name: Gesta, Title: "Gesta", Syncs: true}, {Name: "etcd", Title: "etcd", Syncs: true}, {Name: "jetstream", Title: "JetStream, default"}}
 	for round, pace := range []float64{1, 1, 0.5} {
 		f.Disk = append(f.Disk, Disk{Round: round, Syncs: 900 * pace, Fill: 400 * pace}, Disk{Round: round, Syncs: 1100 * pace, Fill: 400 * pace})
-		f.Memory = append(f.Memory, Memory{Round: round, Idle: 30 << 20, After: 90 << 20})
+		f.Memory = append(f.Memory, Memory{Round: round, After: 90 << 20})
 		add := func(system, workload string, rate float64) {
 			f.Samples = append(f.Samples, Sample{Round: round, System: system, Workload: workload, Rate: rate * pace, P99: 10 / pace, Acknowledged: 5, Stored: 5, Verified: true})
 		}
@@ -99,7 +99,8 @@ func TestPageReportsLostEvents(t *testing.T) {
 func TestChartIsXML(t *testing.T) {
 	f := sampleResults()
 	f.Systems[1].Title = "<etcd & co>"
-	d := xml.NewDecoder(strings.NewReader(f.Chart()))
+	f.Samples = append(f.Samples, Sample{System: "etcd", Workload: Append256, Rate: 1_000})
+	d := xml.NewDecoder(strings.NewReader(f.Chart() + f.RatioChart()))
 	for {
 		_, err := d.Token()
 		if errors.Is(err, io.EOF) {
@@ -107,6 +108,21 @@ func TestChartIsXML(t *testing.T) {
 		}
 		if err != nil {
 			t.Fatal(err)
+		}
+	}
+}
+
+func TestRatioChartShowsMeasuredComparisons(t *testing.T) {
+	f := sampleResults()
+	f.Samples = append(f.Samples, Sample{System: "etcd", Workload: Append256, Rate: 1_000})
+	mirror := &Section{Name: Mirror}
+	mirror.Add(1, "load", 25)
+	mirror.Add(1, "load pg_dump", 100)
+	f.Put(mirror)
+	chart := f.RatioChart()
+	for text, want := range map[string]bool{">17 ×<": true, ">0.25 ×<": true, ">JetStream, default<": false, "Debezium": false, "NaN": false} {
+		if strings.Contains(chart, text) != want {
+			t.Errorf("the chart contains %q: %v, want %v\n%s", text, !want, want, chart)
 		}
 	}
 }

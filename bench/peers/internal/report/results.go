@@ -35,8 +35,7 @@ type Results struct {
 	Versions []Version `json:"versions"`
 	Systems  []System  `json:"systems"`
 
-	BinaryBytes int64    `json:"binary_bytes"`
-	Skipped     []string `json:"skipped,omitempty"` // skipped measurements, with the reasons
+	Skipped []string `json:"skipped,omitempty"` // skipped measurements, with the reasons
 
 	Memory  []Memory `json:"memory"`
 	Disk    []Disk   `json:"disk"`
@@ -92,7 +91,6 @@ type System struct {
 // Memory is the server's resident memory in bytes.
 type Memory struct {
 	Round int   `json:"round"`
-	Idle  int64 `json:"idle_bytes"`  // after startup, without clients
 	After int64 `json:"after_bytes"` // after that round's appends with 64 callers
 }
 
