@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"path/filepath"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 const accountSearch = `
@@ -36,7 +38,7 @@ func testSearch(t *testing.T, search func() *exec.Cmd) {
 	s.run(exec.Command(build(t)+"/gesta", "apply", declaration))
 	expect := func(want string) {
 		t.Helper()
-		s.run(exec.Command(build(t)+"/gesta", "subscriptions", "wait", "account-search"))
+		s.run(exec.Command(build(t)+"/gesta", "subscriptions", "wait", "account-search", "--timeout", testkit.Timeout.String()))
 		if got := s.run(with(search(), "find", "ANN")); got != want {
 			t.Fatalf("found\n%swant\n%s", got, want)
 		}
