@@ -26,6 +26,9 @@ CHAOS := /test/chaos
 NO_RACE := /api/|/examples/|/internal/(backup/repository|backup/restore|cli|cli/demo|cli/scripts|errs|event|filter|inspect|limits|schema|sim/whole|subscription/sink/sqlite|testrun|vfs/crashfs)$$
 NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|sdk)$$
 
+# All packages. Tests start in this order, so that no slow package is left to run alone at the end.
+SLOWEST_FIRST := ./test/... ./internal/source/... ./internal/subscription/... ./...
+
 # The consensus simulator, and the deterministic simulations in other packages. Those run all their seeds only without the
 # race detector (testkit.Seeds).
 SIMULATOR   := /internal/sim$$
@@ -51,7 +54,7 @@ export GOFLAGS := $(filter-out -tags=% -pgo=%,$(GIVEN_FLAGS)) $(TAGS) -pgo=$(PGO
 # The race detector needs a C compiler. Without one, the same tests run without it and print a note.
 HAVE_CC := $(shell PATH='$(PATH)'; command -v "$$(go env CC | cut -d' ' -f1)" 2>/dev/null)
 RACE_TEST = $(if $(HAVE_CC),CGO_ENABLED=1 $(TEST) -race,echo "NOTE: no C compiler found; testing without the race detector" >&2; $(TEST))
-RACE_PACKAGES = $$(go list ./... | grep -vE '$(NO_RACE)|$(CHAOS)|$(SIMULATOR)')
+RACE_PACKAGES = $$(go list $(SLOWEST_FIRST) | grep -vE '$(NO_RACE)|$(CHAOS)|$(SIMULATOR)')
 
 TOOLS := bin/tools/buf
 BUF   := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
@@ -104,10 +107,11 @@ test-sdk: build ## run the Python and TypeScript SDKs' own tests; needs Python a
 test-console: build ## drive the web console in a browser; needs Node and Chromium
 	tools/console test
 
+# Tests of clusters and external servers spend much of their time waiting, so a third package uses the idle CPU time.
 test-integration: ## test clusters, real databases, Kafka, docs, examples and upgrades
 	@failed=0; \
-	  $(TEST) $$(go list ./... | grep -E '$(NO_RACE)') || failed=1; \
-	  $(RACE_TEST) $(RACE_PACKAGES) || failed=1; \
+	  $(TEST) $$(go list $(SLOWEST_FIRST) | grep -E '$(NO_RACE)') || failed=1; \
+	  $(RACE_TEST) -p 3 $(RACE_PACKAGES) || failed=1; \
 	  exit $$failed
 
 test-simulations: PACKAGE_TIMEOUT = 60m
