@@ -3,7 +3,40 @@ package replica
 import (
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/internal/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
+
+// TestHungMarkIsDetected hangs the disk while the pump is idle. Later writes queue behind the mark without starting, so
+// only the mark can reveal the stall.
+func TestHungMarkIsDetected(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		faults := faultfs.New(crashfs.New(1))
+		d := openDisk(t, faults)
+		defer d.Close()
+		stored, done := make(chan error, 2), make(chan struct{})
+		p := NewPump(d, func(_ []*Write, err error) { stored <- err })
+		go func() { defer close(done); p.Run() }()
+		defer func() { p.Close(); <-done }()
+		p.Add([]*Write{write(1, 1, 10)})
+		if err := <-stored; err != nil {
+			t.Fatal(err)
+		}
+
+		const hang = 8 * time.Second
+		faults.Fail(faultfs.Rule{Op: faultfs.SyncData, Delay: hang, Times: 1})
+		<-time.After(idleMarkDelay + hang/2)
+		if got := p.Pace(); got != hang/2 {
+			t.Errorf("the latency during the hang is %v, want %v", got, hang/2)
+		}
+		<-time.After(hang)
+		if got := p.Pace(); got != hang/4 {
+			t.Errorf("the latency after the hang is %v, want %v", got, hang/4)
+		}
+	})
+}
 
 // TestWriteLatency checks that one outlier fades, and that both a persistently slow disk and a hung write are detected.
 func TestWriteLatency(t *testing.T) {

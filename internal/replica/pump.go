@@ -90,7 +90,7 @@ func (p *Pump) Run() {
 			}
 			idle.Reset(idleMarkDelay)
 		case <-idle.C:
-			err := p.disk.Mark(p.commit)
+			err := p.mark()
 			if err != nil && !p.disk.isRetryable(err) {
 				p.wrote(nil, err)
 				return
@@ -100,6 +100,20 @@ func (p *Pump) Run() {
 			}
 		}
 	}
+}
+
+// mark writes a durable mark. A stalled mark blocks all later writes, so it counts toward the latency. A quick one does
+// not, because it may not have touched the disk.
+func (p *Pump) mark() error {
+	began := time.Now()
+	p.latency.begin(began)
+	err := p.disk.Mark(p.commit)
+	if took := time.Since(began); took > stallThreshold {
+		p.latency.end(took)
+	} else {
+		p.latency.discard()
+	}
+	return err
 }
 
 // drain stores writes until the queue is empty. A failed write or fsync poisons the log, and nothing more is stored.
@@ -192,6 +206,13 @@ func (p *writeLatency) end(took time.Duration) {
 	defer p.mu.Unlock()
 	p.began, p.ended = time.Time{}, p.began.Add(took)
 	p.typical += (took - p.typical) / 4
+}
+
+// discard ends a write without adding it to the moving average.
+func (p *writeLatency) discard() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.began = time.Time{}
 }
 
 // now returns the estimate at the given time; see Pump.Pace.
