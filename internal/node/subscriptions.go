@@ -8,7 +8,15 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
 	"github.com/gesta-db/gesta/internal/router"
+	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Subscriptions learn of erasures through these optional interfaces.
+var (
+	_ router.RemovalSource         = (*shard.Shard)(nil)
+	_ subscription.RemovalReporter = router.Lead{}
+	_ subscription.RemovalReporter = followedShard{}
 )
 
 // WithSinks sets the available sink connectors, keyed by their names in a subscription's `to` field.

@@ -50,3 +50,21 @@ func (l Lead) Load(ctx context.Context, spec event.LoadSpec) (event.Loaded, erro
 func (l Lead) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error) {
 	return l.replica.Streams(topic, prefix, after, hasAfter, limit)
 }
+
+// LastRemoval returns the entry index of the newest removal record that the replica has applied, or 0. If exact is set,
+// no event is hidden from Read without a change of entry.
+func (l Lead) LastRemoval() (entry uint64, exact bool) { return lastRemoval(l.replica) }
+
+// RemovalSource is a Replica that reports the removal of events.
+type RemovalSource interface {
+	// Removed returns the entry index of the newest applied removal record, or 0. It does not block.
+	Removed() uint64
+}
+
+// lastRemoval returns the newest removal that r has applied. ok is false if r is nil or is not a RemovalSource.
+func lastRemoval(r Replica) (entry uint64, ok bool) {
+	if source, ok := r.(RemovalSource); ok {
+		return source.Removed(), true
+	}
+	return 0, false
+}

@@ -13,10 +13,10 @@ func (w *worker) offerToGroup(ctx context.Context, all []*Delivery) (others []*D
 	if !shared || len(all) == 0 || w.src.State != nil || w.throttle.Busy(w.src.Lane.Shard) {
 		return all
 	}
-	offers, now := make([]*attempt, 0, len(all)), time.Now()
+	offers, now, last := make([]*attempt, 0, len(all)), time.Now(), lastRemoval(w.log)
 	for _, d := range all {
 		e := &d.Events[0]
-		if e.migrateErr != nil || e.needsRecheck(now) {
+		if e.migrateErr != nil || e.needsRecheck(now, last) {
 			others = append(others, d)
 			continue
 		}

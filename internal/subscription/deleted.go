@@ -16,16 +16,41 @@ import (
 // Events can be deleted while they are buffered for an unavailable sink or for consumers. They must not be delivered
 // afterwards, because deletion guarantees that they are no longer served.
 
-// recheckAfter is how long after it was read an event may be delivered without checking that it still exists.
+// RemovalReporter is a Log that reports when events have been removed from it.
+type RemovalReporter interface {
+	// LastRemoval returns the entry index of the newest removal record that the local replica has applied, or 0. exact
+	// is false if reads may be served by another replica. It does not block.
+	LastRemoval() (entry uint64, exact bool)
+}
+
+// removalMark is a result of RemovalReporter.LastRemoval.
+type removalMark struct {
+	entry uint64
+	exact bool
+}
+
+// lastRemoval returns the log's current removalMark. A reader must call it before it reads a batch, so that a removal
+// during the read causes a recheck.
+func lastRemoval(log Log) (m removalMark) {
+	if r, ok := log.(RemovalReporter); ok {
+		m.entry, m.exact = r.LastRemoval()
+	}
+	return m
+}
+
+// recheckAfter is how long after it was read an event may be delivered without checking that it still exists, if the
+// log does not report removals exactly.
 const recheckAfter = time.Second
 
-// needsRecheck reports whether the event has been buffered for so long that it may have been deleted.
-func (e *Event) needsRecheck(now time.Time) bool { return now.Sub(e.readAt) > recheckAfter }
+// needsRecheck reports whether the event may have been deleted since it was read. last is the log's current mark.
+func (e *Event) needsRecheck(now time.Time, last removalMark) bool {
+	return e.removal != last.entry || !last.exact && now.Sub(e.readAt) > recheckAfter
+}
 
-// anyNeedsRecheck reports whether any of the events needs a recheck.
-func anyNeedsRecheck(events []Event, now time.Time) bool {
+// anyNeedsRecheck reports whether any of the events, other than a table definition, needs a recheck.
+func anyNeedsRecheck(events []Event, now time.Time, last removalMark) bool {
 	for i := range events {
-		if events[i].needsRecheck(now) {
+		if events[i].needsRecheck(now, last) && !events[i].isDefinition() {
 			return true
 		}
 	}
@@ -36,8 +61,8 @@ func anyNeedsRecheck(events []Event, now time.Time) bool {
 // trimmed one of them, because a lane must not skip those silently. table is set if the sink can be rebuilt, and
 // selects the remedy that the error suggests.
 func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Event, error) {
-	now := time.Now()
-	if !anyNeedsRecheck(events, now) {
+	now, last := time.Now(), lastRemoval(log)
+	if !anyNeedsRecheck(events, now, last) {
 		return events, nil
 	}
 	erased, err := firstLocalOffset(ctx, log, event.ReadSpec{
@@ -52,7 +77,7 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 		e := &events[i]
 		// An action is also deleted with its sender's topic, which leaves no erasure record.
 		mayBeDeleted := e.View.Offset < erased || string(e.View.Topic) == event.Outbox
-		if e.needsRecheck(now) && !e.isDefinition() && (mayBeDeleted || !checked[string(e.View.Topic)]) {
+		if e.needsRecheck(now, last) && !e.isDefinition() && (mayBeDeleted || !checked[string(e.View.Topic)]) {
 			checked[string(e.View.Topic)] = true
 			offset, err := firstLocalOffset(ctx, log, event.ReadSpec{
 				Scope: event.ScopeStream, Topic: e.View.Topic, Key: e.View.Key, From: event.Point{Kind: event.Number, Number: e.View.Revision},
@@ -158,7 +183,7 @@ func (h *hub) giveRemaining(ctx context.Context, consumer string, limit int, lea
 		var names []string
 		var verdicts []error
 		taken := slices.DeleteFunc(slices.Clone(given), func(t *attempt) bool {
-			if t.lane == nil || t.lane.log == nil || !t.event.needsRecheck(now) {
+			if t.lane == nil || t.lane.log == nil || !t.event.needsRecheck(now, lastRemoval(t.lane.log)) {
 				return false
 			}
 			some, err := dropDeleted(ctx, t.lane.log, []Event{*t.event}, false)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -132,4 +133,125 @@ func TestRemovedPassesConditions(t *testing.T) {
 			t.Errorf("wanted %v: %v, %v, %+v", wants, got, err, is.filterErrors)
 		}
 	}
+}
+
+// reportingLog is a memLog that implements RemovalReporter.
+type reportingLog struct {
+	*memLog
+	inexact  bool
+	removals atomic.Uint64
+	rechecks atomic.Int64
+	// afterRead, if set, is called after a batch with events has been read and before it is returned.
+	afterRead func(event.ReadSpec)
+}
+
+func (l *reportingLog) LastRemoval() (uint64, bool) { return l.removals.Load(), !l.inexact }
+
+// erase removes one event and reports the removal. Only the first call has an effect.
+func (l *reportingLog) erase(offset uint64) {
+	if l.removals.Load() == 0 {
+		l.remove(offset)
+		l.removals.Add(1)
+	}
+}
+
+func (l *reportingLog) Read(ctx context.Context, spec event.ReadSpec) (event.Reader, error) {
+	if string(spec.Topic) == event.Erasures {
+		l.rechecks.Add(1)
+	}
+	r, err := l.memLog.Read(ctx, spec)
+	if err != nil || l.afterRead == nil {
+		return r, err
+	}
+	return notifyingReader{r, func() { l.afterRead(spec) }}, nil
+}
+
+// notifyingReader calls notify before it returns a batch with events.
+type notifyingReader struct {
+	event.Reader
+	notify func()
+}
+
+func (r notifyingReader) Next(ctx context.Context) (event.Batch, error) {
+	b, err := r.Reader.Next(ctx)
+	if len(b.Events) > 0 {
+		r.notify()
+	}
+	return b, err
+}
+
+// TestErasedJustAfterRead checks that an erased event is dropped even if no time has passed since it was read.
+func TestErasedJustAfterRead(t *testing.T) {
+	for _, during := range []string{"read", "inexact read", "replay", "earlier delivery", "state"} {
+		t.Run(during, func(t *testing.T) {
+			testkit.Bubble(t, func(t *testing.T) {
+				log := &reportingLog{memLog: newMemLog(), inexact: during == "inexact read"}
+				log.append("orders", "a", "Paid", 3)
+				var got []uint64
+				src := Source{Sink: funcSink(func(e *Event) error {
+					if during == "replay" && log.removals.Load() == 0 {
+						return &Failure{Fault: FaultEvent}
+					}
+					if during == "earlier delivery" {
+						log.erase(2)
+					}
+					got = append(got, e.View.Offset)
+					return nil
+				})}
+				log.afterRead = func(spec event.ReadSpec) {
+					replay := spec.Scope == event.ScopeStream && string(spec.Topic) == "orders"
+					if spec.Follow && strings.HasSuffix(during, "read") || replay && during == "replay" {
+						log.erase(2)
+					}
+				}
+				if during == "state" {
+					src.State = func(_ context.Context, _, _ string, revision uint64, _ *event.State) (*event.State, error) {
+						if revision == 2 {
+							log.erase(2)
+						}
+						return &event.State{}, nil
+					}
+				}
+				set := testSettings
+				set.Batch = 1
+				_, stop := startBy(t, ordersOf(src), set, log)
+				<-time.After(time.Minute)
+				if stop(); !slices.Equal(got, []uint64{1, 3}) {
+					t.Errorf("delivered offsets %v, want [1 3]", got)
+				}
+			})
+		})
+	}
+}
+
+// TestErasedJustAfterOffer checks that a consumer does not receive an event that was erased after it was offered, and
+// that events read after the erasure are not rechecked, however long they wait.
+func TestErasedJustAfterOffer(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		log, h, set := &reportingLog{memLog: newMemLog()}, &hub{attempts: newAttempts("")}, testSettings
+		set.Batch, set.Shared = 1, true
+		log.append("orders", "a", "Paid", 1)
+		_, stop := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h}}), set, log)
+		defer stop()
+		consume := func() int {
+			synctest.Wait()
+			taken := h.giveRemaining(t.Context(), "c", 10, time.Minute)
+			for _, a := range taken {
+				h.each([]string{a.name}, func(int) bool { return h.settle(a.name, nil) })
+			}
+			return len(taken)
+		}
+		synctest.Wait()
+		if log.erase(1); consume() != 0 {
+			t.Error("the consumer received the erased event")
+		}
+		log.append("orders", "b", "Paid", 1) // completes the read that began before the erasure
+		consume()
+		log.rechecks.Store(0)
+		log.append("orders", "c", "Paid", 1)
+		<-time.After(10 * recheckAfter)
+		if n := consume(); n != 1 || log.rechecks.Load() != 0 {
+			t.Errorf("received %d events after %d rechecks, want 1 event and no recheck", n, log.rechecks.Load())
+		}
+	})
 }

@@ -23,6 +23,7 @@ type logReader struct {
 	cancelRead atomic.Pointer[context.CancelFunc] // cancels the current read
 	units      *unitReader                        // nil unless the sink is a SQL sink
 	withheld   int                                // the bytes charged to the lane for the unit that units withholds
+	removal    removalMark                        // the log's mark from before the current batch was read
 }
 
 const (
@@ -130,6 +131,7 @@ func (f *logReader) next(ctx context.Context, r event.Reader, live bool) (event.
 		})
 		defer poll.Stop()
 	}
+	f.removal = lastRemoval(f.w.log)
 	return r.Next(ctx)
 }
 
@@ -160,7 +162,7 @@ func (f *logReader) forward(ctx context.Context, b *event.Batch, left [][]byte, 
 		f.w.account.add(bytes)
 		n, size = n+more, size+bytes
 	}
-	events, last, err := f.w.src.take(left[:n], f.w.src.Keep)
+	events, last, err := f.w.src.take(left[:n], f.removal, f.w.src.Keep)
 	upTo := b.Position
 	if left = left[n:]; len(left) > 0 {
 		upTo.Offset = last

@@ -22,9 +22,12 @@ func (l *migrator) migrate(recorded []byte, v *eventwire.View) ([]byte, error) {
 }
 
 // take copies the lane's events out of the reader's buffer and migrates them. A migration error is stored in the event
-// and reported when it is delivered.
-func (s *Source) take(recorded [][]byte, keep func(*eventwire.View) bool) (events []Event, last uint64, err error) {
+// and reported when it is delivered. before is the log's mark from before the events were read.
+func (s *Source) take(recorded [][]byte, before removalMark, keep func(*eventwire.View) bool) (events []Event, last uint64, err error) {
 	events, last, err = copyEvents(recorded, keep)
+	for i := range events {
+		events[i].removal = before.entry
+	}
 	if err != nil || s.migrator == nil {
 		return events, last, err
 	}

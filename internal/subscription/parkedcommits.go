@@ -53,6 +53,7 @@ func (w *worker) readParkedCommit(ctx context.Context, ask StreamRead) (events [
 		return nil, err
 	}
 	defer releaseReader()
+	before := lastRemoval(w.log)
 	r, err := w.log.Read(ctx, spec)
 	if err != nil {
 		return nil, err
@@ -66,7 +67,7 @@ func (w *worker) readParkedCommit(ctx context.Context, ask StreamRead) (events [
 		if err != nil {
 			return nil, err
 		}
-		some, _, err := w.src.take(b.Events, func(v *eventwire.View) bool {
+		some, _, err := w.src.take(b.Events, before, func(v *eventwire.View) bool {
 			return v.Offset <= ask.last && (w.src.Keep == nil || w.src.Keep(v))
 		})
 		if events = append(events, some...); err != nil || b.Position.Offset >= ask.last {

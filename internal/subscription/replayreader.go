@@ -53,6 +53,7 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead, units *unitRead
 		return nil, false, err
 	}
 	defer releaseReader()
+	before := lastRemoval(w.log)
 	r, err := w.log.Read(ctx, spec)
 	if err != nil {
 		return nil, false, err
@@ -70,7 +71,7 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead, units *unitRead
 		if err != nil {
 			return nil, false, err
 		}
-		some, _, err := w.src.take(b.Events, func(v *eventwire.View) bool {
+		some, _, err := w.src.take(b.Events, before, func(v *eventwire.View) bool {
 			if over = over || beyond(v); over {
 				return false
 			}

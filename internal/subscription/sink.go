@@ -49,6 +49,7 @@ type Event struct {
 	stored     []byte    // the event as stored, if it may have been migrated
 	migrateErr error     // set if the event could not be migrated
 	readAt     time.Time // when the event was read from the log
+	removal    uint64    // the log's last removal before the event was read; see lastRemoval
 	joined     bool      // the event belongs to the same unit as the preceding one
 	initial    bool      // the event is a definition that a mirror receives before the events after its checkpoint
 }

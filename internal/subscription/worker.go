@@ -304,6 +304,7 @@ func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 			return err
 		}
 	}
+	checked := lastRemoval(w.log)
 	events, err := dropDeleted(ctx, w.log, d.Events, w.isRebuildable())
 	if err != nil {
 		return err
@@ -323,6 +324,11 @@ func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	}
 	if err := w.checkTruncation(ctx, events); err != nil {
 		return err
+	}
+	if lastRemoval(w.log) != checked { // the steps above can block, for example on an entity's handler
+		if events, err = dropDeleted(ctx, w.log, events, w.isRebuildable()); err != nil {
+			return err
+		}
 	}
 	switch {
 	case w.src.TxSink != nil:
