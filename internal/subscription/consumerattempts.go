@@ -150,8 +150,8 @@ func (a *attempts) reclaim(which func(*attempt) bool, lost bool) {
 	}
 	for _, t := range back {
 		f := &Failure{Fault: FaultTransient, Lost: true, Message: "the consumer disconnected"}
-		if lost && !alone[t.consumer] {
-			a.isolation.add(t)
+		if lost {
+			a.isolation.recordLoss(t)
 		}
 		if lost && alone[t.consumer] {
 			f = &Failure{Lost: true, Code: "no answer", Message: "the consumer's connection was lost, or it did not acknowledge in time"}

@@ -288,7 +288,10 @@ func TestIsolation(t *testing.T) {
 		return all
 	}
 	offer(1, 2)
-	took("lost", 1, 2)
+	took("crashed", 1, 2)
+	a.leave("crashed", true)
+	offer(1, 2)
+	took("lost", 1, 2) // the first loss isolates nothing
 	offer(3)
 	busy := took("busy", 3)
 	offer(4)
@@ -375,5 +378,26 @@ func TestShortLeaseWithLongLease(t *testing.T) {
 			t.Error("the expired lease was not reclaimed")
 		}
 		h.disconnect("long", false)
+	})
+}
+
+// TestOneConsumerCrash checks that the events of a crashed consumer are redelivered together, and that only a second
+// crash isolates them. Neither crash counts against an event.
+func TestOneConsumerCrash(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		d, log := &fakeResources{}, newMemLog()
+		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
+		m, _ := observe(t, d, log, nil)
+		for i := range 100 {
+			log.append("orders", fmt.Sprint(i), "Paid", 1)
+		}
+		for crashes, want := range []int{100, 100, 1} {
+			synctest.Wait()
+			c := m.groups.newConsumer(t.Context(), "mails_1", time.Minute)
+			if got, held := len(c.take(100)), one(t, m).Held; got != want || len(held) > 0 {
+				t.Errorf("after %d crashes: took %d events, want %d; holds: %v", crashes, got, want, held)
+			}
+			c.leave(true)
+		}
 	})
 }

@@ -77,7 +77,7 @@ func TestWithdrawingIsolatedEventWakesConsumer(t *testing.T) {
 		offerOne(t.Context(), running, 1)
 		h.lease("c", 1, time.Minute)
 		defer h.disconnect("c", false)
-		h.isolation.events[eventRef{stopping, 7}] = true
+		h.isolation.losses[eventRef{stopping, 7}] = isolateAfter
 		offerOne(t.Context(), stopping, 7)
 		offerOne(t.Context(), running, 2)
 		woke := make(chan struct{}, 1)

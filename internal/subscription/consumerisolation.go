@@ -2,14 +2,15 @@ package subscription
 
 import "slices"
 
-// When a consumer is lost while it holds several events, any one of them may have crashed it. Each of these events is
+// When a consumer is lost while it holds several events, any one of them may have crashed it. Most crashes have other
+// causes and isolation is slow, so the events are first redelivered normally. An event that is lost a second time is
 // redelivered to an idle consumer, which receives nothing else until it responds. The next loss then identifies the
 // event, and does not count as a failed attempt for any other event.
 
 // isolation tracks the events that must be delivered in isolation, and how many of them are available.
 type isolation struct {
-	events    map[eventRef]bool
-	available int // how many of them are waiting for a consumer
+	losses    map[eventRef]int // how often each event has been lost since its last verdict
+	available int              // how many isolated events are waiting for a consumer
 	// busy contains the consumers that hold an isolated event. waiting is the consumer that is draining its other
 	// events in order to take the next one.
 	busy    map[string]bool
@@ -24,12 +25,15 @@ type eventRef struct {
 	offset uint64
 }
 
-// maxIsolated limits the size of the set. Events that are parked are never offered again, so their entries would
-// otherwise accumulate.
+// isolateAfter is the number of losses after which an event is isolated.
+const isolateAfter = 2
+
+// maxIsolated limits the size of isolation.losses. Events that are parked are never offered again, so their entries
+// would otherwise accumulate.
 const maxIsolated = 4 * maxInFlight
 
 // newIsolation returns an isolation that tracks no events.
-func newIsolation() isolation { return isolation{events: map[eventRef]bool{}, busy: map[string]bool{}} }
+func newIsolation() isolation { return isolation{losses: map[eventRef]int{}, busy: map[string]bool{}} }
 
 // ref returns the identity of the attempt's event, which is the same for all of its attempts.
 func (t *attempt) ref() eventRef { return eventRef{t.lane, t.event.View.Offset} }
@@ -37,7 +41,7 @@ func (t *attempt) ref() eventRef { return eventRef{t.lane, t.event.View.Offset} 
 // offered is called when an attempt becomes available to consumers. If its event may have crashed a consumer, it marks
 // the attempt as isolated and counts it.
 func (a *isolation) offered(t *attempt) {
-	if t.isolated = a.events[t.ref()]; t.isolated {
+	if t.isolated = a.losses[t.ref()] >= isolateAfter; t.isolated {
 		a.available++
 	}
 }
@@ -50,16 +54,16 @@ func (a *isolation) dequeued(t *attempt) {
 	}
 }
 
-// add marks the attempt's event for delivery in isolation.
-func (a *isolation) add(t *attempt) {
-	if len(a.events) >= maxIsolated {
-		clear(a.events)
+// recordLoss records that the attempt's consumer was lost.
+func (a *isolation) recordLoss(t *attempt) {
+	if len(a.losses) >= maxIsolated {
+		clear(a.losses)
 	}
-	a.events[t.ref()] = true
+	a.losses[t.ref()]++
 }
 
 // forget stops isolating the attempt's event. Its consumer returned a verdict, so the event did not crash it.
-func (a *isolation) forget(t *attempt) { delete(a.events, t.ref()) }
+func (a *isolation) forget(t *attempt) { delete(a.losses, t.ref()) }
 
 // ended records the end of an attempt, after which its consumer may be eligible for other events.
 func (a *isolation) ended(t *attempt) {

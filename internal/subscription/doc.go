@@ -30,7 +30,8 @@
 //     another stream, whose result decides that.
 //   - In a consumer group, clients fetch the events. Each node has one hub per group, which offers the events of its
 //     lanes. An attempt is one delivery of an event to a consumer, who holds it for a lease and ends it with a verdict.
-//   - An event is isolated if it may have crashed a consumer. It is then redelivered on its own, to an idle consumer.
+//   - An event is isolated once two consumers have been lost while holding it. It is then redelivered on its own, to
+//     an idle consumer.
 //   - A rebuild is a temporary second subscription that fills a shadow table to replace a sink's table.
 //
 // # Guarantees
