@@ -482,3 +482,22 @@ func TestStopReasonHasRemedy(t *testing.T) {
 		})
 	}
 }
+
+// TestFailingEventOnIdleTopic checks that the status explains why an event is not parked if the topic became idle
+// during its retries.
+func TestFailingEventOnIdleTopic(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		d, log := &fakeResources{}, newMemLog()
+		d.set(hook("mails", 1, false, mails))
+		m := lead(t, d, log, &pickySink{refuses: "bad"})
+		log.append("orders", "bad", "Paid", 1)
+		log.append("orders", "good", "Paid", 1)
+		for range 20 {
+			<-time.After(time.Minute)
+			s := one(t, m)
+			if s.State != Retrying || !strings.Contains(s.Reason, "not parked") || !strings.Contains(s.Reason, "gesta subscriptions skip mails orders/bad 1") {
+				t.Fatalf("%s: %s", s.State, s.Reason)
+			}
+		}
+	})
+}
