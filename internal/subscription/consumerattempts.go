@@ -154,7 +154,7 @@ func (a *attempts) reclaim(which func(*attempt) bool, lost bool) {
 			a.isolation.recordLoss(t)
 		}
 		if lost && alone[t.consumer] {
-			f = &Failure{Lost: true, Code: "no answer", Message: "the consumer's connection was lost, or it did not acknowledge in time"}
+			f = &Failure{Lost: true, Code: codeNoAnswer, Message: "the consumer's connection was lost, or it did not acknowledge in time"}
 		}
 		a.end(t, f)
 	}

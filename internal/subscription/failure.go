@@ -100,6 +100,9 @@ func subjectOf(v *eventwire.View) sensitive.Subject {
 	return sensitive.Event(string(v.Topic), string(v.Key), v.Revision)
 }
 
+// codeNoAnswer is the Code of a failure in which the sink or consumer did not respond.
+const codeNoAnswer = "no answer"
+
 // StoredReason returns the part of the failure that is safe to store: Reason, or else the code, table and column.
 func (f *Failure) StoredReason() string {
 	if f.Reason != "" {
@@ -107,7 +110,9 @@ func (f *Failure) StoredReason() string {
 	}
 	var parts []string
 	for _, part := range []struct{ name, value string }{{"code", f.Code}, {"table", f.Table}, {"column", f.Column}} {
-		if part.value != "" {
+		if part.name == "code" && part.value == codeNoAnswer {
+			parts = append(parts, "no response")
+		} else if part.value != "" {
 			parts = append(parts, part.name+" "+part.value)
 		}
 	}

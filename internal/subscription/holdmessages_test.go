@@ -39,3 +39,9 @@ func TestHoldMessages(t *testing.T) {
 		}
 	})
 }
+
+func TestReasonWithoutResponse(t *testing.T) {
+	if got := (&inDoubt{err: ErrUnknown}).failure().StoredReason(); got != "no response" {
+		t.Errorf("got reason %q", got)
+	}
+}

@@ -20,5 +20,5 @@ func (r *Row) same(now *Row) bool {
 // failure returns the failure for a transaction that did not commit. The event may be the cause, for example if it
 // terminates the database session every time.
 func (d *inDoubt) failure() *Failure {
-	return &Failure{Lost: true, Code: "no answer", Message: strings.TrimPrefix(d.err.Error(), ErrUnknown.Error()+": ")}
+	return &Failure{Lost: true, Code: codeNoAnswer, Message: strings.TrimPrefix(d.err.Error(), ErrUnknown.Error()+": ")}
 }
