@@ -188,10 +188,15 @@ func suspendedPolicyText(s client.SubscriptionLane) string {
 
 // describeLane prints the status of one lane of a subscription, followed by its blocked streams.
 func (a *app) describeLane(o output, s client.SubscriptionLane) error {
-	err := a.printDetails(o, "subscription", s.Subscription, "shard", number(uint64(s.Shard)), "lane", number(uint64(s.Lane)), "state", s.State,
-		"reason", s.Reason, "offset", thousands(s.Offset), "head", thousands(s.Head), "lag", thousands(s.Lag), "waiting since", timeText(s.WaitingSince),
+	head := max(s.Head, s.Offset) // a checkpoint also passes internal events, which Head excludes
+	details := []string{"subscription", s.Subscription, "shard", number(uint64(s.Shard)), "lane", number(uint64(s.Lane)), "state", s.State,
+		"reason", s.Reason, "offset", thousands(s.Offset), "head", thousands(head), "lag", thousands(s.Lag), "waiting since", timeText(s.WaitingSince),
 		"delivered", thousands(s.Delivered), "failures", thousands(s.Failures), "skipped", thousands(s.Skipped),
-		"events/s", perSecond(s.Rate), "filter errors", filterErrorsText(s), "last error", s.LastError, "on_error", suspendedPolicyText(s), "position", s.Position)
+		"events/s", perSecond(s.Rate), "filter errors", filterErrorsText(s), "last error", s.LastError}
+	if policy := suspendedPolicyText(s); policy != "" {
+		details = append(details, "on_error", policy)
+	}
+	err := a.printDetails(output{}, append(details, "position", s.Position)...) // never truncated: a reason ends with its remedy
 	if err != nil || len(s.Held) == 0 {
 		return err
 	}

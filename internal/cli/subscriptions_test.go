@@ -1,0 +1,25 @@
+package cli
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/client"
+)
+
+// TestDescribeLane checks that a narrow terminal shows the whole reason, that the head is never below the offset, and
+// that on_error appears only while the policy is suspended.
+func TestDescribeLane(t *testing.T) {
+	for _, suspended := range []bool{false, true} {
+		var out strings.Builder
+		a := &app{World: World{Out: &out, OutTerminal: true, Width: 80}}
+		lane := client.SubscriptionLane{Offset: 12, Head: 10, PolicyHeld: suspended, Reason: strings.Repeat("cause ", 50) + "remedy"}
+		if err := a.describeLane(output{Output: "auto"}, lane); err != nil {
+			t.Fatal(err)
+		}
+		got := strings.Join(strings.Fields(out.String()), " ")
+		if !strings.Contains(got, "remedy offset 12 head 12") || strings.Contains(got, "on_error") != suspended {
+			t.Errorf("suspended=%v:\n%s", suspended, &out)
+		}
+	}
+}
