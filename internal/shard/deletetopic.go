@@ -38,6 +38,10 @@ func (l *removalView) isDropped(topic []byte, offset uint64) bool {
 	return offset <= max(loss.Closed, loss.Expired)
 }
 
+// TopicDeletedUpTo returns the offset up to which the reader's topic was deleted, or 0 if it never was. Subscriptions
+// use it to distinguish deleted events from compacted ones.
+func (r *reader) TopicDeletedUpTo() uint64 { return r.s.removed.load().forTopic(r.spec.Topic).Closed }
+
 // CloseTopic deletes all events of a topic that no longer receives writes. It first marks the topic as deleted up to
 // its newest event, and then erases the events in batches of at most limit. Calling it again resumes an interrupted
 // deletion. It works only on the leader.

@@ -72,13 +72,13 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 		return nil, existenceUnknown(err)
 	}
 	some := make([]Event, 0, len(events))
-	checked := map[string]bool{} // Retention deletes a topic's oldest events first, so one check per topic suffices.
+	// Retention and topic deletion remove a topic's oldest events first, so checks can stop at the first remaining event.
+	checked := map[string]bool{}
 	for i := range events {
 		e := &events[i]
 		// An action is also deleted with its sender's topic, which leaves no erasure record.
 		mayBeDeleted := e.View.Offset < erased || string(e.View.Topic) == event.Outbox
 		if e.needsRecheck(now, last) && !e.isDefinition() && (mayBeDeleted || !checked[string(e.View.Topic)]) {
-			checked[string(e.View.Topic)] = true
 			offset, err := firstLocalOffset(ctx, log, event.ReadSpec{
 				Scope: event.ScopeStream, Topic: e.View.Topic, Key: e.View.Key, From: event.Point{Kind: event.Number, Number: e.View.Revision},
 			})
@@ -86,17 +86,47 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 				return nil, existenceUnknown(err)
 			}
 			if offset != e.View.Offset {
+				deleted := mayBeDeleted
+				if !deleted {
+					if deleted, err = deletedWithTopic(ctx, log, e); err != nil {
+						return nil, existenceUnknown(err)
+					}
+				}
 				if err := checkEventTrimmed(ctx, log, e, table); err != nil {
 					return nil, err
 				}
-				if mayBeDeleted { // otherwise, compaction removed it
+				if deleted { // otherwise, compaction removed it
 					continue
 				}
 			}
+			checked[string(e.View.Topic)] = true
 		}
 		some = append(some, *e)
 	}
 	return some, nil
+}
+
+// topicDeletionReporter is implemented by the readers of a local replica.
+type topicDeletionReporter interface {
+	// TopicDeletedUpTo returns the offset up to which the reader's topic was deleted, or 0 if it never was.
+	TopicDeletedUpTo() uint64
+}
+
+// deletedWithTopic reports whether a missing event was deleted with its topic, which leaves no erasure record.
+//
+// If another node serves the read, it reports whether the stream is empty, since compaction never empties a stream. That
+// misses a recreated stream and includes an expired one, so the caller must check for trimming afterwards.
+func deletedWithTopic(ctx context.Context, log Log, e *Event) (bool, error) {
+	r, err := log.Read(ctx, event.ReadSpec{Scope: event.ScopeTopic, Topic: e.View.Topic, From: event.Point{Kind: event.End}, Stale: true})
+	if err != nil {
+		return false, err
+	}
+	defer r.Close()
+	if local, ok := r.(topicDeletionReporter); ok {
+		return e.View.Offset <= local.TopicDeletedUpTo(), nil
+	}
+	head, _, err := log.Head(ctx, e.View.Topic, e.View.Key) // linearizable: a lagging replica may not have the stream yet
+	return err == nil && head.Revision == 0, err
 }
 
 // checkEventTrimmed returns an error if retention has deleted an event.

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
@@ -109,6 +110,35 @@ func TestRemovedWhileWaiting(t *testing.T) {
 			t.Errorf("the consumer got %v", taken)
 		}
 	})
+}
+
+// emptiedLog is a memLog in which a stream is empty once its newest event has been removed.
+type emptiedLog struct{ *memLog }
+
+func (l emptiedLog) Head(ctx context.Context, topic, key []byte) (event.Head, position.Position, error) {
+	head, at, err := l.memLog.Head(ctx, topic, key)
+	if l.removed[head.Offset] {
+		head = event.Head{}
+	}
+	return head, at, err
+}
+
+// TestTopicDeletedOnRemoteReplica checks that all events of a deleted topic are dropped from a batch, and that compacted
+// events are kept, if the reader does not report topic deletions.
+func TestTopicDeletedOnRemoteReplica(t *testing.T) {
+	log := emptiedLog{newMemLog()}
+	log.append("deleted", "a", "Paid", 2)
+	log.append("deleted", "b", "Paid", 1)
+	log.append("compacted", "a", "Paid", 2)
+	log.removed = map[uint64]bool{1: true, 2: true, 3: true, 4: true}
+	events, err := dropDeleted(t.Context(), log, log.events, false)
+	var got []uint64
+	for i := range events {
+		got = append(got, events[i].View.Offset)
+	}
+	if err != nil || !slices.Equal(got, []uint64{4, 5}) {
+		t.Errorf("kept offsets %v with error %v, want [4 5]", got, err)
+	}
 }
 
 // failingCondition is a Condition that always fails, as if a field were missing.

@@ -1,16 +1,20 @@
 package integration
 
 import (
+	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"testing"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/testkit"
 )
 
 // A topic is deleted through one node while its first event is appended through another. In either order, an
@@ -58,4 +62,33 @@ func TestTopicDeletionRacesWithAppend(t *testing.T) {
 		})
 	}
 	t.Logf("%d were deleted, %d kept", deleted, kept)
+}
+
+// TestDeleteTopicWithBufferedEvents checks that a subscription drops the buffered events of a deleted topic, even if the
+// topic and one of its streams have been recreated.
+func TestDeleteTopicWithBufferedEvents(t *testing.T) {
+	testkit.VirtualTime(t, func(t *testing.T) {
+		x, got := newErasureFixture(t), &deliveryLog{}
+		x.put("orders", "a", "1", "old")
+		x.put("orders", "b", "2", "old")
+		_, err := x.db.CreateTopic(t.Context(), "orders-eu") // keeps the lane and its buffer alive
+		x.check(err)
+		applySubscription(t, x.n, "mails", `{"topic":"orders*","from":"start"}`)
+		x.settle()
+		_, err = x.db.DeleteTopicWithEvents(t.Context(), "orders", false)
+		x.check(err)
+		_, err = x.db.CreateTopic(t.Context(), "orders")
+		x.check(err)
+		x.put("orders", "a", "3", "new")
+
+		leave := subscribe(t, x.db, "mails", client.SubscribeOptions{}, func(_ context.Context, d *client.Delivery) error {
+			got.note(d)
+			return nil
+		})
+		x.settle()
+		leave()
+		if !slices.Equal(got.done, []string{"a/2"}) {
+			t.Errorf("delivered %v, want [a/2]", got.done)
+		}
+	})
 }
