@@ -419,7 +419,11 @@ func (c *Core) settle(d *Delivery, err error) {
 		c.writes.end(c.now, c.cursor.Position.Offset, err == nil)
 	}
 	if d.skipped {
-		if c.endSkipped(d); err != nil {
+		if c.endSkipped(d); d.replay != nil { // the hold already records the outcome
+			c.window.forget(d.items[0].stream)
+			return
+		}
+		if err != nil {
 			c.skipFirst(d.items[0])
 			return
 		}

@@ -16,7 +16,7 @@ type Delivery struct {
 	at       time.Time
 	retry    bool   // the delivery includes a failing stream
 	whole    bool   // the items are a commit that must not be split
-	skipped  bool   // an operator has skipped the delivery
+	skipped  bool   // its first event was skipped or parked while in flight
 	cancel   func() // cancels the call to the sink
 }
 
@@ -26,7 +26,7 @@ func (d *Delivery) indivisible() bool { return len(d.items) == 1 || d.whole && l
 // deliveries tracks the calls to the sink that have not returned. It belongs to a Core, for one epoch.
 type deliveries struct {
 	inFlight map[uint64]*Delivery // by ID
-	skipping []*Delivery          // the deliveries in flight that an operator has skipped
+	skipping []*Delivery          // the deliveries in flight that have skipped set
 	retries  int                  // number of deliveries in flight that include a failing stream
 	lastSent time.Time
 }
@@ -51,8 +51,19 @@ func (s *deliveries) inFlightFor(now time.Time, it *item) (time.Duration, bool) 
 
 // skipInFlight cancels an event's delivery. The event then counts as complete regardless of the result.
 func (s *deliveries) skipInFlight(it *item) {
+	s.cancel(func(d *Delivery) bool { return d.indivisible() && d.items[0] == it })
+}
+
+// cancelReplay cancels the retry of a hold that has been skipped or parked. Its result is ignored, because a failure
+// would undo that decision.
+func (s *deliveries) cancelReplay(p HoldKey) {
+	s.cancel(func(d *Delivery) bool { return d.replay != nil && d.replay.key == p })
+}
+
+// cancel asks the worker to cancel the matching deliveries.
+func (s *deliveries) cancel(matches func(*Delivery) bool) {
 	for _, d := range s.inFlight {
-		if d.indivisible() && d.items[0] == it && !d.skipped {
+		if !d.skipped && matches(d) {
 			d.skipped = true
 			s.skipping = append(s.skipping, d)
 		}

@@ -359,6 +359,7 @@ func (c *Core) giveUp(p HoldKey, h Hold) {
 // park stores a hold without a retry time, so that it waits for an operator.
 func (c *Core) park(p HoldKey, h Hold) {
 	c.makeFinal()
+	c.deliveries.cancelReplay(p)
 	h.Next = 0
 	c.cursor.Holds[p] = h
 	c.counts.Parked++
@@ -395,6 +396,7 @@ func (d *Delivery) holdKey() HoldKey {
 func (c *Core) skipHeld(p HoldKey) {
 	c.makeFinal()
 	c.retries.endReplay(p)
+	c.deliveries.cancelReplay(p)
 	h := c.cursor.Holds[p]
 	if c.writes.changed(c.now); p.Alone != 0 {
 		c.releaseHold(p)

@@ -1,0 +1,109 @@
+package subscription
+
+import (
+	"fmt"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+// These tests change a hold or delete its stream while one of its events is in flight.
+
+// manualGroup is a consumer group whose only consumer is the test.
+type manualGroup struct {
+	t      *testing.T
+	log    *memLog
+	hub    *hub
+	worker *worker
+}
+
+func withManualGroup(t *testing.T, policy Policy, test func(g *manualGroup)) {
+	testkit.Bubble(t, func(t *testing.T) {
+		set := testSettings
+		set.Batch, set.Shared, set.OnError, set.Attempts, set.AtLeast, set.Every = 1, true, policy, 1, 0, 100*time.Millisecond
+		log, h := newMemLog(), &hub{attempts: newAttempts("0-x-")}
+		w, stop := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h}}), set, log)
+		defer stop()
+		test(&manualGroup{t, log, h, w})
+	})
+}
+
+// take leases the next event, which must be want ("key/revision").
+func (g *manualGroup) take(want string) *attempt {
+	g.t.Helper()
+	synctest.Wait()
+	taken := g.hub.giveRemaining(g.t.Context(), "c", 1, time.Hour)
+	if len(taken) == 0 {
+		g.t.Fatalf("no event is available, want %s", want)
+	}
+	if v := &taken[0].event.View; fmt.Sprintf("%s/%d", v.Key, v.Revision) != want {
+		g.t.Fatalf("received %s/%d, want %s", v.Key, v.Revision, want)
+	}
+	return taken[0]
+}
+
+func (g *manualGroup) respond(a *attempt, verdict error) {
+	g.hub.each([]string{a.name}, func(int) bool { return g.hub.settle(a.name, verdict) })
+	synctest.Wait()
+}
+
+// wantIdle checks that nothing more is delivered, and that the given number of holds remain.
+func (g *manualGroup) wantIdle(holds int) {
+	g.t.Helper()
+	<-time.After(time.Minute)
+	if left, held := g.hub.lease("c", 9, time.Hour), g.worker.status(g.t.Context(), 0).Held; len(left) > 0 || len(held) != holds {
+		g.t.Errorf("%d events are available, and the holds are %+v; want none and %d holds", len(left), held, holds)
+	}
+}
+
+func TestSkipCancelsRetry(t *testing.T) {
+	rejected := &Failure{Message: "rejected"}
+	for name, skip := range map[string]func(*Core) error{
+		"by revision": func(c *Core) error { return c.Skip(time.Now(), HoldKey{Topic: "orders", Key: "a"}, 1) },
+		"by lane":     func(c *Core) error { return c.SkipFailing(time.Now()) },
+	} {
+		for _, leased := range []bool{false, true} {
+			t.Run(fmt.Sprintf("%s, leased %v", name, leased), func(t *testing.T) {
+				withManualGroup(t, ParkStream, func(g *manualGroup) {
+					g.log.append("orders", "a", "Paid", 2)
+					g.respond(g.take("a/1"), rejected)
+					<-time.After(time.Minute)
+					var retry *attempt
+					if leased {
+						retry = g.take("a/1")
+					}
+					if err := g.worker.execute(g.t.Context(), skip); err != nil {
+						g.t.Fatal(err)
+					}
+					if leased {
+						g.respond(retry, rejected)
+					}
+					<-time.After(time.Minute)
+					g.respond(g.take("a/2"), nil)
+					g.wantIdle(0)
+				})
+			})
+		}
+	}
+}
+
+// The evidence against an event can arrive after its next retry has been offered.
+func TestErrorPolicyCancelsRetry(t *testing.T) {
+	for policy, holds := range map[Policy]int{ParkStream: 1, ParkEvent: 1, SkipEvent: 0} {
+		t.Run(fmt.Sprint("policy ", policy), func(t *testing.T) {
+			withManualGroup(t, policy, func(g *manualGroup) {
+				g.log.append("orders", "good", "Paid", 1)
+				g.respond(g.take("good/1"), nil)
+				g.log.append("orders", "bad", "Paid", 1)
+				g.respond(g.take("bad/1"), &Failure{Message: "rejected"})
+				g.log.append("orders", "good", "Paid", 1)
+				witness := g.take("good/2")
+				<-time.After(witnessWait / 2)
+				g.respond(witness, nil)
+				g.wantIdle(holds)
+			})
+		})
+	}
+}
