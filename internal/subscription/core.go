@@ -206,6 +206,7 @@ func (c *Core) Read(now time.Time, epoch uint64, events []Event, upTo position.P
 			it.state = done
 		}
 		if e.Removes() {
+			s.deleted = e.View.Offset
 			c.unparkDeleted(s.key)
 		}
 		c.window.items = append(c.window.items, it)

@@ -160,6 +160,15 @@ func (c *Core) unparkDeleted(stream HoldKey) {
 	}
 }
 
+// unparkIfDeleted calls unparkDeleted for a hold that has just been parked, if its stream's tombstone was read first. It
+// does so once per tombstone, so that an event that still exists is not retried indefinitely.
+func (c *Core) unparkIfDeleted(p HoldKey) {
+	if s := c.window.streams[p.Stream()]; s != nil && s.deleted > c.cursor.Holds[p].Offset {
+		s.deleted = 0
+		c.unparkDeleted(s.key)
+	}
+}
+
 // redactLast discards the sink's message for the last failure, because it may quote deleted data.
 func (h *health) redactLast() {
 	if h.last != nil {

@@ -349,6 +349,7 @@ func (c *Core) giveUp(p HoldKey, h Hold) {
 		c.cursor.Holds[alone] = h
 		c.counts.Parked++
 		c.skipHeld(p)
+		c.unparkIfDeleted(alone)
 		c.writes.must = true // store the hold before delivering later events
 	case c.set.OnError == WaitForIt:
 	default:
@@ -364,6 +365,7 @@ func (c *Core) park(p HoldKey, h Hold) {
 	c.cursor.Holds[p] = h
 	c.counts.Parked++
 	c.writes.changed(c.now)
+	c.unparkIfDeleted(p)
 }
 
 // parkAt parks the delivery's event or stream at the sink's request.

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
@@ -105,5 +106,27 @@ func TestErrorPolicyCancelsRetry(t *testing.T) {
 				g.wantIdle(holds)
 			})
 		})
+	}
+}
+
+func TestParkedAfterDeletion(t *testing.T) {
+	for _, policy := range []Policy{ParkStream, ParkEvent} {
+		for _, fault := range []Fault{FaultPark, FaultEvent} {
+			t.Run(fmt.Sprintf("policy %d, fault %d", policy, fault), func(t *testing.T) {
+				withManualGroup(t, policy, func(g *manualGroup) {
+					g.log.append("orders", "a", "Paid", 1)
+					inFlight := g.take("a/1")
+					g.log.remove(1)
+					if _, err := g.log.Append(g.t.Context(), event.NewRemoval("orders", "a", "gone", event.Expect{}, time.Now())); err != nil {
+						g.t.Fatal(err)
+					}
+					synctest.Wait()
+					g.respond(inFlight, &Failure{Fault: fault, Message: "rejected"})
+					<-time.After(time.Minute)
+					g.respond(g.take("a/2"), nil)
+					g.wantIdle(0)
+				})
+			})
+		}
 	}
 }

@@ -68,6 +68,7 @@ func (c *Core) parkSingle(first *item, f *Failure) bool {
 	}
 	c.cursor.Holds[at] = hold
 	c.explainHold(at, it.event, f)
+	c.unparkIfDeleted(at)
 	c.counts.Parked++
 	c.writes.must = true // store the hold before delivering later events
 	for _, it := range parked {
@@ -99,6 +100,7 @@ func (c *Core) parkFailedReplay(d *Delivery, f *Failure) {
 	c.retries.endReplay(p)
 	c.cursor.Holds[p] = h
 	c.explainHold(p, d.items[0].event, f)
+	c.unparkIfDeleted(p)
 	c.writes.changed(c.now)
 }
 

@@ -66,6 +66,7 @@ type stream struct {
 	held     bool   // the stream has a hold, so its events are delivered by a replay instead of from the window
 	failing  bool   // an event has failed on its own, and none has succeeded since
 	passed   uint64 // offset of the last event that the position passed while the stream was held
+	deleted  uint64 // offset of the last tombstone that was read; see unparkIfDeleted
 	items    int    // number of events in the window
 	inFlight int    // number of events in flight
 	failed   uint64 // sequence number of the last failure of a single event
