@@ -181,7 +181,7 @@ func (h *health) stallReason(name string) string {
 
 // unprovenReason describes a failure that cannot be attributed yet. name is the name of the subscription.
 func (h *health) unprovenReason(name string) string {
-	return fmt.Sprintf("revision %d of %s is failing and is being retried; it is not parked or otherwise handled by on_error until an event of another stream succeeds, because the sink may be down; check the sink or, if the event is the cause, skip it with %s",
+	return fmt.Sprintf("revision %d of %s is failing and is being retried; it is not parked, because failures count toward on_error only while other streams succeed, which rules out an outage; check the sink or consumers or, if the event is the cause, skip it with %s",
 		h.revision, h.at, skipCommand(name, h.at, h.revision))
 }
 
