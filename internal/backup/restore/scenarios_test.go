@@ -395,6 +395,7 @@ func TestLaggingShard(t *testing.T) {
 		s.put("audit", "a", 1)
 		pass(90 * time.Second)
 		late := s.put("orders", "o", 1)
+		pass(settleTime) // while a shard fails, rounds are as far apart as finish waits
 		s.finish()
 		w.store.Inject(nil)
 
