@@ -179,6 +179,10 @@ func TestAServerCanStop(t *testing.T) {
 	j.origin.watchInterval = time.Hour // the watcher would end the feed when it loses its session
 	must(t, j.open())
 	j.awaitSlot()
+	// The watcher polls once when a feed opens. Its last query sets the position, provided that the slot already exists.
+	j.close()
+	must(t, j.open())
+	eventually(t, "the watcher has polled", func() bool { return j.feed.Status().Position != "" })
 	run(t, sql, "insert into items values (0)") // a table's first row needs the catalog, which a shutdown closes
 	j.until("I items >0")
 	j.commits = nil
