@@ -60,6 +60,11 @@ func execute(ctx context.Context, c config) error {
 		return err
 	}
 	defer os.RemoveAll(b.data)
+	if !c.quick {
+		if err := awaitIdle(ctx); err != nil {
+			return err
+		}
+	}
 	for _, p := range parts() {
 		if c.only != "" && !slices.Contains(strings.Split(c.only, ","), p.name) {
 			continue

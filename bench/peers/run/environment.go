@@ -93,6 +93,18 @@ func machine(dir string) report.Machine {
 	return m
 }
 
+// awaitIdle waits up to three minutes for the load average to fall. The build that precedes a run raises it, which would
+// hide whether anything else is running.
+func awaitIdle(ctx context.Context) error {
+	for end := time.Now().Add(3 * time.Minute); loadAverage() > report.IdleLoad && time.Now().Before(end); {
+		fmt.Fprintf(os.Stderr, "waiting for the machine to become idle: the load average is %.1f\n", loadAverage())
+		if err := sleep(ctx, 15*time.Second); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // loadAverage returns the one-minute load average, or 0 if it is unavailable.
 func loadAverage() float64 {
 	b, _ := os.ReadFile("/proc/loadavg")

@@ -56,7 +56,7 @@ func (f *Results) conditions(b *strings.Builder) {
 	if s.Quick {
 		b.WriteString("**This was a smoke test. Its results are not meaningful.**\n\n")
 	}
-	if m.LoadBefore > 1 {
+	if m.LoadBefore > IdleLoad {
 		fmt.Fprintf(b, "The machine was not idle: the load average was %.1f at the start.\n\n", m.LoadBefore)
 	}
 }

@@ -88,6 +88,9 @@ type System struct {
 	Syncs      bool   `json:"syncs_before_ack"`
 }
 
+// IdleLoad is the highest load average at which a machine counts as idle.
+const IdleLoad = 0.5
+
 // Memory is the server's resident memory in bytes.
 type Memory struct {
 	Round int   `json:"round"`
