@@ -92,7 +92,7 @@ func New(o Options) *Host {
 	}
 	h.members = memberManager{
 		o: &h.o, roster: &h.roster, groups: &h.groupTracker, leaders: &h.leaderManager,
-		removalLocks: map[uint32]removalLock{},
+		removalLocks: map[removalLockKey]removalLock{},
 	}
 	h.rescuer = rescuer{
 		o: &h.o, life: &h.life, roster: &h.roster, rpc: &h.peerRPC, replicas: &h.replicaSet, manager: &h.manager,

@@ -15,8 +15,8 @@ type memberManager struct {
 	groups  *groupTracker
 	leaders *leaderManager
 
-	mu           sync.Mutex             // held while changing or querying a group's membership
-	removalLocks map[uint32]removalLock // by group; guarded by mu
+	mu           sync.Mutex                     // held while changing or querying a group's membership
+	removalLocks map[removalLockKey]removalLock // guarded by mu
 }
 
 // reconcileMembers moves the membership of a locally led group one step toward the desired state.

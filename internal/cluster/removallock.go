@@ -24,6 +24,15 @@ type removalLockRequest struct {
 	Replica uint64 `json:"replica"`
 	// Wanted lists the shard's desired replicas, which its leader may not know yet.
 	Wanted []uint64 `json:"wanted,omitempty"`
+	// Attempt identifies the removal that owns the lock. Earlier versions omit it.
+	Attempt uint64 `json:"attempt,omitempty"`
+}
+
+// removalLockKey identifies a lock. Each attempt has its own, so that a rejected removal cannot release the lock of an
+// earlier one whose outcome has not reached this node yet.
+type removalLockKey struct {
+	group   uint32
+	attempt uint64
 }
 
 // removalLock freezes a group's membership while the removal of replica id is pending. It was taken at the given time,
@@ -45,8 +54,9 @@ func (mm *memberManager) handleRemovalLock(_ context.Context, body []byte) (any,
 	}
 	mm.mu.Lock()
 	defer mm.mu.Unlock()
+	key := removalLockKey{q.Group, q.Attempt}
 	if q.Replica == 0 {
-		delete(mm.removalLocks, q.Group)
+		delete(mm.removalLocks, key)
 		return nil, nil
 	}
 	for _, g := range mm.groups.local() {
@@ -56,7 +66,7 @@ func (mm *memberManager) handleRemovalLock(_ context.Context, body []byte) (any,
 				err = errs.New(errs.Busy, "cannot remove the replica yet: the replication factor of %s is being reduced, which needs this replica as a voter; retry when the change completes", groupName(g.number))
 			}
 			if err == nil {
-				mm.removalLocks[q.Group] = removalLock{q.Replica, mm.o.Clock.Now()}
+				mm.removalLocks[key] = removalLock{q.Replica, mm.o.Clock.Now()}
 			}
 			return ms, err
 		}
@@ -72,14 +82,13 @@ func (g *Group) shrinksOnto(id uint64, wanted []uint64) bool {
 }
 
 // isRemovalLocked reports whether a group's membership is frozen. The caller must hold mm.mu.
-func (mm *memberManager) isRemovalLocked(group uint32) bool {
-	s, locked := mm.removalLocks[group]
-	if !locked {
-		return false
+func (mm *memberManager) isRemovalLocked(group uint32) (locked bool) {
+	for key, lock := range mm.removalLocks {
+		if _, gone := mm.roster.meta.Gone(lock.id); gone || mm.o.Clock.Now().Sub(lock.at) > removalLockTimeout {
+			delete(mm.removalLocks, key)
+		} else if key.group == group {
+			locked = true
+		}
 	}
-	if _, gone := mm.roster.meta.Gone(s.id); gone || mm.o.Clock.Now().Sub(s.at) > removalLockTimeout {
-		delete(mm.removalLocks, group)
-		return false
-	}
-	return true
+	return locked
 }

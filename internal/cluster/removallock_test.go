@@ -11,7 +11,7 @@ import (
 func TestRemovalLockExpires(t *testing.T) {
 	now := clock.NewManual(time.Unix(1000, 0))
 	o := &Options{Clock: now}
-	mm := memberManager{o: o, roster: newRoster(t, o), removalLocks: map[uint32]removalLock{1: {id: 2, at: now.Now()}}}
+	mm := memberManager{o: o, roster: newRoster(t, o), removalLocks: map[removalLockKey]removalLock{{group: 1}: {id: 2, at: now.Now()}}}
 	now.Advance(removalLockTimeout)
 	if own, other := mm.isRemovalLocked(1), mm.isRemovalLocked(2); !own || other {
 		t.Errorf("at the timeout, groups 1 and 2 are locked: %t, %t; want true, false", own, other)
@@ -19,5 +19,27 @@ func TestRemovalLockExpires(t *testing.T) {
 	now.Advance(time.Nanosecond)
 	if mm.isRemovalLocked(1) {
 		t.Error("group 1 is still locked after the timeout")
+	}
+}
+
+// A rejected removal must not release the lock of an earlier removal that this node has not applied yet.
+func TestReleaseKeepsOtherRemovalLocks(t *testing.T) {
+	lock := removalLock{id: 2, at: time.Unix(1000, 0)}
+	o := &Options{Clock: clock.NewManual(lock.at)}
+	mm := memberManager{o: o, roster: newRoster(t, o), removalLocks: map[removalLockKey]removalLock{{1, 0}: lock, {1, 7}: lock, {2, 7}: lock}}
+	for _, step := range []struct {
+		request string
+		locked  [2]bool // groups 1 and 2
+	}{
+		{`{"group":1,"replica":0,"attempt":7}`, [2]bool{true, true}},
+		{`{"group":1,"replica":0}`, [2]bool{false, true}}, // as earlier versions send it
+		{`{"group":2,"replica":0,"attempt":7}`, [2]bool{false, false}},
+	} {
+		if _, err := mm.handleRemovalLock(t.Context(), []byte(step.request)); err != nil {
+			t.Fatal(err)
+		}
+		if got := [2]bool{mm.isRemovalLocked(1), mm.isRemovalLocked(2)}; got != step.locked {
+			t.Errorf("after %s, locked = %v, want %v", step.request, got, step.locked)
+		}
 	}
 }

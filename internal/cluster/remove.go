@@ -3,6 +3,7 @@ package cluster
 import (
 	"context"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"sync"
 	"time"
@@ -23,6 +24,7 @@ type nodeRemover struct {
 	groups   *groupTracker
 
 	removing chan struct{} // semaphore that serializes removals
+	attempt  uint64        // identifies the locks of the current removal; guarded by removing
 }
 
 // removeRequest asks the meta group's leader to remove a node from the cluster.
@@ -56,6 +58,9 @@ func (nr *nodeRemover) handleRemove(ctx context.Context, body []byte) (any, erro
 	case <-ctx.Done():
 		return nil, errs.New(errs.Busy, "another node removal is in progress; retry later")
 	}
+	if nr.roster.isRemoved(nr.roster.self) { // its peers are about to disconnect, so it could not release its locks
+		return nil, errs.New(errs.NoLeader, "node %s was removed and no longer leads the meta group; retry", nr.o.Self.Node)
+	}
 	member, ok := nr.roster.memberNamed(n.Node)
 	if _, expected := m.IsExpected(n.Node); expected && !ok {
 		return struct{}{}, m.RemoveMember(ctx, n.Node, 0, nil)
@@ -74,55 +79,54 @@ func (nr *nodeRemover) handleRemove(ctx context.Context, body []byte) (any, erro
 	for _, s := range m.Shards() {
 		placements[s.Number] = s.Replicas
 	}
-	checked, err := check(ctx, member)
-	if err != nil {
+	groups := nr.groupsWith(member)
+	nr.attempt = rand.Uint64()
+	if err := check(ctx, member, groups); err != nil {
+		nr.releaseLocks(ctx, groups)
 		return nil, err
 	}
 	// Continue even if the caller stops waiting: the next removal must not be checked until this one is decided.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*meta.LeaderTimeout)
 	defer cancel()
-	if !ok {
-		return struct{}{}, nr.roster.removeAbsentFounder(ctx, founder, placements, checked...)
+	if ok {
+		err = m.RemoveMember(ctx, n.Node, member.Replica, placements, groups...)
+	} else {
+		err = nr.roster.removeAbsentFounder(ctx, founder, placements, groups...)
 	}
-	return struct{}{}, m.RemoveMember(ctx, n.Node, member.Replica, placements, checked...)
+	if errs.CodeOf(err) == errs.Busy { // the removal was rejected; after other errors, it may still be committed
+		nr.releaseLocks(ctx, groups)
+	}
+	return struct{}{}, err
 }
 
 // checkRemoval rejects a removal that would leave a group without a quorum. A removed node stops participating at once,
-// so the others must form a quorum of the configuration that still includes it. It returns the groups that passed the
-// check.
-func (nr *nodeRemover) checkRemoval(ctx context.Context, member meta.Member) ([]uint32, error) {
+// so the others must form a quorum of the configuration that still includes it.
+func (nr *nodeRemover) checkRemoval(ctx context.Context, member meta.Member, groups []uint32) error {
 	if len(nr.roster.meta.Members()) == 1 {
-		return nil, errs.New(errs.Conflict, "cannot remove node %s: it is the only node in the cluster; stop it instead", member.Node).With("node", member.Node)
+		return errs.New(errs.Conflict, "cannot remove node %s: it is the only node in the cluster; stop it instead", member.Node).With("node", member.Node)
 	}
-	began, groups := nr.o.Clock.Now(), nr.groupsWith(member)
+	began := nr.o.Clock.Now()
 	err := forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error { return nr.checkGroup(ctx, number, member) })
 	if err == nil && nr.o.Clock.Now().Sub(began) > removalLockTimeout/2 {
 		err = errs.New(errs.Busy, "cannot remove node %s: checking that its Raft groups keep their quorum took too long, and their membership may have changed meanwhile; retry", member.Node).With("node", member.Node)
 	}
-	if err == nil {
-		return groups, nil
-	}
-	_ = forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error {
-		_, _ = nr.requestRemovalLock(ctx, number, 0) // release the removal locks early
-		return nil
-	})
-	return nil, err
+	return err
 }
 
 // checkLossyRemoval is like checkRemoval, but for a permanently lost node: a shard that has no quorum without the node
 // continues from its surviving replicas. It fails while the node is reachable, because data loss is then avoidable.
-func (nr *nodeRemover) checkLossyRemoval(ctx context.Context, member meta.Member) ([]uint32, error) {
+func (nr *nodeRemover) checkLossyRemoval(ctx context.Context, member meta.Member, groups []uint32) error {
 	if nr.roster.isReachable(member.Replica) {
-		return nil, errs.New(errs.Conflict, "node %s is reachable, so data loss is avoidable; run gesta cluster remove without --accept-data-loss. If the node is running but has lost its disk, stop it and repeat this command", member.Node).With("node", member.Node)
+		return errs.New(errs.Conflict, "node %s is reachable, so data loss is avoidable; run gesta cluster remove without --accept-data-loss. If the node is running but has lost its disk, stop it and repeat this command", member.Node).With("node", member.Node)
 	}
 	if err := nr.checkGroup(ctx, metaGroup, member); err != nil {
-		return nil, err
+		return err
 	}
-	groups := nr.groupsWith(member)
 	// The first entry is the meta group.
-	return groups, forEachGroup(ctx, groups[1:], func(ctx context.Context, number uint32) error {
+	return forEachGroup(ctx, groups[1:], func(ctx context.Context, number uint32) error {
 		err := nr.checkGroup(ctx, number, member)
-		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Conflict {
+		// An interrupted check does not show that the quorum is lost.
+		if code := errs.CodeOf(err); ctx.Err() != nil || code != errs.NoLeader && code != errs.Conflict {
 			return err
 		}
 		nr.o.Logger.Warn("removing a node that the shard needs for quorum; continuing from the surviving replicas, which may lose events", "shard", number, "node", member.Node)
@@ -188,7 +192,8 @@ func (nr *nodeRemover) groupsWith(member meta.Member) []uint32 {
 // members. It retries briefly until the group has a leader and a stable membership.
 func (nr *nodeRemover) lockForRemoval(ctx context.Context, number uint32, id uint64) (ms []replica.Member, err error) {
 	for timeout := time.After(silenceTimeout); ; {
-		ms, err = nr.requestRemovalLock(ctx, number, id)
+		s, _ := nr.roster.meta.Shard(number)
+		ms, err = nr.requestRemovalLock(ctx, removalLockRequest{Group: number, Attempt: nr.attempt, Replica: id, Wanted: s.Replicas})
 		if code := errs.CodeOf(err); code != errs.NoLeader && code != errs.Busy {
 			return ms, err
 		}
@@ -202,9 +207,19 @@ func (nr *nodeRemover) lockForRemoval(ctx context.Context, number uint32, id uin
 	}
 }
 
-// requestRemovalLock asks a group's leader once to freeze the membership for the removal of replica id, and returns the
-// members. An id of 0 releases the lock.
-func (nr *nodeRemover) requestRemovalLock(ctx context.Context, number uint32, id uint64) (ms []replica.Member, err error) {
+// releaseLocks releases the locks of a rejected removal. A lock that is missed because of a timeout or a leader change
+// expires instead.
+func (nr *nodeRemover) releaseLocks(ctx context.Context, groups []uint32) {
+	_ = forEachGroup(ctx, groups, func(ctx context.Context, number uint32) error {
+		_, _ = nr.requestRemovalLock(ctx, removalLockRequest{Group: number, Attempt: nr.attempt})
+		return nil
+	})
+}
+
+// requestRemovalLock sends a request to a group's leader once, and returns the members. It waits for the response even
+// if ctx is canceled: a release must still be sent, and should not overtake the request that takes the lock.
+func (nr *nodeRemover) requestRemovalLock(ctx context.Context, q removalLockRequest) (ms []replica.Member, err error) {
+	number := q.Group
 	leader := nr.roster.self // removals run only on the meta group's leader
 	if number != metaGroup {
 		leader = nr.replicas.Leader(number)
@@ -212,8 +227,7 @@ func (nr *nodeRemover) requestRemovalLock(ctx context.Context, number uint32, id
 	if leader == 0 {
 		return nil, errs.New(errs.NoLeader, "%s has no known leader", groupName(number))
 	}
-	s, _ := nr.roster.meta.Shard(number)
-	err = nr.rpc.callWithTimeout(ctx, callTimeout, leader, methodRemovalLock, removalLockRequest{number, id, s.Replicas}, &ms)
+	err = nr.rpc.callWithTimeout(context.WithoutCancel(ctx), callTimeout, leader, methodRemovalLock, q, &ms)
 	// The request changes no stored state, so it is safe to retry.
 	if code := errs.CodeOf(err); leader != nr.roster.self && (code == errs.Unavailable || code == errs.UnknownOutcome) {
 		err = errs.New(errs.NoLeader, "the leader of %s is unreachable: %w", groupName(number), err)

@@ -142,6 +142,38 @@ func TestTwoAreRemovedAtOnce(t *testing.T) {
 	})
 }
 
+// A removal freezes the membership of the node's groups. If its caller gives up, they must not stay frozen.
+func TestAbandonedRemovalReleasesItsLocks(t *testing.T) {
+	script(t, func(w *world) {
+		n4 := w.fourth()
+		w.sleep(3 * time.Second) // until the groups have settled
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		gw := w.machines[0].running().gateway()
+		w.until(20*time.Second, "n1 leads the meta group and n2 leads the shard", func() bool {
+			err := errors.Join(transfer(ctx, gw, 0, "n1"), transfer(ctx, gw, 1, "n2"))
+			shards, _ := shardsOf(ctx, gw)
+			return err == nil && w.machines[0].leadsMeta() && len(shards) > 0 && shards[0].Leader == "n2"
+		})
+		w.sleep(3 * time.Second)
+
+		// n2 takes the lock, but its response arrives after the caller's deadline.
+		w.net.SlowDown(simnet.Way{From: "n2", To: "n1"}, 200*time.Millisecond)
+		impatient, cancel := context.WithTimeout(ctx, 100*time.Millisecond)
+		defer cancel()
+		if remove(impatient, gw, "n3") == nil {
+			w.fail("the removal succeeded after its deadline")
+		}
+		w.net.Heal()
+
+		w.until(time.Second, "the shard moves", func() bool { return move(ctx, gw, 1, "n3", n4.name) == nil })
+		w.until(3*time.Second, "n4 is a voter", func() bool {
+			status, err := clusterOf(w.machines[1].running().gateway()).Status(ctx, &gestav1.ClusterStatusRequest{})
+			return err == nil && slices.Contains(status.Groups[1].Voters, n4.name)
+		})
+	})
+}
+
 // A voter that lost the end of its log may be waiting for the node that is to be removed. That node must stay until the
 // voter has caught up.
 func TestRemovalWaitsForVoterInDoubt(t *testing.T) {
