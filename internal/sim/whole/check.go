@@ -29,12 +29,7 @@ func (w *world) probe() bool {
 			continue
 		}
 		for _, topic := range []string{"plain", "parts"} {
-			ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
-			e := eventwire.Event{ID: "probe-" + m.name, Type: "Probed"}
-			b := eventwire.AppendEvent(nil, &e)
-			_, _, err := l.gateway().Append(ctx, simCaller, &event.Commit{Bytes: len(b), Streams: []event.Append{{Topic: []byte(topic), Key: []byte("probe"),
-				Events: []event.Prepared{{ID: []byte(e.ID), Type: []byte(e.Type), Bytes: b}}}}})
-			cancel()
+			err := w.appendProbe(l, topic)
 			if m.noteRemoval(err) {
 				break
 			}
@@ -45,6 +40,23 @@ func (w *world) probe() bool {
 		}
 	}
 	return true
+}
+
+// appendProbe appends one event within responseTimeout. Like a client, it retries an unknown outcome: a removal that its
+// caller abandoned can still take effect after the fault phase, and disconnect a leader.
+func (w *world) appendProbe(l *process, topic string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), responseTimeout)
+	defer cancel()
+	e := eventwire.Event{ID: "probe-" + l.m.name, Type: "Probed"}
+	b := eventwire.AppendEvent(nil, &e)
+	for {
+		_, _, err := l.gateway().Append(ctx, simCaller, &event.Commit{Bytes: len(b), Streams: []event.Append{{Topic: []byte(topic), Key: []byte("probe"),
+			Events: []event.Prepared{{ID: []byte(e.ID), Type: []byte(e.Type), Bytes: b}}}}})
+		if errs.CodeOf(err) != errs.UnknownOutcome || ctx.Err() != nil {
+			return err
+		}
+		w.sleep(50 * time.Millisecond)
+	}
 }
 
 // finalEvent is an event as a node returns it at the end of a run.
