@@ -113,6 +113,17 @@ func (p HoldKey) String() string {
 	return p.Topic + "/" + p.Key
 }
 
+// failingHolds returns the holds whose event has failed. It omits deferred streams, and streams that are catching up
+// after their failed event was skipped or delivered.
+func (c *Cursor) failingHolds() (failing []HoldKey) {
+	for p, h := range c.Holds {
+		if !h.deferred() && (h.Parked() || h.Tries > 0 || h.Reason != "") {
+			failing = append(failing, p)
+		}
+	}
+	return failing
+}
+
 // canHold reports whether the checkpoint has room for another hold.
 func (c *Cursor) canHold(p HoldKey) bool {
 	bytes := p.size(Hold{}) + maxReason

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
@@ -90,7 +91,24 @@ func TestSkipCancelsRetry(t *testing.T) {
 	}
 }
 
-// The evidence against an event can arrive after its next retry has been offered.
+// A stream keeps its hold until it has caught up, but its next event has not failed.
+func TestSkipIgnoresStreamThatIsCatchingUp(t *testing.T) {
+	withManualGroup(t, ParkStream, func(g *manualGroup) {
+		g.log.append("orders", "a", "Paid", 2)
+		g.respond(g.take("a/1"), &Failure{Message: "rejected"})
+		for i, want := range []errs.Code{"", errs.NotFound} {
+			err := g.worker.execute(g.t.Context(), func(c *Core) error { return c.SkipFailing(time.Now()) })
+			if errs.CodeOf(err) != want {
+				g.t.Fatalf("skip %d returned %v, want code %q", i+1, err, want)
+			}
+			<-time.After(time.Minute)
+		}
+		g.respond(g.take("a/2"), nil)
+		g.wantIdle(0)
+	})
+}
+
+// A failure can be attributed to an event after its next retry has been offered.
 func TestErrorPolicyCancelsRetry(t *testing.T) {
 	for policy, holds := range map[Policy]int{ParkStream: 1, ParkEvent: 1, SkipEvent: 0} {
 		t.Run(fmt.Sprint("policy ", policy), func(t *testing.T) {

@@ -149,22 +149,18 @@ func (c *Core) SkipFailing(now time.Time) error {
 	if c.now = now; c.needsResume() {
 		return errNeedsResume
 	}
-	it, failing := c.blockingItem(), len(c.cursor.Holds)-c.cursor.countDeferred()
+	it, failing := c.blockingItem(), c.cursor.failingHolds()
 	switch {
 	case c.set.Mirror && c.skipFailingUnit():
 	case it != nil && it.state == inFlight:
 		c.deliveries.skipInFlight(it)
 	case it != nil:
 		c.skipFirst(it)
-	case failing == 1 && !c.set.Strict:
-		for p, h := range c.cursor.Holds {
-			if !h.deferred() {
-				c.counts.Skipped++
-				c.skipHeld(p)
-			}
-		}
-	case failing > 1 && !c.set.Strict:
-		return errs.New(errs.Invalid, "%d events or streams are failing; specify which one to skip (see `gesta subscriptions describe`)", failing)
+	case len(failing) == 1 && !c.set.Strict:
+		c.counts.Skipped++
+		c.skipHeld(failing[0])
+	case len(failing) > 1 && !c.set.Strict:
+		return errs.New(errs.Invalid, "%d events or streams are failing; specify which one to skip (see `gesta subscriptions describe`)", len(failing))
 	default:
 		return errs.New(errs.NotFound, "no failing event to skip; see `gesta subscriptions describe`")
 	}
