@@ -63,7 +63,7 @@ BUF   := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
 .PHONY: help build demo test test-all test-race test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
 .PHONY: console lint-console test-console screenshots bench-console
 .PHONY: unit deploy vulnerabilities soak generate
-.PHONY: baseline release release-test bench bench-compare pgo mutate fuzz soak-hostile clean
+.PHONY: baseline release release-test test-bench bench bench-compare pgo mutate fuzz soak-hostile clean
 .NOTPARALLEL:
 
 help: ## list the targets
@@ -90,7 +90,7 @@ test: format-check ## run the quick tests: a few minutes, no root, no external s
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
 BACKGROUND := lint-go test-simulations deploy
-FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-chaos release-test
+FOREGROUND := lint-sdk lint-console test-bench test-sdk test-console test-integration test-chaos release-test
 
 test-all: test $(TOOLS) ## run every test; needs root and tools/servers
 	@nice -n 19 $(MAKE) --no-print-directory $(BACKGROUND) >bin/background.log 2>&1 & \
@@ -100,6 +100,11 @@ test-all: test $(TOOLS) ## run every test; needs root and tools/servers
 
 test-race: ## run the quick tests of the concurrent packages under the race detector
 	$(RACE_TEST) -short $(RACE_PACKAGES)
+
+test-bench: $(TOOLS) ## lint and test the benchmark driver, which is a separate module; needs Linux
+	go vet -C bench/peers -trimpath ./...
+	cd bench/peers && GOFLAGS="$$(go env GOFLAGS) -trimpath" ../../bin/tools/staticcheck ./...
+	go test -C bench/peers -trimpath -vet=off -count=1 ./internal/...
 
 test-sdk: build ## run the Python and TypeScript SDKs' own tests; needs Python and Node
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test

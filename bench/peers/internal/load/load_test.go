@@ -3,24 +3,23 @@ package load
 import (
 	"context"
 	"errors"
-	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
 func TestRunCountsEveryAcknowledgement(t *testing.T) {
-	var calls atomic.Uint64
-	call := func(context.Context) error { calls.Add(1); return nil }
-	r, err := Run(t.Context(), []Caller{call, call, call}, Time{Warmup: 10 * time.Millisecond, Duration: 20 * time.Millisecond})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if r.Acknowledged != calls.Load() {
-		t.Errorf("acknowledged %d of %d calls", r.Acknowledged, calls.Load())
-	}
-	if r.Rate <= 0 || r.Rate*0.02 >= float64(r.Acknowledged) {
-		t.Errorf("rate %v for %d calls, of which some were in the warm-up", r.Rate, r.Acknowledged)
-	}
+	synctest.Test(t, func(t *testing.T) {
+		call := func(context.Context) error { <-time.After(300 * time.Millisecond); return nil }
+		r, err := Run(t.Context(), []Caller{call, call, call}, Time{Warmup: time.Second, Duration: time.Second})
+		if err != nil {
+			t.Fatal(err)
+		}
+		// Each caller makes 7 calls, of which 2 start and finish within the measured second.
+		if r.Acknowledged != 3*7 || r.Rate != 3*2 {
+			t.Errorf("%d calls were acknowledged at a rate of %v, want 21 and 6", r.Acknowledged, r.Rate)
+		}
+	})
 }
 
 func TestRunStopsAtFirstFailure(t *testing.T) {

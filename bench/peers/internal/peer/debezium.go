@@ -49,7 +49,7 @@ func OpenDebezium(ctx context.Context, dir, program string) (*Debezium, error) {
 	out, err := exec.CommandContext(ctx, "mvn", "-q", "-B", "-f", filepath.Join(dir, "pom.xml"), "dependency:copy-dependencies",
 		"-DincludeScope=runtime", "-DoutputDirectory=lib").CombinedOutput()
 	if err != nil {
-		return nil, fmt.Errorf("Maven cannot fetch Debezium: %w: %s", err, strings.TrimSpace(string(out)))
+		return nil, fmt.Errorf("cannot fetch Debezium with Maven: %w: %s", err, strings.TrimSpace(string(out)))
 	}
 	return d, nil
 }
