@@ -138,8 +138,8 @@ lint: lint-go lint-sdk lint-console ## check formatting, vet, staticcheck, go.mo
 lint-go: format-check $(TOOLS)
 	go mod tidy -diff
 	go vet -trimpath ./...
-	GOOS=darwin go vet ./internal/vfs
-	GOOS=windows go vet ./internal/vfs
+	GOOS=darwin go vet ./internal/base/vfs
+	GOOS=windows go vet ./internal/base/vfs
 	GOFLAGS="$$(go env GOFLAGS) -trimpath" bin/tools/staticcheck ./...
 	$(BUF) lint
 	$(BUF) breaking api --against api/baseline.binpb

@@ -19,9 +19,9 @@ import (
 
 	"github.com/google/pprof/profile"
 
+	"github.com/gesta-db/gesta/internal/base/ports"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/cli"
-	"github.com/gesta-db/gesta/internal/ports"
-	"github.com/gesta-db/gesta/internal/retry"
 )
 
 func main() {

@@ -27,7 +27,7 @@ export async function eventually<T>(check: () => T | Promise<T>): Promise<T> {
   }
 }
 
-/** Reserves a port like the Go package internal/ports: below the ephemeral range, with the UDP port as a lock. */
+/** Reserves a port like the Go package internal/base/ports: below the ephemeral range, with the UDP port as a lock. */
 async function reservePort(): Promise<number> {
   return eventually(async () => {
     const port = randomInt(10000, 32000);

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // noteTopics warns if a subscription or derived topic names a topic that does not exist. The name may be misspelled, in

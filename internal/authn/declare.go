@@ -6,7 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Declare validates a change of access rules, where rules is the resulting set and declared holds the rules being

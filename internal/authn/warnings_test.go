@@ -7,7 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Applying a rule warns if it grants access to all callers or to a token that does not exist yet.

@@ -13,7 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 func TestCredentialFromHeaders(t *testing.T) {

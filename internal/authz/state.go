@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // State is a cluster's access control state, apart from its rules. It is never modified in place.

@@ -8,7 +8,7 @@ import (
 	"io/fs"
 	"path/filepath"
 
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
 // divergenceAdvice follows the reason in the status of a diverged backup.

@@ -2,7 +2,7 @@ package cli
 
 import (
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 type appendCmd struct {

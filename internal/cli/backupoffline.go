@@ -10,11 +10,11 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/backup/restore"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/redact"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/objects"
 	"github.com/gesta-db/gesta/internal/objects/s3"
-	"github.com/gesta-db/gesta/internal/redact"
-	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 // repositoryAccess provides the flags that, with --from, open a backup repository without a server.

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/bench"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 type benchCmd struct {

@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"os"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/bench"
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 type benchFailoverCmd struct {

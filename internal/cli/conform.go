@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client/conformance"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 type conformCmd struct {

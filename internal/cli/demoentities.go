@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/demo"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // In the entities part of the demo, each of demoCallers clients sends demoCommands commands to demoAccounts accounts.

@@ -14,8 +14,8 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 type devCmd struct {

@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/text/yamltext"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/yamltext"
 )
 
 type getCmd struct {

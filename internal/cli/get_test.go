@@ -12,9 +12,9 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
+	"github.com/gesta-db/gesta/internal/base/text/yamltext"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/usertext"
-	"github.com/gesta-db/gesta/internal/yamltext"
 )
 
 // checkExport checks that the YAML of each resource in a file is printable, and is read back as the same resource.

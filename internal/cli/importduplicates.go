@@ -9,7 +9,7 @@ import (
 	"regexp"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // A line without an ID gets one that depends on all lines before it. After an edit, the later lines therefore have new

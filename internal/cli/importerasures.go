@@ -5,7 +5,7 @@ import (
 	"io"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // isErasure reports whether an event is the tombstone of gesta erase or gesta streams delete.

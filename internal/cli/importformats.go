@@ -3,7 +3,7 @@ package cli
 import (
 	"encoding/json"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // foreignFormat describes the JSON event format of another system.

@@ -10,7 +10,7 @@ import (
 	"os"
 	"sync/atomic"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // lineSource reads the JSON values of an import from a file or pipe. It decompresses gzip and converts UTF-16 if

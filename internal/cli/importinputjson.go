@@ -8,7 +8,7 @@ import (
 	"fmt"
 	"io"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // maxLine limits the size of a line or a multi-line value. It fits the largest possible event (16 MiB) in base64, with

@@ -6,7 +6,7 @@ import (
 	"fmt"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // The generated ID of a table's row depends only on the text of the cells. Its event also depends on the names and

@@ -16,8 +16,8 @@ import (
 
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/tabular"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // tableFlags overrides what import infers about a CSV or TSV file.

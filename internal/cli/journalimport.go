@@ -12,10 +12,10 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/readside"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 type importJournalCmd struct {

@@ -8,7 +8,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 type loginCmd struct {

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
 	"github.com/gesta-db/gesta/internal/schema/registry"

@@ -11,8 +11,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/node"
-	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 // testServer starts a server for one test and returns its address.

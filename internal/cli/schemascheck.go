@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 type schemasCheckCmd struct {

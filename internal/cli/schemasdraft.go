@@ -16,8 +16,8 @@ import (
 
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/text/yamltext"
 	"github.com/gesta-db/gesta/internal/schema"
-	"github.com/gesta-db/gesta/internal/yamltext"
 )
 
 type schemasDraftCmd struct {

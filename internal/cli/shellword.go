@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/usertext"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 // shellWord is short for usertext.ShellWord.

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/usertext"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 func TestFlagWordJoinsDashedValue(t *testing.T) {

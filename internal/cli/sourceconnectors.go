@@ -1,7 +1,7 @@
 package cli
 
 import (
-	"github.com/gesta-db/gesta/internal/redact"
+	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/kafka"

@@ -3,7 +3,7 @@ package cli
 import (
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/suggest"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 )
 
 // nearest returns up to three likely corrections for name, best first. A candidate matches if name has at least 3 bytes

@@ -6,7 +6,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/gesta-db/gesta/internal/usertext"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 // visible makes s safe to print on one line. It escapes invalid UTF-8 and characters that could move the cursor, ring

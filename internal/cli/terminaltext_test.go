@@ -7,7 +7,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
-	"github.com/gesta-db/gesta/internal/usertext"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 func TestVisibleEscapesControlCharacters(t *testing.T) {

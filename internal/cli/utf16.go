@@ -9,7 +9,7 @@ import (
 	"unicode/utf16"
 	"unicode/utf8"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // detectUTF16 returns the byte order of UTF-16 input, or nil if the input is not UTF-16. It checks for a byte order

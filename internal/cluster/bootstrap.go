@@ -12,8 +12,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // waitLogInterval is the minimum interval between log messages about an ongoing wait.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
 )
 
 // A wait reason is logged once, and again when it changes, but alternating reasons are rate-limited.

@@ -3,7 +3,7 @@ package cluster
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // completeRecovery completes a forced recovery after the data directory has been opened. Every shard gets a new

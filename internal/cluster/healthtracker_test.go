@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/replica"
 )
 

@@ -5,10 +5,10 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/meta"
-	"github.com/gesta-db/gesta/internal/retry"
-	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 // joinRequest asks to join a cluster. The reply is a joinResponse.

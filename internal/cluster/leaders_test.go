@@ -4,9 +4,9 @@ import (
 	"log/slog"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/meta"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
 // The newest leader reported by another node wins. This node's own report may describe a closed replica.

@@ -5,9 +5,9 @@ import (
 	"encoding/json"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/meta"
-	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // proposeResponse identifies the log entry that holds a proposed change.

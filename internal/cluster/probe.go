@@ -7,7 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // probeRetryInterval is the pause between two rounds of probes.

@@ -8,7 +8,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // leaderlessTimeout is how long a starting node waits for a leaderless group after another group has shown that

@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
 )
 
 // A removal lock freezes only its own group, and expires if the removal never happens.

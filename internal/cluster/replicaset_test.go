@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
 )
 
 func TestDirectoryClaimIsExclusive(t *testing.T) {

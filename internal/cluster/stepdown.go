@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // maxClockSkew is how far a node's clock may differ from the majority's before the node gives up leadership. It matters

@@ -7,7 +7,7 @@ import (
 	"unicode"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // checkAdd rejects a request that lacks the node ID or the peer address.

@@ -3,7 +3,7 @@ package entity
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Attached is the handle through which a handler's connection passes results and status changes to the dispatcher. Its

@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/limits"
 )
 
 // BenchmarkCore measures the core's cost per command for hot entities, without a log or a handler.

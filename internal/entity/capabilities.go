@@ -1,6 +1,6 @@
 package entity
 
-import "github.com/gesta-db/gesta/internal/errs"
+import "github.com/gesta-db/gesta/internal/base/errs"
 
 // A Handler can declare capabilities by implementing these marker interfaces.
 type (

@@ -3,9 +3,9 @@ package entity
 import (
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/limits"
 )
 
 // commitBuilder validates the decisions that handlers accept, and turns them into commits: the events, the actions,

@@ -1,6 +1,6 @@
 package entity
 
-import "github.com/gesta-db/gesta/internal/errs"
+import "github.com/gesta-db/gesta/internal/base/errs"
 
 // Compaction is the compaction policy of an entity topic. The zero value retains all events.
 type Compaction struct {

@@ -4,7 +4,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // Config configures a Core.

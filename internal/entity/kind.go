@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // kind is the runtime state of an entity kind: its handlers, its entities in memory, and the work that waits for a

@@ -2,7 +2,7 @@ package entity
 
 import (
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Migrations upcasts events to versions that handlers can read, according to one version of the schemas.

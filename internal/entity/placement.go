@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // During a rolling deployment, the builds of a service support different commands and events, so each entity must be

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // A single-threaded process that hangs on one command cannot answer any other. Its tasks and entities therefore move to

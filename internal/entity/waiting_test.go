@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/limits"
 )
 
 // When a handler detaches, its concurrency slots go to the entities that are waiting at other handlers, even if its own

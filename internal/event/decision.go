@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/handling"
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // Pair is one metadata entry.

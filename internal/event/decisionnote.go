@@ -4,7 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Decisions is the system topic that stores a decision's command ID, reply and snapshot while its event makes the round

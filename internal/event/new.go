@@ -4,7 +4,7 @@ import (
 	"unsafe"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // CommitSpec describes an append in Go values, as the input of New. Fields with the zero value are omitted.

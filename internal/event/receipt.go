@@ -2,7 +2,7 @@ package event
 
 import (
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Inbox is the system topic that holds receipts, in the shard of the entity that received the commands. The newest event

@@ -6,7 +6,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Kind identifies the contents of a record in a log entry. An entry holds one or more commits, each of which becomes

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // PointKind is the kind of a read's starting point.

@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Unconvertible returns the result of View.JSON for a payload that has no JSON form. That public function signals a

@@ -11,7 +11,7 @@ import (
 	"cel.dev/cel-go/common/types/ref"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 var language = New()

@@ -4,7 +4,7 @@ import (
 	"iter"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Name is a string template with embedded expressions, used for example for an event's type.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsondata"
-	"github.com/gesta-db/gesta/internal/cost"
+	"github.com/gesta-db/gesta/internal/base/cost"
 )
 
 // parse returns an event's payload as maps, lists, strings, numbers and booleans, or CEL's null if it is not JSON.

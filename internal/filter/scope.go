@@ -8,7 +8,7 @@ import (
 	"cel.dev/cel-go/interpreter"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Scope holds the variables of one event. Data is decoded once and shared by all expressions evaluated in the scope. It

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // Attach registers a handler for the kinds in hello. The handler is detached when ctx ends or when the caller loses a

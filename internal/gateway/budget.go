@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // Budget limits bytes in flight: requests received but not yet answered, or responses not yet sent. Each connection has

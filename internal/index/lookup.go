@@ -3,7 +3,7 @@ package index
 import (
 	"sort"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // FindIDs appends the offsets of a stream's events or commands with this ID hash, including those outside the ID

@@ -13,7 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl/aws"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 const (

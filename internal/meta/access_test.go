@@ -4,9 +4,9 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
 // The access mode and the tokens survive a power failure, and changing them wakes the resource watchers.

@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/meta"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
 // named adapts the cursor API to the gateway's types.

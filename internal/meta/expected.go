@@ -5,7 +5,7 @@ import (
 	"maps"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // maxExpected limits the nodes that can be waiting to join at once.

@@ -8,12 +8,12 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/seglog"
 	"github.com/gesta-db/gesta/internal/testkit"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
 // trio is a group of three connected members, one of which may be cut off. Its tests run in virtual time, so that a

@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
 // TestKafkaLoopsAreRejected checks that a Kafka-backed topic cannot be delivered to its own Kafka topic, whichever

@@ -3,7 +3,7 @@ package meta
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // A shard placed on a node during its removal check blocks the removal. A placement after the removal is rejected.

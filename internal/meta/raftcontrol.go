@@ -3,7 +3,7 @@ package meta
 import (
 	"fmt"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/replica"
 )
 

@@ -3,7 +3,7 @@ package meta
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 )
 
 // TestEntitySinkEnablesReceipts checks that a subscription to entities raises the feature level if all members support

@@ -1,9 +1,9 @@
 package meta
 
 import (
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/seglog"
-	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 // Recover makes the replica in a closed directory the only member of the meta group; see replica.Alone.

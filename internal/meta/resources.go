@@ -10,7 +10,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/action"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

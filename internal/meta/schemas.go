@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

@@ -3,7 +3,7 @@ package meta
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // EnsureTopic creates a topic with the given layout unless it exists. The caller must have validated the name.

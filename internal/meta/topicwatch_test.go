@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 )
 
 // TestTopicShards checks that topic watchers are woken when a topic is created or deleted, and by nothing else.

@@ -11,9 +11,9 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 // TokenName is the name of the file in the data directory that holds the node's admin token. Anyone who can read the

@@ -3,7 +3,7 @@ package node
 import (
 	"cmp"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // AcceptedFields returns every setting under every name that is accepted as input: the fields of [Fields], followed by

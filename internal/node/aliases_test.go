@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 var renamedSettings = []struct{ name, former, value, sameValue, otherValue string }{

@@ -10,8 +10,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/clock"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/testkit"
 )

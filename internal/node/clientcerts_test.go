@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/base/tlsmux"
 	"github.com/gesta-db/gesta/internal/testkit"
-	"github.com/gesta-db/gesta/internal/tlsmux"
 )
 
 // A client with a certificate signed by the CA is identified by it, and a client without one can still connect. Both

@@ -8,9 +8,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/meta"
-	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 // ClusterConfig holds the settings that determine how a node bootstraps or joins a cluster, and what it advertises.

@@ -3,7 +3,7 @@ package node
 import (
 	"time"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // Config holds all server settings. DefaultConfig returns the defaults, and LoadConfig overrides them from a file, the

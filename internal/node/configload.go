@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/suggest"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 )
 
 // Sources lists the sources of settings in increasing order of precedence: defaults, file, environment, flags.

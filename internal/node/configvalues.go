@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 func text(f Field, at func(*Config) *string) Field {

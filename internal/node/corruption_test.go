@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Many reads hit the same corrupt locations. Each location must be logged and counted once.

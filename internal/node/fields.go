@@ -5,7 +5,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // Fields returns every setting in documentation order: the server settings, followed by the limits.

@@ -6,8 +6,8 @@ import (
 	"path/filepath"
 
 	"github.com/gesta-db/gesta/internal/authn/oidc"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 // issuersName is the subdirectory of the data directory that caches the signing keys of OIDC issuers.

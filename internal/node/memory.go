@@ -7,7 +7,7 @@ import (
 	runtimemetrics "runtime/metrics"
 	"sync"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 const (

@@ -3,7 +3,7 @@ package node
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 func TestGCPercent(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"net"
 	"syscall"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Network abstracts how a node listens and how it connects to other nodes.

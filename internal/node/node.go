@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/authn/oidc"
 	"github.com/gesta-db/gesta/internal/authz"
 	"github.com/gesta-db/gesta/internal/backup"
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/clusteradmin"
 	"github.com/gesta-db/gesta/internal/entity"

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // peerRecheckInterval is how often established peer connections are authenticated again.

@@ -16,7 +16,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // profiles returns a handler with the same paths and parameters as net/http/pprof. That package is not imported because

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	calls "github.com/gesta-db/gesta/internal/admin"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 func TestProfilesAreServedOnAdminAddress(t *testing.T) {

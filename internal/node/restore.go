@@ -10,11 +10,11 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/meta"
 	"github.com/gesta-db/gesta/internal/retention"
-	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 // The files of a restore in the data directory.

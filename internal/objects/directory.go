@@ -12,8 +12,8 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
 // Directory is a Store that keeps each object in a file. An object is written and synced under TempPrefix, and then

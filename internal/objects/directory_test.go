@@ -8,12 +8,12 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/objects"
 	"github.com/gesta-db/gesta/internal/objects/objectstest"
-	"github.com/gesta-db/gesta/internal/vfs"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
 const root = "/mnt/backup"

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // MaxBytes is the size of the largest object. Objects are transferred whole, so callers split larger data.

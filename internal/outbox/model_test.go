@@ -13,8 +13,8 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/inbox"
 )

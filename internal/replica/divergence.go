@@ -7,7 +7,7 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // logComparer detects that this replica's log has diverged from a peer's, which Raft cannot do because it compares only

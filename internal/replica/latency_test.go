@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/testkit"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
 // TestHungMarkIsDetected hangs the disk while the pump is idle. Later writes queue behind the mark without starting, so

@@ -7,7 +7,7 @@ import (
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // TestRaftPanicStopsReplica makes Raft panic by reporting more applied entries than exist. The process must survive,

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
 // A run is one incarnation of a replica, from Open to Close, and has a random ID. The directory records the IDs of its

@@ -4,7 +4,7 @@ import (
 	"syscall"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 )
 
 // TestNoSpaceToRecordRun opens a replica on a disk with no space to record the run, and again later. It must not be

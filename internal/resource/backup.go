@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/lazy"
+	"github.com/gesta-db/gesta/internal/base/lazy"
 )
 
 // Backup continuously copies the cluster's events and metadata to a directory or an S3-compatible bucket. A new cluster

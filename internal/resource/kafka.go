@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/lazy"
+	"github.com/gesta-db/gesta/internal/base/lazy"
 )
 
 // KafkaCluster holds the connection settings for a Kafka cluster.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // maxProblems limits how many problems are listed in one error.

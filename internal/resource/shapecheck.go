@@ -7,7 +7,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/gesta-db/gesta/internal/suggest"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 )
 
 // checker validates a YAML document against the shape of its kind.

@@ -1,6 +1,6 @@
 package resource
 
-import "github.com/gesta-db/gesta/internal/errs"
+import "github.com/gesta-db/gesta/internal/base/errs"
 
 // The limits on an Application. It is a single entry in the meta group's log, and blocks the group while it is
 // validated.

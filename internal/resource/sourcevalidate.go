@@ -9,8 +9,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/lazy"
-	"github.com/gesta-db/gesta/internal/suggest"
+	"github.com/gesta-db/gesta/internal/base/lazy"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 )
 
 // The starting points that every source accepts.

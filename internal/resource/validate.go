@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/base/lazy"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/lazy"
-	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // reportFunc reports a validation problem. field is the path of the invalid field, and the formatted message completes

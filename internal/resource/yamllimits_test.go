@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 const schemaHead = "kind: schema\nname: s\ntopic: t\ntype: T\nversions:\n  0:\n    json:\n      examples: "

@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/retry"
-	"github.com/gesta-db/gesta/internal/usertext"
 )
 
 // A source propagates an erasure to its current output. The erasure itself reaches the topics that sources wrote

@@ -11,10 +11,10 @@ import (
 
 	memory "github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/shard"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
 var (

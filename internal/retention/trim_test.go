@@ -8,13 +8,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/clock"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/internal/testkit"
-	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 // rig is a shard with small segments and a trim job.

@@ -39,8 +39,8 @@ import (
 	_ "google.golang.org/protobuf/types/known/timestamppb"
 	_ "google.golang.org/protobuf/types/known/wrapperspb"
 
-	"github.com/gesta-db/gesta/internal/cost"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/cost"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Set is an immutable, parsed descriptor set. A nil Set contains no messages.

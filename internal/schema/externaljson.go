@@ -6,7 +6,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // ParseExternalJSON compiles a JSON Schema from an external schema registry. Unlike ParseJSON, it defaults to draft 7,

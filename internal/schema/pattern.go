@@ -8,7 +8,7 @@ import (
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
-	"github.com/gesta-db/gesta/internal/cost"
+	"github.com/gesta-db/gesta/internal/base/cost"
 )
 
 // JSON Schema specifies ECMA-262 patterns, and generated schemas use their lookarounds. Engines that support those

@@ -3,8 +3,8 @@ package seglog
 import (
 	"path/filepath"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
 // Compaction describes how Compact rewrites a sealed segment.

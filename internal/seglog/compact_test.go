@@ -7,8 +7,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 )
 
 // TestCompact drops most entries of a segment and parts of others, and reads the rest through every API, also after

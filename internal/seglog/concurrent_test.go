@@ -7,8 +7,8 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 )
 
 // Readers run concurrently with every kind of write and must only get entries that were in the log.

@@ -3,8 +3,8 @@ package seglog
 import (
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
 // makeDurable persists the data that Open found, before anything depends on it. The previous process may have been

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"hash/crc32"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Type identifies the format of an entry's data.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
 // defaultOpen is the default for Options.OpenFiles. A log can have more segments than the process has file descriptors.

@@ -3,7 +3,7 @@ package seglog
 import (
 	"sort"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // acquireSegment returns the segment that contains entry i and the entry's file offset. The file stays open until the

@@ -3,7 +3,7 @@ package seglog
 import (
 	"path/filepath"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // salvage rewrites the last segment up to the corruption. It needs a new header, because the old one may record the

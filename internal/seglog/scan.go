@@ -3,7 +3,7 @@ package seglog
 import (
 	"fmt"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // scanAhead is the read size of a scan.

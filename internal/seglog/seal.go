@@ -3,7 +3,7 @@ package seglog
 import (
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Seal makes a segment immutable: it writes the footer, releases the preallocated space and writes the seal to the

@@ -3,7 +3,7 @@ package seglog
 import (
 	"path/filepath"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Name returns the file name of the segment that starts at index first.

@@ -3,7 +3,7 @@ package seglog
 import (
 	"path/filepath"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // skipBeforeSince drops the names of the segments before Options.Since.

@@ -1,7 +1,7 @@
 package seglog
 
 import (
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Trim removes the segments whose last entry is below before, except the last segment. The new first index is durable

@@ -6,9 +6,9 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/testkit"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
 // workload returns the commits that a crash test appends: single events, commands and multi-stream commits, enough to

@@ -6,9 +6,9 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/seglog"
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
 // TestErasureReadsItsSegments erases an event from a log with several segments. No other file may be read, except for

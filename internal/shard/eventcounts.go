@@ -6,7 +6,7 @@ import (
 	"math/bits"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // maxBuckets limits the size of a Counts result. It is more than any chart needs.

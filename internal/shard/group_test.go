@@ -12,11 +12,11 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/replica"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
 // group is a set of stepped replicas of one shard, with disks and a network that the test controls.

@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/replica"
-	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 // Fork is the point at which a forced recovery left an older history. The log contains that history's events up to

@@ -3,7 +3,7 @@ package shard
 import (
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // leaderTerm returns the term in which this replica serves appends as the leader, or 0 if it does not.

@@ -3,7 +3,7 @@ package shard
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // A connector's guard must not hide a panic of the storage core that it called.

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // Budget returns a rate limiter with a fixed rate, shared by all its users. Unused capacity accumulates for at most a

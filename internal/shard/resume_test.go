@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/seglog"
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
 // TestFetchAfterAFailedSync aborts a transfer and fails the sync of the partial file. The next transfer resumes there,

@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/seglog"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
 )
 
 // groupPeers implements Peers with the other members of a group.

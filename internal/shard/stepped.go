@@ -5,11 +5,11 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/seglog"
-	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 // Stepped is a shard without goroutines, for the simulator. The caller decides when time passes, when a write reaches

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 

@@ -5,8 +5,8 @@ import (
 	mrand "math/rand/v2"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/replica"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
 // CopiesStats counts the events of a run with stale copies.

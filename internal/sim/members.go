@@ -5,10 +5,10 @@ import (
 	"math"
 	"slices"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/errs"
 	"github.com/gesta-db/gesta/internal/replica"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
 // desiredGroup is the desired membership, as the meta group would store it. The leader reconciles the group with it,

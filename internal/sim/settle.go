@@ -4,7 +4,7 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // settle stops all faults and runs until the group has converged.

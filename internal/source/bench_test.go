@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // BenchmarkBuild builds commits of the maximum size, with each event in a different stream.

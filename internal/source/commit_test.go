@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // Every invalid event must have a valid placeholder, or the source would stall forever.

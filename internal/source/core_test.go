@@ -5,8 +5,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // Small events use more memory than their payloads. The core must stop accepting them when its memory limit is reached.

@@ -6,10 +6,10 @@ import (
 	"errors"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/limits"
-	"github.com/gesta-db/gesta/internal/supervisor"
 )
 
 // Drainer is implemented by a Feed that can determine when it has caught up.

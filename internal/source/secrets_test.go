@@ -7,9 +7,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/supervisor"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 

@@ -3,7 +3,7 @@ package source
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 func TestOversizedEventIsShrunkBeforeItIsRefused(t *testing.T) {

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // A transaction notices that its database has been restored, because the checkpoint differs. An idle lane runs no

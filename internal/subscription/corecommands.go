@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Ready reports whether the core can accept an operator command: the checkpoint is loaded, and no transaction that

@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // deliveryPool runs deliveries outside the worker's loop. It reuses its goroutines, because growing the stack of a new one

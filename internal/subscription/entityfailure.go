@@ -4,7 +4,7 @@ import (
 	"encoding/binary"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // EntityFailure classifies the error of a call to an entity.

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/sensitive"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 )
 
 // Errors that TxSink.Commit may return in addition to a *Failure.

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/sensitive"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 )
 
 // Condition is a compiled filter expression. Answer returns an error if the expression cannot be evaluated for an

@@ -10,9 +10,9 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/sensitive"
 )
 
 // maxAnnotated is the number of holds per lane that annotateHolds checks, in addition to those with a sealed reason. Each

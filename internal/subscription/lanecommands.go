@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/retry"
-	"github.com/gesta-db/gesta/internal/supervisor"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/base/supervisor"
 )
 
 // The operator commands in this file apply to the subscription's lanes on this node. If a call returns nil, the change

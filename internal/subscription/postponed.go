@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/sensitive"
+	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 )
 
 // PostponedChange is a mirror's schema change that has failed without blocking any rows, such as a new constraint.

@@ -11,10 +11,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // A table is rebuilt by a second subscription with the same definition, its own checkpoints and a shadow table. Once it

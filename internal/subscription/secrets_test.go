@@ -6,8 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/supervisor"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 

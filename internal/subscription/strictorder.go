@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // In strict order, the first remaining event is part of every delivery, so other streams cannot attribute its failure.

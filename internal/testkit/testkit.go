@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/ports"
+	"github.com/gesta-db/gesta/internal/base/ports"
 )
 
 // Timeout bounds a wait for something that must happen. It only ends a test that would otherwise hang, so it is far

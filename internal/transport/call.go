@@ -9,8 +9,8 @@ import (
 	grpcpeer "google.golang.org/grpc/peer"
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // maxBodyBytes limits the request and response of a call. Larger data is transferred as a file or a read.

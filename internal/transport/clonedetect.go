@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // processHeader is the header that carries a random process ID with the handshake, in both directions. It detects a

@@ -3,7 +3,7 @@ package transport
 import (
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // command is an entity command being forwarded to the node that will execute it.

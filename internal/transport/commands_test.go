@@ -5,9 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/clock"
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // commandResult is the result of a command.

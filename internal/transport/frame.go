@@ -5,8 +5,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/gesta-db/gesta/api/wire"
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 

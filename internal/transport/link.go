@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc"
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // link holds this node's outbound state for one peer incarnation: the lanes for Raft messages, the connections for all

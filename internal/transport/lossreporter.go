@@ -5,7 +5,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // lossReportInterval is the minimum time between reports of lost messages to the handler.

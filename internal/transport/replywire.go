@@ -2,7 +2,7 @@ package transport
 
 import (
 	"github.com/gesta-db/gesta/api/wire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 )
 

@@ -16,7 +16,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 	"github.com/gesta-db/gesta/internal/testkit"

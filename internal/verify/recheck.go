@@ -5,7 +5,7 @@ import (
 	"context"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // recheck determines for every candidate whether it is equal, differs or cannot be verified, and records the results in

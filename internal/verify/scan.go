@@ -5,7 +5,7 @@ import (
 	"math"
 	"sync"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
 

@@ -98,7 +98,7 @@ func isPublic(name string) bool { _, ok := public[name]; return ok }
 
 func isFoundation(name string) bool { _, ok := foundation[name]; return ok }
 
-func isDisk(name string) bool { return within(name, "internal/vfs") }
+func isDisk(name string) bool { return within(name, "internal/base/vfs") }
 
 // allowed returns the list of this module's packages that a package may import, for use in an error message.
 func allowed(name string, at rule) string {

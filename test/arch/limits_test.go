@@ -5,7 +5,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // handlerLimits are the limits that a handler sets when it registers. They are not node settings.

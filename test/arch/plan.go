@@ -28,21 +28,21 @@ const (
 
 // foundation lists the packages that every higher layer may import. They may import each other only as listed.
 var foundation = map[string]rule{
-	"internal/errs":       {layer: layerFoundation},
-	"internal/clock":      {layer: layerFoundation},
-	"internal/limits":     {layer: layerFoundation, imports: []string{"internal/errs"}},
-	"internal/cost":       {layer: layerFoundation, imports: []string{"internal/errs", "internal/limits"}},
-	"internal/vfs":        {layer: layerFoundation, imports: []string{"internal/errs"}},
-	"internal/ports":      {layer: layerFoundation},
-	"internal/retry":      {layer: layerFoundation},
-	"internal/supervisor": {layer: layerFoundation, imports: []string{"internal/errs", "internal/retry"}},
-	"internal/sensitive":  {layer: layerFoundation},
-	"internal/lazy":       {layer: layerFoundation},
-	"internal/suggest":    {layer: layerFoundation},
-	"internal/usertext":   {layer: layerFoundation},
-	"internal/yamltext":   {layer: layerFoundation, imports: []string{"internal/usertext"}},
-	"internal/tabledef":   {layer: layerFoundation}, // describes captured tables, for sources and sinks
-	"internal/tlsmux":     {layer: layerFoundation}, // serves TLS and plaintext on one address
+	"internal/base/errs":             {layer: layerFoundation},
+	"internal/base/clock":            {layer: layerFoundation},
+	"internal/base/limits":           {layer: layerFoundation, imports: []string{"internal/base/errs"}},
+	"internal/base/cost":             {layer: layerFoundation, imports: []string{"internal/base/errs", "internal/base/limits"}},
+	"internal/base/vfs":              {layer: layerFoundation, imports: []string{"internal/base/errs"}},
+	"internal/base/ports":            {layer: layerFoundation},
+	"internal/base/retry":            {layer: layerFoundation},
+	"internal/base/supervisor":       {layer: layerFoundation, imports: []string{"internal/base/errs", "internal/base/retry"}},
+	"internal/base/redact/sensitive": {layer: layerFoundation},
+	"internal/base/lazy":             {layer: layerFoundation},
+	"internal/base/text/suggest":     {layer: layerFoundation},
+	"internal/base/text/usertext":    {layer: layerFoundation},
+	"internal/base/text/yamltext":    {layer: layerFoundation, imports: []string{"internal/base/text/usertext"}},
+	"internal/tabledef":              {layer: layerFoundation}, // describes captured tables, for sources and sinks
+	"internal/base/tlsmux":           {layer: layerFoundation}, // serves TLS and plaintext on one address
 }
 
 // public lists the packages that any package may import. They import nothing internal, so that other programs can use
@@ -66,8 +66,8 @@ var public = map[string]rule{
 // plan lists all other packages. A name ending in /... also matches all subpackages.
 var plan = map[string]rule{
 	// Simulated file systems are only for tests and the simulator.
-	"internal/vfs/crashfs": {layer: layerFoundation},
-	"internal/vfs/faultfs": {layer: layerFoundation},
+	"internal/base/vfs/crashfs": {layer: layerFoundation},
+	"internal/base/vfs/faultfs": {layer: layerFoundation},
 
 	"internal/event": {layer: layerModel},
 	// action defines the stored form of the commands and timers that decisions produce.
@@ -157,8 +157,8 @@ var plan = map[string]rule{
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/timers", "internal/shard", "internal/index", "internal/event", "internal/resource"}},
 
-	"test/servers":     {layer: layerFoundation, imports: []string{"internal/ports"}}, // third-party servers for tests
-	"internal/testkit": {layer: layerFoundation, imports: []string{"internal/ports"}},
+	"test/servers":     {layer: layerFoundation, imports: []string{"internal/base/ports"}}, // third-party servers for tests
+	"internal/testkit": {layer: layerFoundation, imports: []string{"internal/base/ports"}},
 	"internal/testbin": {layer: layerFoundation},
 	"internal/testrun": {layer: layerFoundation},
 
@@ -178,7 +178,7 @@ var plan = map[string]rule{
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {layer: layerServers, imports: []string{
 		"internal/compat/...",
-		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka", "internal/mysql", "internal/redact"}},
+		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka", "internal/mysql", "internal/base/redact"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
 	"internal/transport": {layer: layerServers, imports: []string{"internal/authz", "internal/server/rpc", "internal/event"}},
@@ -190,11 +190,11 @@ var plan = map[string]rule{
 	"internal/entity/handler/local": {layer: layerServers, imports: []string{"internal/entity"}},
 
 	// Connectors are independent of each other. The binary selects them, and the node sees only their interfaces.
-	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/sqltext", "internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/redact", "internal/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/sqltext", "internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqltext", "internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/confluent", "internal/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/confluent", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// mirror is the sink that keeps copies of captured tables, and mirrortest the conformance suite for its dialects.
 	"internal/subscription/sink/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/tabledef"}},
 	"internal/subscription/sink/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/tabledef"}},
@@ -204,17 +204,17 @@ var plan = map[string]rule{
 	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/tabledef", "internal/subscription", "internal/resource"}},
 	// sqlsink is the sink for any SQL database. It links no driver.
 	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/tabledef", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
+	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
 	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/confluent", "internal/source", "internal/resource"}},
-	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/mysql", "internal/source/cdc", "internal/redact", "internal/source", "internal/resource"}},
+	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
 	// cdc maps row changes to events for any SQL database.
 	"internal/source/cdc": {layer: layerServers, imports: []string{"internal/source", "internal/resource", "internal/event"}},
 	// removes secrets from errors
-	"internal/redact": {layer: layerServers},
+	"internal/base/redact": {layer: layerServers},
 	// kafka is shared by the Kafka sink, the Kafka source and Kafka-backed topics.
 	"internal/kafka": {layer: layerServers, imports: []string{"internal/resource", "internal/event"}},
 	// confluent converts records through an external schema registry, with the codecs in avro and decimal.
-	"internal/kafka/confluent":              {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/avro", "internal/kafka/decimal", "internal/redact", "internal/resource", "internal/schema", "internal/schema/framing"}},
+	"internal/kafka/confluent":              {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/avro", "internal/kafka/decimal", "internal/base/redact", "internal/resource", "internal/schema", "internal/schema/framing"}},
 	"internal/kafka/confluent/registrytest": {layer: layerServers},
 	"internal/kafka/avro":                   {layer: layerServers, imports: []string{"internal/kafka/decimal"}},
 	"internal/kafka/decimal":                {layer: layerServers},
@@ -247,14 +247,14 @@ var plan = map[string]rule{
 	"internal/cli": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/backup/restore",
 		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/console", "client", "client/conformance", "internal/entity/handler/webhook",
 		"internal/action", "internal/authz", "internal/schema", "internal/schema/registry",
-		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/redact", "internal/compat/...",
+		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/base/redact", "internal/compat/...",
 		"internal/objects", "internal/objects/s3"}},
 	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
 	"internal/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
-		"internal/vfs/crashfs", "internal/vfs/faultfs",
+		"internal/base/vfs/crashfs", "internal/base/vfs/faultfs",
 		"internal/backup", "internal/backup/repository", "internal/objects/memstore"}},
 	"internal/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
-	"internal/sim/whole":     {layer: layerTop, imports: []string{"internal/sim", "internal/sim/simnet", "internal/entity", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/vfs/crashfs"}},
+	"internal/sim/whole":     {layer: layerTop, imports: []string{"internal/sim", "internal/sim/simnet", "internal/entity", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/base/vfs/crashfs"}},
 	"internal/sim/mutations": {layer: layerTop},
 	"test/arch":              {layer: layerTop},
 	"test/doctest":           {layer: layerTop}, // documentation tests; use only public interfaces
@@ -276,7 +276,7 @@ var plan = map[string]rule{
 	// Chaos tests of the Kafka integration.
 	"test/chaos/brokers": {layer: layerTop},
 	// The binary with disk and clock fault injection.
-	"test/chaos/faulty": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "internal/vfs/faultfs"}},
+	"test/chaos/faulty": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "internal/base/vfs/faultfs"}},
 	// Tests of the examples in other languages.
 	"test/sdk": {layer: layerTop, imports: []string{"client", "client/conformance", "internal/cli/localcluster"}},
 
@@ -327,8 +327,8 @@ var restrictedImports = map[string][]string{
 	"github.com/prometheus":         {"internal/node", "internal/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
-	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/yamltext", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
+	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
@@ -359,7 +359,7 @@ var upwardTestImports = map[string][]string{
 	"internal/shard":         {"internal/gateway/gatewaytest"},                     // contract tests
 	"internal/router":        {"internal/gateway/gatewaytest", "internal/gateway"}, // in-memory logs and topics
 	"internal/meta":          {"internal/gateway/gatewaytest"},
-	"client":                 {"internal/errs", "internal/limits"},
+	"client":                 {"internal/base/errs", "internal/base/limits"},
 	"internal/source/backed": {"internal/kafka", "internal/kafka/kafkatest"},
 	"internal/cli/bench":     {"internal/node"},
 	"internal/cli/demo":      {"internal/node"},

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"unicode"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 var (

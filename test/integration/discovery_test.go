@@ -6,7 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/node"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // discoveringNodes returns nodes that know each other's addresses, but have no list of initial members.

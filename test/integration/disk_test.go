@@ -10,8 +10,8 @@ import (
 
 	"github.com/gesta-db/gesta/internal/node"
 
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/testkit"
-	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 // firstError is a slog.Handler that sends the first error message to a channel.

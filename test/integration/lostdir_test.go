@@ -10,8 +10,8 @@ import (
 
 	"github.com/gesta-db/gesta/internal/node"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // A replica that has lost its directory has forgotten what it acknowledged. If it restarted empty, it could form a

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/node"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // flipBit flips one bit in a file, at offset at or, if at is negative, near the end of its data.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/gesta-db/gesta/internal/node"
 
-	"github.com/gesta-db/gesta/internal/vfs"
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 )
 
 // A node that cannot write its meta log gives up leadership, reports the failure, and keeps serving through the other

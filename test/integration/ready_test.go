@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/vfs"
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 )
 
 func (c *testCluster) isReady(name string) bool {

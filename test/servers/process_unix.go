@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/ports"
+	"github.com/gesta-db/gesta/internal/base/ports"
 )
 
 // processTimeout is how long a server may take to start or stop on a busy machine.

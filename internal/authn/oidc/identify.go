@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Identify returns the identity for a token, without Addr and Program. The id is unique to the token and the issuer

@@ -24,7 +24,7 @@ import (
 	"github.com/golang-jwt/jwt/v5"
 
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

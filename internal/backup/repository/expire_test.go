@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/objects"
 	"github.com/gesta-db/gesta/internal/objects/memstore"

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/objects"
 	"github.com/gesta-db/gesta/internal/testkit"
-	"github.com/gesta-db/gesta/internal/vfs"
 )
 
 var writeSamples = flag.Bool("write-samples", false, "write the missing sample repositories in testdata")

@@ -11,7 +11,7 @@ import (
 
 	"filippo.io/age"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/objects"
 )
 

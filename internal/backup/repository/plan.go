@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Target selects the state to restore. At most one field is set. The zero value selects the latest state that is

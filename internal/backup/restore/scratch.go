@@ -3,7 +3,7 @@ package restore
 import (
 	"bytes"
 
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
 // memoryScratch is a file system with a single file in memory, whatever its name. Planning reads segments through it, so

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/backup/repository"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // ParseTarget parses "latest", the name of a restore point, or an RFC 3339 time.

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // Kind is the entity kind to which Execute sends commands.

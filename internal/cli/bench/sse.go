@@ -13,7 +13,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // SSEConfig configures the server-sent events benchmark. Zero values select the defaults shown in brackets.

@@ -26,7 +26,7 @@ import (
 	"sync"
 	"syscall"
 
-	"github.com/gesta-db/gesta/internal/ports"
+	"github.com/gesta-db/gesta/internal/base/ports"
 )
 
 // Options configures a Fleet.

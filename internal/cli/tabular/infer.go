@@ -11,7 +11,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/lazy"
+	"github.com/gesta-db/gesta/internal/base/lazy"
 )
 
 var (

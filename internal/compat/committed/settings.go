@@ -12,9 +12,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/compat/environ"
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/limits"
 )
 
 const variablePrefix = "COMMITTED_"

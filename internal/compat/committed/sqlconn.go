@@ -9,9 +9,9 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 	"github.com/jackc/pgx/v5/pgconn"
 
+	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
 	"github.com/gesta-db/gesta/internal/mysql"
-	"github.com/gesta-db/gesta/internal/redact"
 )
 
 // connectTimeout is how long a database may take to accept a connection.

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 func ip(text string) []byte { return netip.MustParseAddr(text).AsSlice() }

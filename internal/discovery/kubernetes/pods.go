@@ -22,7 +22,7 @@ import (
 	"slices"
 	"strconv"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Pods selects the pods with given labels in a namespace.

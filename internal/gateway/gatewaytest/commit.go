@@ -3,8 +3,8 @@ package gatewaytest
 import (
 	"fmt"
 
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/limits"
 )
 
 // Commit returns a commit with one event, without data, for each stream. A stream is a topic and a key.

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/gesta-db/gesta/internal/cost"
+	"github.com/gesta-db/gesta/internal/base/cost"
 	"github.com/gesta-db/gesta/internal/kafka/decimal"
 )
 

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/types/descriptorpb"
 
-	"github.com/gesta-db/gesta/internal/cost"
+	"github.com/gesta-db/gesta/internal/base/cost"
 	"github.com/gesta-db/gesta/internal/schema"
 	"github.com/gesta-db/gesta/internal/schema/framing"
 )

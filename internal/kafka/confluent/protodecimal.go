@@ -10,7 +10,7 @@ import (
 
 	"google.golang.org/protobuf/reflect/protoreflect"
 
-	"github.com/gesta-db/gesta/internal/cost"
+	"github.com/gesta-db/gesta/internal/base/cost"
 	"github.com/gesta-db/gesta/internal/kafka/decimal"
 )
 

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/schema"
-	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // maxIgnored limits the number of ignored keywords and formats that are listed for one version.

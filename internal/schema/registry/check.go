@@ -7,11 +7,11 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
-	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // EventViolation describes an event that violates its schema, or that lacks a required schema.

@@ -12,8 +12,8 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/jsondata"
-	"github.com/gesta-db/gesta/internal/cost"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/cost"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
 )

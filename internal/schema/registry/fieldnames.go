@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/sensitive"
+	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 )
 
 // pathMember matches a member name in a field's path, either plain or quoted.

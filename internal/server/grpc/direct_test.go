@@ -9,7 +9,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // TestDirect runs the service tests over an in-process connection.

@@ -4,7 +4,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/wire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 

@@ -15,7 +15,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // consolePolicy is the console's content security policy. The console displays untrusted event data, so it may load

@@ -6,7 +6,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/jsonwalk"
 	"github.com/gesta-db/gesta/internal/admin"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // cursorsOf returns a Cursors client that acts as the caller. The cursor routes have hand-written handlers because they

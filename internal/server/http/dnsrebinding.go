@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/authz"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // HostPolicy protects a node that does not authenticate its callers against DNS rebinding. In that attack, a web page

@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/api/jsonquote"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // eventEncoder encodes recorded events as JSON, in the native format or as CloudEvents.

@@ -13,9 +13,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
-	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 

@@ -4,8 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/limits"
 )
 
 // reservation is the number of bytes that one request or response has reserved from a memory budget.

@@ -4,7 +4,7 @@ import (
 	"net/http"
 
 	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // serve runs a handler that needs the gateway, in a span if tracing is enabled.

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/mem"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/gesta-db/gesta/internal/cost"
+	"github.com/gesta-db/gesta/internal/base/cost"
 )
 
 // Codec passes pre-encoded and raw messages through unchanged, and delegates all others to the Protobuf codec.

@@ -7,7 +7,7 @@ import (
 	"google.golang.org/grpc/mem"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 func TestRequestsWithTooManyElementsAreNotDecoded(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/credentials/insecure"
 
-	"github.com/gesta-db/gesta/internal/tlsmux"
+	"github.com/gesta-db/gesta/internal/base/tlsmux"
 )
 
 // optionalTLS is a set of server credentials that accepts both TLS and plaintext connections.

@@ -19,8 +19,8 @@ import (
 	"google.golang.org/grpc/reflection"
 
 	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/limits"
 )
 
 // Starting reports the readiness of a node that has no gateway yet.

@@ -10,7 +10,7 @@ import (
 	"google.golang.org/grpc/mem"
 
 	"github.com/gesta-db/gesta/api/buffers"
-	"github.com/gesta-db/gesta/internal/limits"
+	"github.com/gesta-db/gesta/internal/base/limits"
 )
 
 // Settings configures the connections of a gRPC server.

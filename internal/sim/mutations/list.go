@@ -375,7 +375,7 @@ var List = []Mutation{
 	},
 	{
 		Rule: "files: a replacement file is not synced before it is renamed",
-		File: "internal/vfs/replace.go",
+		File: "internal/base/vfs/replace.go",
 		Old:  "		err = f.SyncData()",
 		New:  "		err = nil",
 	},

@@ -11,12 +11,12 @@ import (
 
 	indexfs "github.com/cockroachdb/pebble/v2/vfs"
 
+	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/internal/sim/simnet"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
 )
 
 const (

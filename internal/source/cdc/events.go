@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/api/jsonquote"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/suggest"
 	"github.com/gesta-db/gesta/internal/tabledef"
 )
 

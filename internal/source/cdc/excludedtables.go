@@ -5,8 +5,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/suggest"
 )
 
 // minTypoLength is the shortest name in which one differing letter is taken for a typo.

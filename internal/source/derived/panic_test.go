@@ -3,7 +3,7 @@ package derived
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/source"
 )
 

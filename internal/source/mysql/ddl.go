@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 	"github.com/gesta-db/gesta/internal/tabledef"
 )

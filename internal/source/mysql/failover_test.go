@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/retry"
 	address "github.com/gesta-db/gesta/internal/mysql"
-	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/test/servers"
 )
 

@@ -7,7 +7,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // awaitCaptured waits until MySQL has finished committing the captured transactions. It sends a transaction to replicas

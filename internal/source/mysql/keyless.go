@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 

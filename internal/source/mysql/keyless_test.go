@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/retry"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 )
 

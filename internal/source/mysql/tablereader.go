@@ -10,7 +10,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 	"github.com/gesta-db/gesta/internal/tabledef"
 )

@@ -5,7 +5,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 )
 
 // With confirm: backed_up, the slot stays at a position that a backup contains. A cluster that is restored from that

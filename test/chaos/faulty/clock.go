@@ -5,7 +5,7 @@ import (
 	"time"
 	"unsafe"
 
-	"github.com/gesta-db/gesta/internal/clock"
+	"github.com/gesta-db/gesta/internal/base/clock"
 )
 
 // skewedClock is a clock whose wall time can be offset while its monotonic time stays correct, as on a machine whose

@@ -9,7 +9,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/vfs/faultfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 )
 
 // control executes the commands received on the control socket.

@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // maxFaults limits how many entities with undecodable events are named in an error.

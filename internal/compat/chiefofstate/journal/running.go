@@ -3,7 +3,7 @@ package journal
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // writersQuery counts the sessions that hold a write lock on the journal. Locks are visible to all users.

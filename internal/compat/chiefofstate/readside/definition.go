@@ -5,8 +5,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // Definition is the configuration of one read side.

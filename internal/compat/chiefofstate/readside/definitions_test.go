@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 func define1(t *testing.T, text string) ([]Definition, error) {

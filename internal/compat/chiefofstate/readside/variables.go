@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 const prefix = "COS_READ_SIDE_CONFIG__"

@@ -5,9 +5,9 @@ import (
 
 	_ "google.golang.org/grpc/encoding/gzip" // accept compressed requests
 
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 )
 

@@ -8,10 +8,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/tlsmux"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/limits"
 	"github.com/gesta-db/gesta/internal/server/rpc"
-	"github.com/gesta-db/gesta/internal/tlsmux"
 )
 
 const (

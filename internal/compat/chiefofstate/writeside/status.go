@@ -4,8 +4,8 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/writehandler"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // statusOf converts err to the gRPC status that Chief of State clients expect.

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/suggest"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
 )
 
 // reader holds the state of one call to Parse. It records the first error, so that callers need not check each field.

@@ -9,8 +9,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/gesta-db/gesta/api/wire"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // maxFrameElements bounds the results, decisions, events and states of one frame together. Each takes two bytes on the

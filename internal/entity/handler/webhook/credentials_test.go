@@ -7,8 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/internal/limits"
 )
 
 func TestRotatedCredentials(t *testing.T) {

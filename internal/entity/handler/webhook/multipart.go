@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/internal/errs"
 )
 
 // An entity's events may not fit in one request. The webhook then folds them in parts: a request without commands asks

@@ -18,11 +18,11 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/cost"
+	"github.com/gesta-db/gesta/internal/base/cost"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/entity"
-	"github.com/gesta-db/gesta/internal/errs"
-	"github.com/gesta-db/gesta/internal/limits"
-	"github.com/gesta-db/gesta/internal/retry"
 )
 
 // Attach registers a handler. The gateway provides it.

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/retry"
+	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 

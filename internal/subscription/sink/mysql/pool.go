@@ -13,9 +13,9 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/redact"
 	base "github.com/gesta-db/gesta/internal/mysql"
-	"github.com/gesta-db/gesta/internal/redact"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )

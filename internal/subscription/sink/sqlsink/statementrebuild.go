@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // A rebuild of custom statements has a shadow table for each table into which they insert, and runs the statements with

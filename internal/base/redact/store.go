@@ -8,7 +8,7 @@ import (
 	"path/filepath"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // maxSecretBytes limits the size of a secret. Keys and URLs have a few hundred bytes, so a larger file was named by

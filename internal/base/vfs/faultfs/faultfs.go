@@ -14,7 +14,7 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
 // Op is a set of operations.

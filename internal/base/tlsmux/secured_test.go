@@ -8,7 +8,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/tlsmux"
+	"github.com/gesta-db/gesta/internal/base/tlsmux"
 )
 
 // serve answers with the protocol by which a request came.

@@ -7,7 +7,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // OS returns the real file system. SyncData is fdatasync on Linux, F_FULLFSYNC on macOS (where fsync leaves data in the

@@ -9,7 +9,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/errs"
+	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
 // Sizes in bytes.

@@ -34,7 +34,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
 // ErrCrashed is the error of every operation on a file system that has crashed.

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/vfs"
-	"github.com/gesta-db/gesta/internal/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 )
 
 func must(t *testing.T, err error) {

@@ -4,7 +4,7 @@ import (
 	"errors"
 	"io/fs"
 
-	"github.com/gesta-db/gesta/internal/vfs"
+	"github.com/gesta-db/gesta/internal/base/vfs"
 )
 
 // file is an open file. Rules match it by the name that it was opened with.

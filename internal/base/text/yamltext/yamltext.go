@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/gesta-db/gesta/internal/usertext"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 // WriteResource writes a resource as a YAML document. spec is its specification, a JSON object.
