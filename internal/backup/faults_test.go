@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/objects"
 	"github.com/gesta-db/gesta/internal/objects/memstore"
 	"github.com/gesta-db/gesta/internal/resource"

@@ -3,7 +3,7 @@ package cluster
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // newRoster returns the roster of replica 1, whose meta group is open and has the given members.

@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // admin serves the operator's requests to drain a node and to change a shard's placement or leader. It has no state: it

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // TestCommonReadableStates checks the state versions that all builds of a service can read across nodes, including an

@@ -3,7 +3,7 @@ package cluster
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // TestViewDuringJointConsensus checks that a group in joint consensus is reported as tolerating no failure.

@@ -8,7 +8,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // joinRequest asks to join a cluster. The reply is a joinResponse.

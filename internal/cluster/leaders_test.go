@@ -6,7 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // The newest leader reported by another node wins. This node's own report may describe a closed replica.

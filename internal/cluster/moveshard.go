@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // MoveShard moves a shard's replica from one node to another. It only writes the desired placement. As when a node is

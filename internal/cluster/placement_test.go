@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // Leaders are spread over the nodes, but pinned leaders stay as long as they can lead.

@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // ReplicateShard changes a shard's replication factor. Like MoveShard, it only writes the desired placement: new

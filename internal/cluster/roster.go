@@ -7,7 +7,7 @@ import (
 	"sync"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // roster identifies this node and the other members of its cluster. It owns the data directory's identity and the

@@ -3,7 +3,7 @@ package node
 import (
 	"fmt"
 
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

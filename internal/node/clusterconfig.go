@@ -10,7 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // ClusterConfig holds the settings that determine how a node bootstraps or joins a cluster, and what it advertises.

@@ -4,7 +4,7 @@ import (
 	"fmt"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // cursors is the number of cursors that the meta clients update.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/replica"
 )
 

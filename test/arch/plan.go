@@ -94,20 +94,20 @@ var plan = map[string]rule{
 	// The repository format is independent of the running node.
 	"internal/backup/repository": {layer: layerEngine, imports: []string{"internal/objects", "internal/seglog", "internal/event"}},
 
-	"internal/replica": {layer: layerEngine, imports: []string{"internal/seglog"}},
-	"internal/shard":   {layer: layerEngine, imports: []string{"internal/replica", "internal/seglog", "internal/index", "internal/event"}},
-	"internal/meta":    {layer: layerEngine, imports: []string{"internal/action", "internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
-	"internal/cluster": {layer: layerEngine, imports: []string{"internal/shard", "internal/meta", "internal/replica", "internal/event"}},
+	"internal/replica":      {layer: layerEngine, imports: []string{"internal/seglog"}},
+	"internal/shard":        {layer: layerEngine, imports: []string{"internal/replica", "internal/seglog", "internal/index", "internal/event"}},
+	"internal/cluster/meta": {layer: layerEngine, imports: []string{"internal/action", "internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
+	"internal/cluster":      {layer: layerEngine, imports: []string{"internal/shard", "internal/cluster/meta", "internal/replica", "internal/event"}},
 	// The router reaches the cluster and its replicas through small interfaces.
 	"internal/router":  {layer: layerEngine, imports: []string{"internal/event"}},
-	"internal/inspect": {layer: layerEngine, imports: []string{"internal/shard", "internal/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
+	"internal/inspect": {layer: layerEngine, imports: []string{"internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
 	"internal/gateway": {layer: layerServices, imports: []string{"internal/authz", "internal/router", "internal/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
 
 	// clusteradmin serves the cluster calls of the admin API.
-	"internal/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/meta", "internal/replica"}},
+	"internal/cluster/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/cluster/meta", "internal/replica"}},
 
 	// The entity runtime declares the log interface that it needs, and the gateway provides it.
 	"internal/entity": {layer: layerServices, imports: []string{"internal/action", "internal/event", "internal/schema"}},
@@ -133,7 +133,7 @@ var plan = map[string]rule{
 	// timers fires the timers of entities.
 	"internal/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event"}},
 	// actionadmin serves the admin API for timers and actions.
-	"internal/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/admin", "internal/authz", "internal/event", "internal/gateway", "internal/meta",
+	"internal/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/admin", "internal/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
 		"internal/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/timers"}},
 	// outbox delivers the actions of entities.
 	"internal/outbox": {layer: layerServices, imports: []string{"internal/action", "internal/entity", "internal/event", "internal/inbox", "internal/subscription"}},
@@ -152,7 +152,7 @@ var plan = map[string]rule{
 	"internal/verify": {layer: layerServices, imports: []string{"internal/resource"}},
 
 	// backup ships logs and metadata to a repository. It reads a shard's log through a small interface.
-	"internal/backup": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/objects", "internal/meta", "internal/seglog", "internal/event", "internal/resource"}},
+	"internal/backup": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/objects", "internal/cluster/meta", "internal/seglog", "internal/event", "internal/resource"}},
 
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/timers", "internal/shard", "internal/index", "internal/event", "internal/resource"}},
@@ -181,7 +181,7 @@ var plan = map[string]rule{
 		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka", "internal/mysql", "internal/base/redact"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
-	"internal/transport": {layer: layerServers, imports: []string{"internal/authz", "internal/server/rpc", "internal/event"}},
+	"internal/cluster/transport": {layer: layerServers, imports: []string{"internal/authz", "internal/server/rpc", "internal/event"}},
 
 	// Handlers call user code. Each implements the dispatcher's small interface.
 	"internal/entity/handler/remote":  {layer: layerServers, imports: []string{"internal/entity", "internal/event"}},
@@ -227,18 +227,18 @@ var plan = map[string]rule{
 	"internal/otlp": {layer: layerServers, imports: []string{"internal/gateway"}},
 
 	// The peer discovery methods are independent of each other. A setting selects one.
-	"internal/discovery":            {layer: layerServers, imports: []string{"internal/discovery/static", "internal/discovery/dns", "internal/discovery/kubernetes"}},
-	"internal/discovery/static":     {layer: layerServers},
-	"internal/discovery/dns":        {layer: layerServers},
-	"internal/discovery/kubernetes": {layer: layerServers},
+	"internal/cluster/discovery":            {layer: layerServers, imports: []string{"internal/cluster/discovery/static", "internal/cluster/discovery/dns", "internal/cluster/discovery/kubernetes"}},
+	"internal/cluster/discovery/static":     {layer: layerServers},
+	"internal/cluster/discovery/dns":        {layer: layerServers},
+	"internal/cluster/discovery/kubernetes": {layer: layerServers},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/transport", "internal/cluster", "internal/clusteradmin", "internal/otlp", "internal/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/meta",
+	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/action", "internal/actionadmin", "internal/apply", "internal/inbox", "internal/outbox", "internal/timers", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/objects"}},
 	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
 	"internal/backup/restore": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/node", "internal/inspect", "internal/retention",
-		"internal/meta", "internal/shard", "internal/replica", "internal/seglog", "internal/index", "internal/event", "internal/resource"}},
+		"internal/cluster/meta", "internal/shard", "internal/replica", "internal/seglog", "internal/index", "internal/event", "internal/resource"}},
 	"internal/cli/bench":   {layer: layerTop, imports: []string{".", "client"}},
 	"internal/cli/demo":    {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/tabular": {layer: layerTop},
@@ -250,7 +250,7 @@ var plan = map[string]rule{
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/base/redact", "internal/compat/...",
 		"internal/objects", "internal/objects/s3"}},
 	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
-	"internal/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+	"internal/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/base/vfs/crashfs", "internal/base/vfs/faultfs",
 		"internal/backup", "internal/backup/repository", "internal/objects/memstore"}},
 	"internal/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
@@ -321,14 +321,14 @@ var connectors = []string{"internal/subscription/sink", "internal/source/postgre
 // restrictedImports maps dependencies to the only packages that may import them, which confines large or far-reaching
 // dependencies. A key also matches its subpackages. Tests may import any dependency.
 var restrictedImports = map[string][]string{
-	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/meta", "internal/cluster", "internal/inspect", "internal/sim", "internal/transport", "internal/node"},
+	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "internal/sim", "internal/cluster/transport", "internal/node"},
 	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "internal/sim", "internal/sim/whole"},
-	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/transport", "internal/compat/...", "internal/node", "test/apps/...", "bench/cosbench"},
+	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/cluster/transport", "internal/compat/...", "internal/node", "test/apps/...", "bench/cosbench"},
 	"github.com/prometheus":         {"internal/node", "internal/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
@@ -358,7 +358,7 @@ var restrictedImports = map[string][]string{
 var upwardTestImports = map[string][]string{
 	"internal/shard":         {"internal/gateway/gatewaytest"},                     // contract tests
 	"internal/router":        {"internal/gateway/gatewaytest", "internal/gateway"}, // in-memory logs and topics
-	"internal/meta":          {"internal/gateway/gatewaytest"},
+	"internal/cluster/meta":  {"internal/gateway/gatewaytest"},
 	"client":                 {"internal/base/errs", "internal/base/limits"},
 	"internal/source/backed": {"internal/kafka", "internal/kafka/kafkatest"},
 	"internal/cli/bench":     {"internal/node"},

@@ -9,7 +9,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // A mixed-version cluster works at the feature level of the older release, and rejects features that it lacks. After

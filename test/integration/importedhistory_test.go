@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/meta"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 )
 
 // importedHistory returns an append that imports the tail of an entity's history: events from revision 57 on, each with

@@ -35,7 +35,7 @@ func TestEveryListenerEnforcesAccessControl(t *testing.T) {
 		"admin": func(token string) int {
 			return statusWithToken(t, "http://"+n.AdminAddr()+"/debug/pprof/cmdline", token)
 		},
-		"peer": nil, // accepts only peer certificates; tested in internal/transport
+		"peer": nil, // accepts only peer certificates; tested in internal/cluster/transport
 	}
 	for _, closed := range []bool{false, true} {
 		if closed {

@@ -5,9 +5,9 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/discovery/dns"
-	"github.com/gesta-db/gesta/internal/discovery/kubernetes"
-	"github.com/gesta-db/gesta/internal/discovery/static"
+	"github.com/gesta-db/gesta/internal/cluster/discovery/dns"
+	"github.com/gesta-db/gesta/internal/cluster/discovery/kubernetes"
+	"github.com/gesta-db/gesta/internal/cluster/discovery/static"
 )
 
 // Finder discovers peers. Seeds returns at least one HOST:PORT address, sorted, or a coded error that includes the

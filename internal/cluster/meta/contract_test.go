@@ -8,8 +8,8 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
+	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
-	"github.com/gesta-db/gesta/internal/meta"
 )
 
 // named adapts the cursor API to the gateway's types.
