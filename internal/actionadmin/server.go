@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/admin"
-	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/cluster/meta"

@@ -7,7 +7,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/admin"
-	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/auth/authz"
 )
 
 // maxOwnerBytes is the length of the longest subject that is stored verbatim as a cursor's owner.

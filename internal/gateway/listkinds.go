@@ -13,7 +13,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/admin"
-	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/auth/authz"
 )
 
 // methodKinds is the peer method that lists a node's own handlers. It returns a ListKindsResponse.

@@ -5,7 +5,7 @@ import (
 	"io"
 	"path/filepath"
 
-	"github.com/gesta-db/gesta/internal/authn/oidc"
+	"github.com/gesta-db/gesta/internal/auth/oidc"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/resource"
 )

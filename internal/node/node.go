@@ -12,9 +12,9 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/authn"
-	"github.com/gesta-db/gesta/internal/authn/oidc"
-	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/auth/authn"
+	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/auth/oidc"
 	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/cluster"

@@ -12,7 +12,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/gesta-db/gesta/internal/apply"
-	"github.com/gesta-db/gesta/internal/authn"
+	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster"

@@ -73,9 +73,9 @@ var plan = map[string]rule{
 	// action defines the stored form of the commands and timers that decisions produce.
 	"internal/action": {layer: layerModel, imports: []string{"internal/event"}},
 	// authz makes access decisions, independently of rule storage and authentication.
-	"internal/authz": {layer: layerModel},
+	"internal/auth/authz": {layer: layerModel},
 	// admin defines the admin API calls, independently of their servers and callers.
-	"internal/admin": {layer: layerModel, imports: []string{"internal/authz"}},
+	"internal/admin": {layer: layerModel, imports: []string{"internal/auth/authz"}},
 	// converts Protobuf messages to JSON; independent of events
 	"internal/schema": {layer: layerModel},
 	// reads and writes Confluent's wire format
@@ -96,7 +96,7 @@ var plan = map[string]rule{
 
 	"internal/replica":      {layer: layerEngine, imports: []string{"internal/seglog"}},
 	"internal/shard":        {layer: layerEngine, imports: []string{"internal/replica", "internal/seglog", "internal/index", "internal/event"}},
-	"internal/cluster/meta": {layer: layerEngine, imports: []string{"internal/action", "internal/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
+	"internal/cluster/meta": {layer: layerEngine, imports: []string{"internal/action", "internal/auth/authz", "internal/replica", "internal/seglog", "internal/event", "internal/resource"}},
 	"internal/cluster":      {layer: layerEngine, imports: []string{"internal/shard", "internal/cluster/meta", "internal/replica", "internal/event"}},
 	// The router reaches the cluster and its replicas through small interfaces.
 	"internal/router":  {layer: layerEngine, imports: []string{"internal/event"}},
@@ -104,7 +104,7 @@ var plan = map[string]rule{
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
-	"internal/gateway": {layer: layerServices, imports: []string{"internal/authz", "internal/router", "internal/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
+	"internal/gateway": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
 
 	// clusteradmin serves the cluster calls of the admin API.
 	"internal/cluster/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/cluster/meta", "internal/replica"}},
@@ -113,18 +113,18 @@ var plan = map[string]rule{
 	"internal/entity": {layer: layerServices, imports: []string{"internal/action", "internal/event", "internal/schema"}},
 
 	// Resource definitions are independent of cluster state and of delivery.
-	"internal/resource": {layer: layerModel, imports: []string{"internal/authz", "internal/event"}},
+	"internal/resource": {layer: layerModel, imports: []string{"internal/auth/authz", "internal/event"}},
 
 	// apply validates resources against the cluster state and stores them.
-	"internal/apply": {layer: layerServices, imports: []string{"internal/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry"}},
+	"internal/apply": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry"}},
 
 	// The registry validates events against their schemas. It is independent of shards.
 	"internal/schema/registry": {layer: layerServices, imports: []string{"internal/event", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"}},
 
 	// These packages authenticate callers and serve the token and access-control API.
 	// authenticates tokens from external issuers
-	"internal/authn/oidc": {layer: layerServices, imports: []string{"internal/authz", "internal/filter", "internal/resource"}},
-	"internal/authn":      {layer: layerServices, imports: []string{"internal/authz", "internal/admin", "internal/event", "internal/resource"}},
+	"internal/auth/oidc":  {layer: layerServices, imports: []string{"internal/auth/authz", "internal/filter", "internal/resource"}},
+	"internal/auth/authn": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/admin", "internal/event", "internal/resource"}},
 
 	// subscription delivers events. Sinks build on it and have no access to the log.
 	"internal/subscription": {layer: layerServices, imports: []string{"internal/action", "internal/resource", "internal/event"}},
@@ -133,7 +133,7 @@ var plan = map[string]rule{
 	// timers fires the timers of entities.
 	"internal/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event"}},
 	// actionadmin serves the admin API for timers and actions.
-	"internal/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/admin", "internal/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
+	"internal/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/admin", "internal/auth/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
 		"internal/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/timers"}},
 	// outbox delivers the actions of entities.
 	"internal/outbox": {layer: layerServices, imports: []string{"internal/action", "internal/entity", "internal/event", "internal/inbox", "internal/subscription"}},
@@ -163,25 +163,25 @@ var plan = map[string]rule{
 	"internal/testrun": {layer: layerFoundation},
 
 	// contract tests
-	"internal/gateway/gatewaytest": {layer: layerServices, imports: []string{"internal/authz", "internal/router", "internal/gateway", "internal/event"}},
+	"internal/gateway/gatewaytest": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/gateway", "internal/event"}},
 
 	// A server imports neither another server nor the packages behind the gateway.
-	"internal/server/grpc": {layer: layerServers, imports: []string{"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
-	"internal/server/http": {layer: layerServers, imports: []string{"internal/authz", "internal/admin", "internal/gateway", "internal/entity", "internal/event"}},
+	"internal/server/grpc": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
+	"internal/server/http": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/admin", "internal/gateway", "internal/entity", "internal/event"}},
 
 	// console embeds the web console's files. The binary passes them to the node.
 	"internal/console": {layer: layerServers},
 
 	// rpc is the protocol-independent base of all gRPC servers.
-	"internal/server/rpc": {layer: layerServers, imports: []string{"internal/authz", "internal/gateway"}},
+	"internal/server/rpc": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/gateway"}},
 
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {layer: layerServers, imports: []string{
 		"internal/compat/...",
-		"internal/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka", "internal/mysql", "internal/base/redact"}},
+		"internal/auth/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka", "internal/mysql", "internal/base/redact"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
-	"internal/cluster/transport": {layer: layerServers, imports: []string{"internal/authz", "internal/server/rpc", "internal/event"}},
+	"internal/cluster/transport": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/server/rpc", "internal/event"}},
 
 	// Handlers call user code. Each implements the dispatcher's small interface.
 	"internal/entity/handler/remote":  {layer: layerServers, imports: []string{"internal/entity", "internal/event"}},
@@ -233,7 +233,7 @@ var plan = map[string]rule{
 	"internal/cluster/discovery/kubernetes": {layer: layerServers},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {layer: layerTop, imports: []string{"internal/authz", "internal/authn/oidc", "internal/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
+	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/action", "internal/actionadmin", "internal/apply", "internal/inbox", "internal/outbox", "internal/timers", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/objects"}},
 	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
@@ -246,7 +246,7 @@ var plan = map[string]rule{
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
 	"internal/cli": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/backup/restore",
 		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/console", "client", "client/conformance", "internal/entity/handler/webhook",
-		"internal/action", "internal/authz", "internal/schema", "internal/schema/registry",
+		"internal/action", "internal/auth/authz", "internal/schema", "internal/schema/registry",
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/base/redact", "internal/compat/...",
 		"internal/objects", "internal/objects/s3"}},
 	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
@@ -328,7 +328,7 @@ var restrictedImports = map[string][]string{
 	"go.opentelemetry.io":           {"internal/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/authn/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
@@ -337,9 +337,9 @@ var restrictedImports = map[string][]string{
 	"cel.dev":                         {"internal/filter"},
 	"github.com/santhosh-tekuri":      {"internal/schema"},
 	"github.com/bufbuild":             {"internal/schema"},
-	"github.com/MicahParks/jwkset":    {"internal/authn/oidc"},
+	"github.com/MicahParks/jwkset":    {"internal/auth/oidc"},
 	"github.com/google/pprof":         {"internal/node", "bench/profile"},
-	"github.com/golang-jwt/jwt":       {"internal/authn/oidc"},
+	"github.com/golang-jwt/jwt":       {"internal/auth/oidc"},
 	"github.com/go-sql-driver/mysql":  {"internal/mysql", "internal/subscription/sink/mysql", "internal/source/mysql", "internal/compat/committed"},
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},

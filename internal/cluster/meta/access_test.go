@@ -3,7 +3,7 @@ package meta
 import (
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/resource"

@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/admin"
-	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"

@@ -2,7 +2,7 @@ package authn
 
 import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/auth/authz"
 )
 
 // overgrants returns a warning for each rule that grants more than its scope suggests.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/admin"
-	"github.com/gesta-db/gesta/internal/authz"
+	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 )
 
