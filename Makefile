@@ -72,7 +72,7 @@ help: ## list the targets
 build: ## build bin/gesta (PGO=off compiles faster)
 	go build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/gesta
 
-console: ## bundle the web console into internal/console/dist, which is committed; needs Node
+console: ## bundle the web console into internal/server/console/dist, which is committed; needs Node
 	tools/console build
 
 screenshots: build ## regenerate the README's screenshot, and save every screen of the console in bin/screenshots

@@ -84,7 +84,7 @@ var libraryHeading = regexp.MustCompile(`={100}\n(\S+) (\S+)\n={100}\n\n`)
 
 // consoleLibraries returns the npm packages that are bundled into the web console.
 func consoleLibraries(root string) ([]dependency, error) {
-	text, err := os.ReadFile(filepath.Join(root, "internal", "console", "dist", "licenses.txt"))
+	text, err := os.ReadFile(filepath.Join(root, "internal", "server", "console", "dist", "licenses.txt"))
 	if err != nil {
 		return nil, err
 	}

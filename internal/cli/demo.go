@@ -19,8 +19,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/cli/demo"
-	"github.com/gesta-db/gesta/internal/console"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/server/console"
 )
 
 type demoCmd struct {

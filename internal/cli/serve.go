@@ -16,8 +16,8 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/gesta-db/gesta/internal/base/redact"
-	"github.com/gesta-db/gesta/internal/console"
 	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/server/console"
 )
 
 type serveCmd struct {

@@ -12,8 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // methodKinds is the peer method that lists a node's own handlers. It returns a ListKindsResponse.

@@ -75,7 +75,7 @@ var plan = map[string]rule{
 	// authz makes access decisions, independently of rule storage and authentication.
 	"internal/auth/authz": {layer: layerModel},
 	// admin defines the admin API calls, independently of their servers and callers.
-	"internal/admin": {layer: layerModel, imports: []string{"internal/auth/authz"}},
+	"internal/server/admin": {layer: layerModel, imports: []string{"internal/auth/authz"}},
 	// converts Protobuf messages to JSON; independent of events
 	"internal/schema": {layer: layerModel},
 	// reads and writes Confluent's wire format
@@ -104,7 +104,7 @@ var plan = map[string]rule{
 
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
-	"internal/gateway": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
+	"internal/gateway": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/server/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
 
 	// clusteradmin serves the cluster calls of the admin API.
 	"internal/cluster/clusteradmin": {layer: layerServices, imports: []string{"internal/cluster", "internal/gateway", "internal/cluster/meta", "internal/replica"}},
@@ -116,7 +116,7 @@ var plan = map[string]rule{
 	"internal/resource": {layer: layerModel, imports: []string{"internal/auth/authz", "internal/event"}},
 
 	// apply validates resources against the cluster state and stores them.
-	"internal/apply": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry"}},
+	"internal/apply": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/event", "internal/filter", "internal/resource", "internal/schema/registry"}},
 
 	// The registry validates events against their schemas. It is independent of shards.
 	"internal/schema/registry": {layer: layerServices, imports: []string{"internal/event", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"}},
@@ -124,7 +124,7 @@ var plan = map[string]rule{
 	// These packages authenticate callers and serve the token and access-control API.
 	// authenticates tokens from external issuers
 	"internal/auth/oidc":  {layer: layerServices, imports: []string{"internal/auth/authz", "internal/filter", "internal/resource"}},
-	"internal/auth/authn": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/admin", "internal/event", "internal/resource"}},
+	"internal/auth/authn": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/event", "internal/resource"}},
 
 	// subscription delivers events. Sinks build on it and have no access to the log.
 	"internal/subscription": {layer: layerServices, imports: []string{"internal/action", "internal/resource", "internal/event"}},
@@ -133,7 +133,7 @@ var plan = map[string]rule{
 	// timers fires the timers of entities.
 	"internal/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event"}},
 	// actionadmin serves the admin API for timers and actions.
-	"internal/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/admin", "internal/auth/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
+	"internal/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/server/admin", "internal/auth/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
 		"internal/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/timers"}},
 	// outbox delivers the actions of entities.
 	"internal/outbox": {layer: layerServices, imports: []string{"internal/action", "internal/entity", "internal/event", "internal/inbox", "internal/subscription"}},
@@ -166,11 +166,11 @@ var plan = map[string]rule{
 	"internal/gateway/gatewaytest": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/gateway", "internal/event"}},
 
 	// A server imports neither another server nor the packages behind the gateway.
-	"internal/server/grpc": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
-	"internal/server/http": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/admin", "internal/gateway", "internal/entity", "internal/event"}},
+	"internal/server/grpc": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event"}},
+	"internal/server/http": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/gateway", "internal/entity", "internal/event"}},
 
 	// console embeds the web console's files. The binary passes them to the node.
-	"internal/console": {layer: layerServers},
+	"internal/server/console": {layer: layerServers},
 
 	// rpc is the protocol-independent base of all gRPC servers.
 	"internal/server/rpc": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/gateway"}},
@@ -178,7 +178,7 @@ var plan = map[string]rule{
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {layer: layerServers, imports: []string{
 		"internal/compat/...",
-		"internal/auth/authz", "internal/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka", "internal/mysql", "internal/base/redact"}},
+		"internal/auth/authz", "internal/server/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka", "internal/mysql", "internal/base/redact"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
 	"internal/cluster/transport": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/server/rpc", "internal/event"}},
@@ -224,7 +224,7 @@ var plan = map[string]rule{
 	"internal/mysql":                {layer: layerServers}, // shared by the MySQL and MariaDB sink and source
 
 	// otlp implements the gateway's Tracer and exports spans.
-	"internal/otlp": {layer: layerServers, imports: []string{"internal/gateway"}},
+	"internal/server/otlp": {layer: layerServers, imports: []string{"internal/gateway"}},
 
 	// The peer discovery methods are independent of each other. A setting selects one.
 	"internal/cluster/discovery":            {layer: layerServers, imports: []string{"internal/cluster/discovery/static", "internal/cluster/discovery/dns", "internal/cluster/discovery/kubernetes"}},
@@ -233,7 +233,7 @@ var plan = map[string]rule{
 	"internal/cluster/discovery/kubernetes": {layer: layerServers},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
+	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/action", "internal/actionadmin", "internal/apply", "internal/inbox", "internal/outbox", "internal/timers", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/objects"}},
 	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
@@ -245,7 +245,7 @@ var plan = map[string]rule{
 	// localcluster runs the binary and uses only its public interfaces.
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
 	"internal/cli": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/backup/restore",
-		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/console", "client", "client/conformance", "internal/entity/handler/webhook",
+		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/server/console", "client", "client/conformance", "internal/entity/handler/webhook",
 		"internal/action", "internal/auth/authz", "internal/schema", "internal/schema/registry",
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/base/redact", "internal/compat/...",
 		"internal/objects", "internal/objects/s3"}},
@@ -323,9 +323,9 @@ var connectors = []string{"internal/subscription/sink", "internal/source/postgre
 var restrictedImports = map[string][]string{
 	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "internal/sim", "internal/cluster/transport", "internal/node"},
 	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "internal/sim", "internal/sim/whole"},
-	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/admin", "internal/server/rpc", "internal/server/grpc", "internal/cluster/transport", "internal/compat/...", "internal/node", "test/apps/...", "bench/cosbench"},
-	"github.com/prometheus":         {"internal/node", "internal/otlp", "internal/server/http", "internal/compat/goethe"},
-	"go.opentelemetry.io":           {"internal/otlp"},
+	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/server/admin", "internal/server/rpc", "internal/server/grpc", "internal/cluster/transport", "internal/compat/...", "internal/node", "test/apps/...", "bench/cosbench"},
+	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
+	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
 	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},

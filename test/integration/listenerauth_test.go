@@ -11,7 +11,7 @@ import (
 	"google.golang.org/grpc/status"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // An admin-only request is sent to every listener, anonymously, as an ordinary subject and as an admin, in both

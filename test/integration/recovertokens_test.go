@@ -7,10 +7,10 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // The tokens in an older copy may have been revoked since, so recovery requires a token policy. Enforced mode is

@@ -19,9 +19,9 @@ import (
 	"google.golang.org/protobuf/encoding/prototext"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/admin"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/server/admin"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 

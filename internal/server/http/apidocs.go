@@ -10,7 +10,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
-	"github.com/gesta-db/gesta/internal/admin"
+	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // docFiles holds the OpenAPI document and the page that renders it. Admin API calls that openapi.yaml does not describe
