@@ -3,7 +3,7 @@ package node
 import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/handling"
-	"github.com/gesta-db/gesta/internal/actionadmin"
+	"github.com/gesta-db/gesta/internal/action/actionadmin"
 )
 
 // serveActions registers the admin API for timers and actions.

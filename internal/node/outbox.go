@@ -3,11 +3,11 @@ package node
 import (
 	"context"
 
+	"github.com/gesta-db/gesta/internal/action/inbox"
+	"github.com/gesta-db/gesta/internal/action/outbox"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/inbox"
-	"github.com/gesta-db/gesta/internal/outbox"
 )
 
 // newOutbox returns the component that delivers and abandons actions.

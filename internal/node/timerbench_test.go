@@ -105,7 +105,7 @@ func timerHeap() (bytes float64) {
 			f, more = frames.Next()
 			stack.WriteString(f.Function)
 		}
-		if s := stack.String(); strings.Contains(s, "/internal/timers.") && !strings.Contains(s, "/internal/index.") {
+		if s := stack.String(); strings.Contains(s, "/internal/action/timers.") && !strings.Contains(s, "/internal/index.") {
 			bytes += float64(max(r.InUseBytes(), r.InUseObjects()*int64(runtime.MemProfileRate))) // small objects are sampled
 		}
 	}

@@ -5,8 +5,8 @@ import (
 	"crypto/rand"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/action/timers"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/timers"
 )
 
 // carryForward re-appends the system state (cursors, table definitions and similar) that is stored before a segment, so

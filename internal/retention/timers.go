@@ -3,7 +3,7 @@ package retention
 import (
 	"context"
 
-	"github.com/gesta-db/gesta/internal/timers"
+	"github.com/gesta-db/gesta/internal/action/timers"
 )
 
 // timerCopies describes the copies of pending timers that earlier trims of this term have appended.

@@ -129,17 +129,17 @@ var plan = map[string]rule{
 	// subscription delivers events. Sinks build on it and have no access to the log.
 	"internal/subscription": {layer: layerServices, imports: []string{"internal/action", "internal/resource", "internal/event"}},
 	// inbox records the outcomes of commands that are delivered to entities.
-	"internal/inbox": {layer: layerServices, imports: []string{"internal/event"}},
+	"internal/action/inbox": {layer: layerServices, imports: []string{"internal/event"}},
 	// timers fires the timers of entities.
-	"internal/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event"}},
+	"internal/action/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event"}},
 	// actionadmin serves the admin API for timers and actions.
-	"internal/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/server/admin", "internal/auth/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
-		"internal/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/timers"}},
+	"internal/action/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/server/admin", "internal/auth/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
+		"internal/action/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/action/timers"}},
 	// outbox delivers the actions of entities.
-	"internal/outbox": {layer: layerServices, imports: []string{"internal/action", "internal/entity", "internal/event", "internal/inbox", "internal/subscription"}},
+	"internal/action/outbox": {layer: layerServices, imports: []string{"internal/action", "internal/entity", "internal/event", "internal/action/inbox", "internal/subscription"}},
 	// The built-in sink that delivers events to entities as commands. The node registers it.
 	"internal/subscription/commands": {layer: layerServices, imports: []string{
-		"internal/subscription", "internal/entity", "internal/event", "internal/filter", "internal/inbox", "internal/resource"}},
+		"internal/subscription", "internal/entity", "internal/event", "internal/filter", "internal/action/inbox", "internal/resource"}},
 
 	// source ingests data from external systems. Connectors build on it and have no access to the log.
 	"internal/source": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
@@ -155,7 +155,7 @@ var plan = map[string]rule{
 	"internal/backup": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/objects", "internal/cluster/meta", "internal/seglog", "internal/event", "internal/resource"}},
 
 	// retention deletes expired events. It operates on the segments of the leader's replica.
-	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/timers", "internal/shard", "internal/index", "internal/event", "internal/resource"}},
+	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/action/timers", "internal/shard", "internal/index", "internal/event", "internal/resource"}},
 
 	"test/servers":     {layer: layerFoundation, imports: []string{"internal/base/ports"}}, // third-party servers for tests
 	"internal/testkit": {layer: layerFoundation, imports: []string{"internal/base/ports"}},
@@ -234,7 +234,7 @@ var plan = map[string]rule{
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
 	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
-		"internal/action", "internal/actionadmin", "internal/apply", "internal/inbox", "internal/outbox", "internal/timers", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+		"internal/action", "internal/action/actionadmin", "internal/apply", "internal/action/inbox", "internal/action/outbox", "internal/action/timers", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/objects"}},
 	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
 	"internal/backup/restore": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/node", "internal/inspect", "internal/retention",

@@ -28,10 +28,10 @@ import (
 	"github.com/gesta-db/gesta/api/handling"
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/action/inbox"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/inbox"
 )
 
 // Options holds the dependencies of an Outbox.

@@ -13,10 +13,10 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/action/inbox"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/inbox"
 )
 
 // This file checks the receipt protocol in every interleaving. An old and a new leader each deliver all actions of one
