@@ -24,13 +24,13 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/mirror/verify"
 	"github.com/gesta-db/gesta/internal/retention"
 	grpcserver "github.com/gesta-db/gesta/internal/server/grpc"
 	"github.com/gesta-db/gesta/internal/server/otlp"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/verify"
 )
 
 // Node is a running server.

@@ -19,11 +19,11 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/transport"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/mirror/verify"
 	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/schema/registry"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/verify"
 )
 
 // peers owns the peer transport and dispatches requests from other nodes to the local components.

@@ -5,11 +5,11 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror/verify"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/tabledef"
-	"github.com/gesta-db/gesta/internal/verify"
 )
 
 // subscriptionsAPI implements the Subscriptions service.

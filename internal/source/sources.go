@@ -16,8 +16,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/supervisor"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Options holds the dependencies of Sources.

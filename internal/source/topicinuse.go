@@ -5,8 +5,8 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // CheckTopicDeletion returns a conflict if a source captures an existing table into a topic. The source would not read

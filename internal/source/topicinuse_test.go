@@ -9,8 +9,8 @@ import (
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // oneDefinition is a log that holds a single table definition.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // worker performs the I/O for the Core of one source during one leader term.

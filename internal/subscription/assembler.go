@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // The parts of a split source transaction are joined up to these limits, which include the commits between the parts.

@@ -3,7 +3,7 @@ package subscription
 import (
 	"fmt"
 
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // incompleteReason returns a status message if the latest definition of any table is Incomplete, and otherwise "". The

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // A mirror's lane delivers whole units in log order. It never splits a unit and never parks a stream, because the

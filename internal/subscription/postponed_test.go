@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 

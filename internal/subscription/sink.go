@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // Event is an event that is being delivered.

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/tabledef"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 

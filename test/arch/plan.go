@@ -41,7 +41,7 @@ var foundation = map[string]rule{
 	"internal/base/text/suggest":     {layer: layerFoundation},
 	"internal/base/text/usertext":    {layer: layerFoundation},
 	"internal/base/text/yamltext":    {layer: layerFoundation, imports: []string{"internal/base/text/usertext"}},
-	"internal/tabledef":              {layer: layerFoundation}, // describes captured tables, for sources and sinks
+	"internal/mirror/tabledef":       {layer: layerFoundation}, // describes captured tables, for sources and sinks
 	"internal/base/tlsmux":           {layer: layerFoundation}, // serves TLS and plaintext on one address
 }
 
@@ -149,7 +149,7 @@ var plan = map[string]rule{
 	"internal/source/derived": {layer: layerServices, imports: []string{"internal/source", "internal/event", "internal/filter", "internal/resource"}},
 
 	// verify compares a mirror with its sources. It reaches both through interfaces.
-	"internal/verify": {layer: layerServices, imports: []string{"internal/resource"}},
+	"internal/mirror/verify": {layer: layerServices, imports: []string{"internal/resource"}},
 
 	// backup ships logs and metadata to a repository. It reads a shard's log through a small interface.
 	"internal/backup": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/objects", "internal/cluster/meta", "internal/seglog", "internal/event", "internal/resource"}},
@@ -190,20 +190,20 @@ var plan = map[string]rule{
 	"internal/entity/handler/local": {layer: layerServers, imports: []string{"internal/entity"}},
 
 	// Connectors are independent of each other. The binary selects them, and the node sees only their interfaces.
-	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/sqltext", "internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqltext", "internal/subscription/sink/mirror", "internal/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/confluent", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// mirror is the sink that keeps copies of captured tables, and mirrortest the conformance suite for its dialects.
-	"internal/subscription/sink/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/tabledef"}},
-	"internal/subscription/sink/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/tabledef"}},
+	"internal/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/mirror/tabledef"}},
+	"internal/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/mirror/tabledef"}},
 	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.
-	"internal/subscription/sink/sqltext": {layer: layerServers, imports: []string{"internal/subscription/sink/mirror", "internal/tabledef"}},
+	"internal/mirror/sqltext": {layer: layerServers, imports: []string{"internal/mirror", "internal/mirror/tabledef"}},
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
-	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/tabledef", "internal/subscription", "internal/resource"}},
+	"internal/subscription/sink/sqlsink/sqlsinktest": {layer: layerServers, imports: []string{"internal/mirror/tabledef", "internal/subscription", "internal/resource"}},
 	// sqlsink is the sink for any SQL database. It links no driver.
-	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/tabledef", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/mirror/tabledef", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
 	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/confluent", "internal/source", "internal/resource"}},
 	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
@@ -234,7 +234,7 @@ var plan = map[string]rule{
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
 	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
-		"internal/action", "internal/action/actionadmin", "internal/apply", "internal/action/inbox", "internal/action/outbox", "internal/action/timers", "internal/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+		"internal/action", "internal/action/actionadmin", "internal/apply", "internal/action/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/objects"}},
 	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
 	"internal/backup/restore": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/node", "internal/inspect", "internal/retention",
@@ -346,7 +346,7 @@ var restrictedImports = map[string][]string{
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"internal/sim"},
-	"testing":                         {"internal/gateway/gatewaytest", "internal/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription/sink/mirror/mirrortest"},
+	"testing":                         {"internal/gateway/gatewaytest", "internal/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
 	"pgregory.net/rapid":              {},
 	"github.com/rogpeppe/go-internal": {"internal/testbin"},
 	"go.uber.org/goleak":              {},

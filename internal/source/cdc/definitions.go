@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Definitions holds the latest definition of each table, including those that are still queued. A Queue uses it to add

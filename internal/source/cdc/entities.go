@@ -16,9 +16,9 @@ import (
 	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/api/jsonwalk"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // This file writes rows as Committed entities instead of change events; see resource.CommittedRows. The stream key is

@@ -7,9 +7,9 @@ import (
 
 	"github.com/gesta-db/gesta/api/jsonquote"
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // The event types of row changes.

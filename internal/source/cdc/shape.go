@@ -4,7 +4,7 @@ import (
 	"reflect"
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // A shape is a tabledef.Table that is built from a Relation. It lacks the fields that depend on the source or on

@@ -1,8 +1,8 @@
 package cdc
 
 import (
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Splitter decides where a transaction is split into parts. The zero value is ready for use.

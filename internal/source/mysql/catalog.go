@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source/cdc"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // tableName is a database name and a table name.

@@ -6,8 +6,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/tabledef"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 

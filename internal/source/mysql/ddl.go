@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/source/cdc"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // schemaTracker follows the captured tables through DDL statements. Only the stream's goroutine uses it.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // This file writes the definitions of tables without row events. The catalog can be ahead of the stream, so what it shows applies

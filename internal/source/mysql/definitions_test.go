@@ -9,9 +9,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source/cdc"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // The catalog and the binlog give the same definition for every type, so a row writes no second version.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/source/cdc"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // keyHistory describes the rows of a table in the log that a snapshot under its current key cannot replace.

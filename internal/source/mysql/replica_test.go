@@ -14,10 +14,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // replica runs a real source against an in-memory log, and applies the log to tables as a mirror does. It fails the

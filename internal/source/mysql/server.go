@@ -10,8 +10,8 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	address "github.com/gesta-db/gesta/internal/mysql"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // maxIdleTime is how long an unused connection is kept. It is shorter than the session's wait_timeout.

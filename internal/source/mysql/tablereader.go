@@ -11,8 +11,8 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/source/cdc"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // tableReader reads the current rows of the captured tables. It implements tabledef.SourceReader.

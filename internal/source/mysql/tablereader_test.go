@@ -5,9 +5,9 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // Lookup finds each row by the key that Scan yields, and ignores keys that no row can have.

@@ -11,10 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // databaseCopy maintains copies of a source's tables from its definitions and events, as a mirror does. It fails the

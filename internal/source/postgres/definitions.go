@@ -4,9 +4,9 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // definitionsWatermark starts the text of a watermark at which tables are defined. The catalog's version follows.

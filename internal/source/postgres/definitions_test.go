@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 func TestColumnTypes(t *testing.T) {

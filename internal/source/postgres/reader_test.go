@@ -6,7 +6,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 func TestReader(t *testing.T) {

@@ -7,8 +7,8 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/api/jsonquote"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/source/cdc"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // form is the JSON representation of a type's values. A value that JSON cannot represent becomes a string with

@@ -7,9 +7,9 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // conversion holds the statement that changes a column's type, and the one to run if its values do not fit.

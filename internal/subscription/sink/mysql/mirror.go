@@ -12,8 +12,8 @@ import (
 
 	driver "github.com/go-sql-driver/mysql"
 
+	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
 )
 
 const (

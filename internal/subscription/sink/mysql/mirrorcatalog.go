@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 

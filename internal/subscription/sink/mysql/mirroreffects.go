@@ -3,9 +3,9 @@ package mysql
 import (
 	"slices"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // effect describes a superset of the rows of another table that one statement of a trigger inserts or changes.

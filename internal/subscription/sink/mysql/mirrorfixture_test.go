@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // target drives the mirror dialect directly.

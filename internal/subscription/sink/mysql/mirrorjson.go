@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 )
 
 // The limits on the nesting of documents. MariaDB's applies only to its check constraint and its functions.

@@ -4,8 +4,8 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // A non-strict source accepts labels that are equal under the column's collation.

@@ -6,11 +6,11 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/mirrortest"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror/mirrortest"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // The types are chosen for the source's current columns, but the target's row also has kept and unconverted ones.

@@ -7,8 +7,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // maxSavedRows limits the rows that are held in memory while a trigger may change them.

@@ -10,8 +10,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 )
 
 const errRowTooLarge = 1118

@@ -5,7 +5,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/mirror"
 )
 
 func TestMirrorAlterKeepsAttributes(t *testing.T) {

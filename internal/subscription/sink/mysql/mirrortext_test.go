@@ -4,8 +4,8 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 func TestTextKeepsItsForm(t *testing.T) {

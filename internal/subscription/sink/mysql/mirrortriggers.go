@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
 )
 
 const triggerRemedy = "drop the trigger, or enclose its body in IF " + mirrorVariable + " IS NULL THEN ... END IF"

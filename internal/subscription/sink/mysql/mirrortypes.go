@@ -8,9 +8,9 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 var syntax = sqltext.Syntax{MySQL: true, Backslash: true}

@@ -10,9 +10,9 @@ import (
 	"strings"
 	"unicode/utf8"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // appendString appends a string literal for a session in which backslashes are escape characters.

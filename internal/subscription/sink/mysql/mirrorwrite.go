@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // chunkRows is the number of rows that are converted to literals at a time.

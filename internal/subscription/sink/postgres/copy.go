@@ -4,8 +4,8 @@ import (
 	"fmt"
 
 	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // newType is like typeOf, but a column that copies a captured column gets that column's type. It then appends to marks

@@ -3,9 +3,9 @@ package postgres
 import (
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/mirrortest"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror/mirrortest"
 )
 
 func mirrorDatabaseAt(t *testing.T, url string) *mirrortest.Database {

@@ -4,10 +4,10 @@ import (
 	"strings"
 	"testing"
 
+	mt "github.com/gesta-db/gesta/internal/mirror/mirrortest"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
-	mt "github.com/gesta-db/gesta/internal/subscription/sink/mirror/mirrortest"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // A blocked schema change is a fault of the target, so that the status does not offer to skip events.

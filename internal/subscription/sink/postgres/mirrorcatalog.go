@@ -5,7 +5,7 @@ import (
 	"encoding/json"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 

@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/mirror"
 )
 
 // ensureSchema queues the creation of a schema if it is missing. CREATE SCHEMA IF NOT EXISTS would need a privilege

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	mt "github.com/gesta-db/gesta/internal/mirror/mirrortest"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
-	mt "github.com/gesta-db/gesta/internal/subscription/sink/mirror/mirrortest"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 const storeSchema = `

@@ -7,8 +7,8 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // selectRows returns the statement for q. Its first column is the index of the row's key.

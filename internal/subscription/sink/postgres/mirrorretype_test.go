@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/mirror/mirrortest"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror/mirrortest"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // TestMirrorLengthenedVarcharKeepsValues covers a type change after which a MySQL source takes no snapshot.

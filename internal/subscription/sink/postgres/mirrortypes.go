@@ -9,9 +9,9 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/lazy"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // ColumnTypes implements mirror.Schema.

@@ -5,10 +5,10 @@ import (
 	"strings"
 	"testing"
 
+	mt "github.com/gesta-db/gesta/internal/mirror/mirrortest"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
-	mt "github.com/gesta-db/gesta/internal/subscription/sink/mirror/mirrortest"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 func native(kind tabledef.Kind, name string) tabledef.Type {

@@ -10,8 +10,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/api/jsonwalk"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // codec converts a column's values between the format of row events and PostgreSQL's text format.

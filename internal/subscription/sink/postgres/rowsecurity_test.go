@@ -6,8 +6,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 )
 

@@ -7,8 +7,8 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
 )
 
 // mirrorSink keeps copies of captured tables in a file.

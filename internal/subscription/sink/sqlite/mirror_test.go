@@ -6,10 +6,10 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // target drives the mirror dialect directly.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 )
 
 // tableDDL is a parsed CREATE TABLE statement. Its editing methods return the new definition from the opening

@@ -12,7 +12,7 @@ import (
 	driver "modernc.org/sqlite"
 	lib "modernc.org/sqlite/lib"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
+	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 

@@ -10,9 +10,9 @@ import (
 	"regexp"
 	"strconv"
 
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
-	"github.com/gesta-db/gesta/internal/tabledef"
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
 // untyped is the type of a column without affinity. It is the only type under which SQLite keeps numbers as numbers and

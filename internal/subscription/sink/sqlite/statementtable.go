@@ -5,8 +5,8 @@ import (
 	"database/sql"
 	"fmt"
 
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
 )
 
 // statementTable implements sqlsink.StatementTable.

@@ -7,9 +7,9 @@ import (
 	"io/fs"
 	"os"
 
+	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/subscription/sink/mirror"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 

@@ -7,8 +7,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
-	"github.com/gesta-db/gesta/internal/subscription/sink/sqltext"
 )
 
 // affinity is a column's SQLite type affinity.

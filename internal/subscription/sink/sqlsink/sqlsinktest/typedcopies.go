@@ -5,8 +5,8 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/tabledef"
 )
 
 // The types of captured columns.

@@ -1,0 +1,26 @@
+package verify
+
+import (
+	"context"
+	"testing"
+
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/testkit"
+)
+
+type omittingModel struct{ modelReader }
+
+func (omittingModel) Omissions(*tabledef.Table) string { return "column total is not captured" }
+
+func TestEqualTableReportsOmittedColumns(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		c := newCluster(t)
+		c.nodes[1].o.OpenSource = func(context.Context, *resource.Resource, *resource.Source) (tabledef.SourceReader, error) {
+			return omittingModel{modelReader{c.model, sourceSide}}, nil
+		}
+		if r := c.finish(c.call(&request{Name: "copy"})); r.GetState() != Equal || r.GetTables()[0].GetReason() == "" {
+			t.Errorf("got %v", r)
+		}
+	})
+}
