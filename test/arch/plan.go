@@ -178,7 +178,7 @@ var plan = map[string]rule{
 	// Each compatibility package translates one other product's protocol. The binary passes them to the node.
 	"internal/compat/...": {layer: layerServers, imports: []string{
 		"internal/compat/...",
-		"internal/auth/authz", "internal/server/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/kafka", "internal/mysql", "internal/base/redact"}},
+		"internal/auth/authz", "internal/server/admin", "internal/server/rpc", "internal/gateway", "internal/entity", "internal/event", "internal/subscription", "internal/resource", "internal/connector/kafka", "internal/connector/mysql", "internal/base/redact"}},
 
 	// transport carries Raft messages between nodes, independently of their senders and recipients.
 	"internal/cluster/transport": {layer: layerServers, imports: []string{"internal/auth/authz", "internal/server/rpc", "internal/event"}},
@@ -191,10 +191,10 @@ var plan = map[string]rule{
 
 	// Connectors are independent of each other. The binary selects them, and the node sees only their interfaces.
 	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/connector/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/confluent", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// mirror is the sink that keeps copies of captured tables, and mirrortest the conformance suite for its dialects.
 	"internal/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/mirror/tabledef"}},
 	"internal/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/mirror/tabledef"}},
@@ -205,23 +205,23 @@ var plan = map[string]rule{
 	// sqlsink is the sink for any SQL database. It links no driver.
 	"internal/subscription/sink/sqlsink": {layer: layerServers, imports: []string{"internal/mirror/tabledef", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/source/postgres":           {layer: layerServers, imports: []string{"internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
-	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/confluent", "internal/source", "internal/resource"}},
-	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
+	"internal/source/kafka":              {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/source", "internal/resource"}},
+	"internal/source/mysql":              {layer: layerServers, imports: []string{"internal/connector/mysql", "internal/source/cdc", "internal/base/redact", "internal/source", "internal/resource"}},
 	// cdc maps row changes to events for any SQL database.
 	"internal/source/cdc": {layer: layerServers, imports: []string{"internal/source", "internal/resource", "internal/event"}},
 	// removes secrets from errors
 	"internal/base/redact": {layer: layerServers},
 	// kafka is shared by the Kafka sink, the Kafka source and Kafka-backed topics.
-	"internal/kafka": {layer: layerServers, imports: []string{"internal/resource", "internal/event"}},
+	"internal/connector/kafka": {layer: layerServers, imports: []string{"internal/resource", "internal/event"}},
 	// confluent converts records through an external schema registry, with the codecs in avro and decimal.
-	"internal/kafka/confluent":              {layer: layerServers, imports: []string{"internal/kafka", "internal/kafka/avro", "internal/kafka/decimal", "internal/base/redact", "internal/resource", "internal/schema", "internal/schema/framing"}},
-	"internal/kafka/confluent/registrytest": {layer: layerServers},
-	"internal/kafka/avro":                   {layer: layerServers, imports: []string{"internal/kafka/decimal"}},
-	"internal/kafka/decimal":                {layer: layerServers},
+	"internal/connector/kafka/confluent":              {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/avro", "internal/connector/kafka/decimal", "internal/base/redact", "internal/resource", "internal/schema", "internal/schema/framing"}},
+	"internal/connector/kafka/confluent/registrytest": {layer: layerServers},
+	"internal/connector/kafka/avro":                   {layer: layerServers, imports: []string{"internal/connector/kafka/decimal"}},
+	"internal/connector/kafka/decimal":                {layer: layerServers},
 	// in-memory Kafka for tests
-	"internal/kafka/kafkatest":      {layer: layerServers, imports: []string{"internal/kafka"}},
-	"internal/source/backed/writer": {layer: layerServers, imports: []string{"internal/kafka", "internal/source/backed", "internal/source", "internal/event", "internal/resource"}},
-	"internal/mysql":                {layer: layerServers}, // shared by the MySQL and MariaDB sink and source
+	"internal/connector/kafka/kafkatest": {layer: layerServers, imports: []string{"internal/connector/kafka"}},
+	"internal/source/backed/writer":      {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/source/backed", "internal/source", "internal/event", "internal/resource"}},
+	"internal/connector/mysql":           {layer: layerServers}, // shared by the MySQL and MariaDB sink and source
 
 	// otlp implements the gateway's Tracer and exports spans.
 	"internal/server/otlp": {layer: layerServers, imports: []string{"internal/gateway"}},
@@ -316,7 +316,7 @@ var plan = map[string]rule{
 // connectors lists the packages, including their subpackages, that talk to other products. The binary passes them to
 // the node. A program that embeds a node links only those that it imports itself.
 var connectors = []string{"internal/subscription/sink", "internal/source/postgres", "internal/source/mysql", "internal/source/kafka",
-	"internal/source/cdc", "internal/source/backed/writer", "internal/kafka", "internal/mysql", "internal/compat", "internal/objects/s3"}
+	"internal/source/cdc", "internal/source/backed/writer", "internal/connector/kafka", "internal/connector/mysql", "internal/compat", "internal/objects/s3"}
 
 // restrictedImports maps dependencies to the only packages that may import them, which confines large or far-reaching
 // dependencies. A key also matches its subpackages. Tests may import any dependency.
@@ -328,10 +328,10 @@ var restrictedImports = map[string][]string{
 	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/kafka", "internal/kafka/confluent/...", "internal/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
-	"github.com/twmb/franz-go":        {"internal/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
+	"github.com/twmb/franz-go":        {"internal/connector/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
 	"github.com/minio/minio-go":       {"internal/objects/s3"},
 	"filippo.io/age":                  {"internal/backup/repository"},
 	"cel.dev":                         {"internal/filter"},
@@ -340,13 +340,13 @@ var restrictedImports = map[string][]string{
 	"github.com/MicahParks/jwkset":    {"internal/auth/oidc"},
 	"github.com/google/pprof":         {"internal/node", "bench/profile"},
 	"github.com/golang-jwt/jwt":       {"internal/auth/oidc"},
-	"github.com/go-sql-driver/mysql":  {"internal/mysql", "internal/subscription/sink/mysql", "internal/source/mysql", "internal/compat/committed"},
+	"github.com/go-sql-driver/mysql":  {"internal/connector/mysql", "internal/subscription/sink/mysql", "internal/source/mysql", "internal/compat/committed"},
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"internal/sim"},
-	"testing":                         {"internal/gateway/gatewaytest", "internal/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/kafka/kafkatest", "internal/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
+	"testing":                         {"internal/gateway/gatewaytest", "internal/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
 	"pgregory.net/rapid":              {},
 	"github.com/rogpeppe/go-internal": {"internal/testbin"},
 	"go.uber.org/goleak":              {},
@@ -360,7 +360,7 @@ var upwardTestImports = map[string][]string{
 	"internal/router":        {"internal/gateway/gatewaytest", "internal/gateway"}, // in-memory logs and topics
 	"internal/cluster/meta":  {"internal/gateway/gatewaytest"},
 	"client":                 {"internal/base/errs", "internal/base/limits"},
-	"internal/source/backed": {"internal/kafka", "internal/kafka/kafkatest"},
+	"internal/source/backed": {"internal/connector/kafka", "internal/connector/kafka/kafkatest"},
 	"internal/cli/bench":     {"internal/node"},
 	"internal/cli/demo":      {"internal/node"},
 

@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
+	"github.com/gesta-db/gesta/internal/connector/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	kafkasource "github.com/gesta-db/gesta/internal/source/kafka"

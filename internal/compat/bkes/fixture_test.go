@@ -20,7 +20,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/cli"
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
-	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
+	"github.com/gesta-db/gesta/internal/connector/kafka/kafkatest"
 	"github.com/gesta-db/gesta/test/servers"
 )
 

@@ -11,7 +11,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/compat/committed/document"
-	"github.com/gesta-db/gesta/internal/mysql"
+	"github.com/gesta-db/gesta/internal/connector/mysql"
 )
 
 // connectTimeout is how long a database may take to accept a connection.

@@ -4,35 +4,35 @@ package mutations
 var Kafka = []Mutation{
 	{
 		Rule: "kafka: a transaction whose commit request was retried is treated as committed",
-		File: "internal/kafka/producer.go",
+		File: "internal/connector/kafka/producer.go",
 		Old:  "	if p.lost.Load() { // the response arrived only after",
 		New:  "	if false { // the response arrived only after",
 		Test: producers, Why: elsewhere,
 	},
 	{
 		Rule: "kafka: a transaction is committed although a broker did not respond",
-		File: "internal/kafka/producer.go",
+		File: "internal/connector/kafka/producer.go",
 		Old:  "	if err != nil || p.lost.Load() {",
 		New:  "	if err != nil {",
 		Test: producers, Why: elsewhere,
 	},
 	{
 		Rule: "kafka: a fencing marker is accepted although its request was retried",
-		File: "internal/kafka/producer.go",
+		File: "internal/connector/kafka/producer.go",
 		Old:  "	if err == nil && m.lost.Load() {",
 		New:  "	if false {",
 		Test: producers, Why: elsewhere,
 	},
 	{
 		Rule: "kafka: a fencing marker from another producer epoch is accepted",
-		File: "internal/kafka/producer.go",
+		File: "internal/connector/kafka/producer.go",
 		Old:  " && r.ProducerEpoch >= m.Epoch",
 		New:  "",
 		Test: producers, Why: elsewhere,
 	},
 	{
 		Rule: "kafka: a transaction that the brokers left open takes the outcome of the next one",
-		File: "internal/kafka/producer.go",
+		File: "internal/connector/kafka/producer.go",
 		Old:  "	if agree {\n",
 		New:  "	if false {\n",
 		Test: sinks, Why: elsewhere,
@@ -136,7 +136,7 @@ var Kafka = []Mutation{
 
 const (
 	elsewhere = "Kafka is not part of the main simulation and has its own tests"
-	producers = "./internal/kafka/kafkatest -run TestOnceInOrder -seeds 10000"
+	producers = "./internal/connector/kafka/kafkatest -run TestOnceInOrder -seeds 10000"
 	sinks     = "./internal/subscription/sink/kafka -run TestSimulation -seeds 5000"
 	topics    = "./internal/source/backed -seeds 5000 -run TestSimulation"
 )

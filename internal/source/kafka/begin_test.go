@@ -9,7 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
+	"github.com/gesta-db/gesta/internal/connector/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/source"
 )
 

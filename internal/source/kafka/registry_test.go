@@ -11,9 +11,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/internal/base/limits"
-	"github.com/gesta-db/gesta/internal/kafka"
-	"github.com/gesta-db/gesta/internal/kafka/confluent"
-	"github.com/gesta-db/gesta/internal/kafka/confluent/registrytest"
+	"github.com/gesta-db/gesta/internal/connector/kafka"
+	"github.com/gesta-db/gesta/internal/connector/kafka/confluent"
+	"github.com/gesta-db/gesta/internal/connector/kafka/confluent/registrytest"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )

@@ -14,7 +14,7 @@ import (
 	"github.com/go-mysql-org/go-mysql/mysql"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	address "github.com/gesta-db/gesta/internal/mysql"
+	address "github.com/gesta-db/gesta/internal/connector/mysql"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
-	address "github.com/gesta-db/gesta/internal/mysql"
+	address "github.com/gesta-db/gesta/internal/connector/mysql"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"

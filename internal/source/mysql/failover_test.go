@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/retry"
-	address "github.com/gesta-db/gesta/internal/mysql"
+	address "github.com/gesta-db/gesta/internal/connector/mysql"
 	"github.com/gesta-db/gesta/test/servers"
 )
 

@@ -11,7 +11,7 @@ import (
 	"testing"
 	"time"
 
-	address "github.com/gesta-db/gesta/internal/mysql"
+	address "github.com/gesta-db/gesta/internal/connector/mysql"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/cdc"
 	"github.com/gesta-db/gesta/test/servers"

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	address "github.com/gesta-db/gesta/internal/mysql"
+	address "github.com/gesta-db/gesta/internal/connector/mysql"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 )

@@ -17,8 +17,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/kafka"
-	"github.com/gesta-db/gesta/internal/kafka/kafkatest"
+	"github.com/gesta-db/gesta/internal/connector/kafka"
+	"github.com/gesta-db/gesta/internal/connector/kafka/kafkatest"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"

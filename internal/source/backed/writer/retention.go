@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/connector/kafka"
 )
 
 // unlimitedRetention holds the settings with which a Kafka topic retains all records.

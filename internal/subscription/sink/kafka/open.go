@@ -5,8 +5,8 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
-	"github.com/gesta-db/gesta/internal/kafka"
-	"github.com/gesta-db/gesta/internal/kafka/confluent"
+	"github.com/gesta-db/gesta/internal/connector/kafka"
+	"github.com/gesta-db/gesta/internal/connector/kafka/confluent"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 )

@@ -4,7 +4,7 @@ import (
 	"context"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 

@@ -15,7 +15,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
-	base "github.com/gesta-db/gesta/internal/mysql"
+	base "github.com/gesta-db/gesta/internal/connector/mysql"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )

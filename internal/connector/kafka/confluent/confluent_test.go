@@ -17,7 +17,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/kafka/confluent/registrytest"
+	"github.com/gesta-db/gesta/internal/connector/kafka/confluent/registrytest"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/schema"
 )

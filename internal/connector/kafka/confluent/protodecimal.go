@@ -11,7 +11,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"github.com/gesta-db/gesta/internal/base/cost"
-	"github.com/gesta-db/gesta/internal/kafka/decimal"
+	"github.com/gesta-db/gesta/internal/connector/kafka/decimal"
 )
 
 // decimalType is the message in which Kafka Connect writes decimals. Its ProtoJSON form holds the digits in base64, so

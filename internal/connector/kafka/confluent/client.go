@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/redact"
-	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/connector/kafka"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

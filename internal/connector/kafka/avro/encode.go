@@ -14,7 +14,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/internal/base/cost"
-	"github.com/gesta-db/gesta/internal/kafka/decimal"
+	"github.com/gesta-db/gesta/internal/connector/kafka/decimal"
 )
 
 // Encode appends the encoding of a JSON document in the form that Decode produces. It rejects unknown fields, and

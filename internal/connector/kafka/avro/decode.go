@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/gesta-db/gesta/api/jsonquote"
-	"github.com/gesta-db/gesta/internal/kafka/decimal"
+	"github.com/gesta-db/gesta/internal/connector/kafka/decimal"
 )
 
 // Decode converts one encoded value to JSON of at most limit bytes. The error is an *Error.

@@ -15,7 +15,7 @@ import (
 	"fmt"
 	"unicode/utf8"
 
-	"github.com/gesta-db/gesta/internal/kafka/avro"
+	"github.com/gesta-db/gesta/internal/connector/kafka/avro"
 	"github.com/gesta-db/gesta/internal/schema"
 )
 

@@ -4,7 +4,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/kafka/decimal"
+	"github.com/gesta-db/gesta/internal/connector/kafka/decimal"
 )
 
 // logical is a logical type that changes the JSON form of its underlying type.

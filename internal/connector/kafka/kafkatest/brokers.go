@@ -7,7 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/gesta-db/gesta/internal/kafka"
+	"github.com/gesta-db/gesta/internal/connector/kafka"
 )
 
 // Brokers models a Kafka cluster as a single broker that is always available.
