@@ -3,11 +3,11 @@ package cli
 import (
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
+	"github.com/gesta-db/gesta/internal/backup/objects/s3"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/node"
-	"github.com/gesta-db/gesta/internal/objects"
-	"github.com/gesta-db/gesta/internal/objects/s3"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 

@@ -87,12 +87,12 @@ var plan = map[string]rule{
 	"internal/filter": {layer: layerStorage}, // evaluates event filters; independent of the log
 
 	// An object store holds a backup. The binary passes the S3 store to the node.
-	"internal/objects":             {layer: layerStorage},
-	"internal/objects/memstore":    {layer: layerStorage, imports: []string{"internal/objects"}},
-	"internal/objects/objectstest": {layer: layerStorage, imports: []string{"internal/objects"}},
-	"internal/objects/s3":          {layer: layerServers, imports: []string{"internal/objects"}},
+	"internal/backup/objects":             {layer: layerStorage},
+	"internal/backup/objects/memstore":    {layer: layerStorage, imports: []string{"internal/backup/objects"}},
+	"internal/backup/objects/objectstest": {layer: layerStorage, imports: []string{"internal/backup/objects"}},
+	"internal/backup/objects/s3":          {layer: layerServers, imports: []string{"internal/backup/objects"}},
 	// The repository format is independent of the running node.
-	"internal/backup/repository": {layer: layerEngine, imports: []string{"internal/objects", "internal/seglog", "internal/event"}},
+	"internal/backup/repository": {layer: layerEngine, imports: []string{"internal/backup/objects", "internal/seglog", "internal/event"}},
 
 	"internal/replica":      {layer: layerEngine, imports: []string{"internal/seglog"}},
 	"internal/shard":        {layer: layerEngine, imports: []string{"internal/replica", "internal/seglog", "internal/index", "internal/event"}},
@@ -152,7 +152,7 @@ var plan = map[string]rule{
 	"internal/mirror/verify": {layer: layerServices, imports: []string{"internal/resource"}},
 
 	// backup ships logs and metadata to a repository. It reads a shard's log through a small interface.
-	"internal/backup": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/objects", "internal/cluster/meta", "internal/seglog", "internal/event", "internal/resource"}},
+	"internal/backup": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/backup/objects", "internal/cluster/meta", "internal/seglog", "internal/event", "internal/resource"}},
 
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/action/timers", "internal/shard", "internal/index", "internal/event", "internal/resource"}},
@@ -235,7 +235,7 @@ var plan = map[string]rule{
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
 	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/action", "internal/action/actionadmin", "internal/apply", "internal/action/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
-		"internal/backup", "internal/backup/repository", "internal/objects"}},
+		"internal/backup", "internal/backup/repository", "internal/backup/objects"}},
 	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
 	"internal/backup/restore": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/node", "internal/inspect", "internal/retention",
 		"internal/cluster/meta", "internal/shard", "internal/replica", "internal/seglog", "internal/index", "internal/event", "internal/resource"}},
@@ -248,11 +248,11 @@ var plan = map[string]rule{
 		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/server/console", "client", "client/conformance", "internal/entity/handler/webhook",
 		"internal/action", "internal/auth/authz", "internal/schema", "internal/schema/registry",
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/base/redact", "internal/compat/...",
-		"internal/objects", "internal/objects/s3"}},
+		"internal/backup/objects", "internal/backup/objects/s3"}},
 	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
 	"internal/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/base/vfs/crashfs", "internal/base/vfs/faultfs",
-		"internal/backup", "internal/backup/repository", "internal/objects/memstore"}},
+		"internal/backup", "internal/backup/repository", "internal/backup/objects/memstore"}},
 	"internal/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
 	"internal/sim/whole":     {layer: layerTop, imports: []string{"internal/sim", "internal/sim/simnet", "internal/entity", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/base/vfs/crashfs"}},
 	"internal/sim/mutations": {layer: layerTop},
@@ -316,7 +316,7 @@ var plan = map[string]rule{
 // connectors lists the packages, including their subpackages, that talk to other products. The binary passes them to
 // the node. A program that embeds a node links only those that it imports itself.
 var connectors = []string{"internal/subscription/sink", "internal/source/postgres", "internal/source/mysql", "internal/source/kafka",
-	"internal/source/cdc", "internal/source/backed/writer", "internal/connector/kafka", "internal/connector/mysql", "internal/compat", "internal/objects/s3"}
+	"internal/source/cdc", "internal/source/backed/writer", "internal/connector/kafka", "internal/connector/mysql", "internal/compat", "internal/backup/objects/s3"}
 
 // restrictedImports maps dependencies to the only packages that may import them, which confines large or far-reaching
 // dependencies. A key also matches its subpackages. Tests may import any dependency.
@@ -328,11 +328,11 @@ var restrictedImports = map[string][]string{
 	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
 	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/backup/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/connector/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
-	"github.com/minio/minio-go":       {"internal/objects/s3"},
+	"github.com/minio/minio-go":       {"internal/backup/objects/s3"},
 	"filippo.io/age":                  {"internal/backup/repository"},
 	"cel.dev":                         {"internal/filter"},
 	"github.com/santhosh-tekuri":      {"internal/schema"},
@@ -346,7 +346,7 @@ var restrictedImports = map[string][]string{
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"internal/sim"},
-	"testing":                         {"internal/gateway/gatewaytest", "internal/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
+	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
 	"pgregory.net/rapid":              {},
 	"github.com/rogpeppe/go-internal": {"internal/testbin"},
 	"go.uber.org/goleak":              {},

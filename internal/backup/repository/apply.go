@@ -8,9 +8,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/lazy"
-	"github.com/gesta-db/gesta/internal/objects"
 )
 
 // clockTolerance is how far a time may be ahead of a checkpoint's time before it counts as a clock error.

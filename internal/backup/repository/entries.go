@@ -12,10 +12,10 @@ import (
 	"math"
 	"path/filepath"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/objects"
 	"github.com/gesta-db/gesta/internal/seglog"
 )
 

@@ -6,10 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
+	"github.com/gesta-db/gesta/internal/backup/objects/memstore"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/objects"
-	"github.com/gesta-db/gesta/internal/objects/memstore"
 )
 
 func TestErrorsExpireNothing(t *testing.T) {

@@ -9,8 +9,8 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/objects"
 )
 
 // inventoryCopies is the number of copies of an inventory. All catalogs of an idle timeline share one inventory, so

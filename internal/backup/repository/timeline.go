@@ -5,9 +5,9 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/lazy"
-	"github.com/gesta-db/gesta/internal/objects"
 )
 
 const (

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/objects"
+	"github.com/gesta-db/gesta/internal/backup/objects"
 )
 
 const (

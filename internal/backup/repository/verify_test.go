@@ -4,8 +4,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/backup/objects/memstore"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/objects/memstore"
 )
 
 func wantProblem(t *testing.T, v *Verification, key string) {

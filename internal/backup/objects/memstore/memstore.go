@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/objects"
 )
 
 // Op is an operation of a store.

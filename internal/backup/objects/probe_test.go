@@ -4,9 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
+	"github.com/gesta-db/gesta/internal/backup/objects/memstore"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/objects"
-	"github.com/gesta-db/gesta/internal/objects/memstore"
 )
 
 func TestProbeFindsDefects(t *testing.T) {

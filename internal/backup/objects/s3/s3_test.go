@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/backup/objects/s3"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/objects/s3"
 )
 
 // Every store in these tests has credentials or a mock that provides them, so none asks for an instance role.

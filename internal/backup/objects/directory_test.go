@@ -8,12 +8,12 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
+	"github.com/gesta-db/gesta/internal/backup/objects/objectstest"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
-	"github.com/gesta-db/gesta/internal/objects"
-	"github.com/gesta-db/gesta/internal/objects/objectstest"
 )
 
 const root = "/mnt/backup"

@@ -7,10 +7,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
+	"github.com/gesta-db/gesta/internal/backup/objects/objectstest"
+	"github.com/gesta-db/gesta/internal/backup/objects/s3"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/objects"
-	"github.com/gesta-db/gesta/internal/objects/objectstest"
-	"github.com/gesta-db/gesta/internal/objects/s3"
 	"github.com/gesta-db/gesta/test/servers"
 )
 

@@ -10,8 +10,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/backup/objects"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/objects"
 )
 
 // Run tests the contract of objects.Store. newStore returns an empty store.

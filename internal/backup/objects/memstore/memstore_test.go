@@ -6,9 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/objects"
-	"github.com/gesta-db/gesta/internal/objects/memstore"
-	"github.com/gesta-db/gesta/internal/objects/objectstest"
+	"github.com/gesta-db/gesta/internal/backup/objects"
+	"github.com/gesta-db/gesta/internal/backup/objects/memstore"
+	"github.com/gesta-db/gesta/internal/backup/objects/objectstest"
 	"github.com/gesta-db/gesta/internal/testkit"
 )
 
