@@ -16,7 +16,7 @@ PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 # Every tier builds with the same flags, so that they all share one set of compiled packages.
 export CGO_ENABLED := 0
 PACKAGE_TIMEOUT = 30m
-TEST = go run -trimpath ./internal/testrun -trimpath -vet=off -count=1 -timeout $(PACKAGE_TIMEOUT)
+TEST = go run -trimpath ./test/testrun -trimpath -vet=off -count=1 -timeout $(PACKAGE_TIMEOUT)
 
 # Packages that kill, freeze and partition real processes. They depend on timing, so they run one at a time.
 CHAOS := /test/chaos
@@ -31,7 +31,7 @@ SLOWEST_FIRST := ./test/... ./internal/source/... ./internal/subscription/... ./
 
 # The consensus simulator, and the deterministic simulations in other packages. Those run all their seeds only without the
 # race detector (testkit.Seeds).
-SIMULATOR   := /internal/sim$$
+SIMULATOR   := /test/sim$$
 SIMULATIONS := -run '^TestSimulation' $(addprefix ./internal/,source source/backed subscription subscription/sink/kafka timers)
 
 # If Go is missing or too old, tools/golang downloads it into bin/tools/go.
@@ -121,7 +121,7 @@ test-integration: ## test clusters, real databases, Kafka, docs, examples and up
 
 test-simulations: PACKAGE_TIMEOUT = 60m
 test-simulations: ## run the deterministic simulators with all their seeds
-	$(TEST) ./internal/sim
+	$(TEST) ./test/sim
 	$(TEST) $(SIMULATIONS)
 
 test-chaos: ## kill, freeze and partition real nodes, and fill their disks; needs root
@@ -166,11 +166,11 @@ vulnerabilities: $(TOOLS) ## run govulncheck (VULNDB=URL selects another databas
 	  else echo "NOTE: nothing was checked because the vulnerability database is unreachable: $$why" >&2; fi
 
 soak: ## run the simulators, then the CDC test, with new seeds for SOAK (1h) each; a failure prints how to reproduce it
-	go test ./internal/sim ./internal/sim/whole -run '^TestSoak$$' -soak $(SOAK) -timeout 0 -v
+	go test ./test/sim ./test/sim/whole -run '^TestSoak$$' -soak $(SOAK) -timeout 0 -v
 	go test ./test/cdcoracle -run '^TestRandomScripts$$' -soak $(SOAK) -timeout 0 -v
 
 mutate: ## run mutation tests: check that the simulator detects injected bugs (ONLY=regexp)
-	go test ./internal/sim/mutations -run '^TestMutations$$' -mutate -only '$(ONLY)' -timeout 0 -v
+	go test ./test/sim/mutations -run '^TestMutations$$' -mutate -only '$(ONLY)' -timeout 0 -v
 
 generate: $(TOOLS) ## generate the Go code and the SDKs' stubs from the .proto files
 	$(BUF) generate

@@ -14,7 +14,7 @@ import (
 	"google.golang.org/grpc/codes"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func one(id string) []Event { return []Event{{ID: id, Type: "T", Data: []byte("{}")}} }

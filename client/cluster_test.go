@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // leader waits until all nodes are ready, and returns the leader of shard 1 as reported through cl.

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // A forced recovery splits one of three nodes into its own cluster. The client stays with the other two, even after

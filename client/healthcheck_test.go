@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // relay is a TCP proxy that can be frozen. Its connections then stay open but carry no data, like those of a suspended

@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/api/partition"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // routeOf returns the address of the node to which c routes a stream's appends, or "" for the default lane.

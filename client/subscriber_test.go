@@ -10,7 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // Handlers share goroutines, but one that blocks, panics or exits must not delay or lose the others.

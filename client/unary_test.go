@@ -20,7 +20,7 @@ import (
 	"google.golang.org/protobuf/types/known/durationpb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func (f *fake) CreateTopic(_ context.Context, r *gestav1.CreateTopicRequest) (*gestav1.CreateTopicResponse, error) {

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // sharedLog is a log that one goroutine reads while a server writes to it.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // importCSV imports a table into topic t, and checks the exit code and the messages.

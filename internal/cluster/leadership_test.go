@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestSuccessorWaitRestartsAfterAFailedTransfer(t *testing.T) {

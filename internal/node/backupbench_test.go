@@ -19,7 +19,7 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var backupLogMiB = flag.Int("backup-log-mib", 1024, "size of the log in the backup benchmarks; the idle hour also uses ten times that")

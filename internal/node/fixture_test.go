@@ -10,7 +10,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // canceledContext returns a canceled context. A node that is closed with it does not transfer leadership.

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var pendingTimers = flag.Int("pending-timers", 10_000_000, "number of timers in BenchmarkPendingTimers")

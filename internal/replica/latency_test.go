@@ -6,7 +6,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestHungMarkIsDetected hangs the disk while the pump is idle. Later writes queue behind the mark without starting, so

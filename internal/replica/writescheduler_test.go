@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // All groups of a node tick at the same times, regardless of when they start.

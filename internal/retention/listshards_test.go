@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // A listing is complete or fails: it waits for the leader of each of the topic's shards.

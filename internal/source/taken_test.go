@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // state is the set of resources at one version.

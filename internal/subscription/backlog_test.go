@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // forEachPausedSink runs a test for each sink type, with a paused subscription that is created after three events.

@@ -7,7 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // slowLog delays appends, and drops those that are canceled in the meantime.

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/event"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // requestLog is a webhook that records each request as a list of keys, with a dot after the end of a commit.

@@ -14,7 +14,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // narrowSink accepts batches up to a limit. It records the batch sizes and the number of concurrent requests.

@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestHoldMessages checks that every node reports the sink's message about a parked event as a sensitive detail, and

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestLagExcludesOtherTopics checks the lag of a retrying and of a stopped lane.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestSharedMemoryBudget checks that lanes with unavailable sinks stay within the node's memory budget and do not block

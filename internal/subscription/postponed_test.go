@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // postponingMirror is a Mirror that has a postponed change while failing is set.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestStrictOrderBatches checks that a webhook receives full batches in strict order, one at a time.

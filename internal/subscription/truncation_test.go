@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var copySpec = strings.Replace(upsertSpec, `"upsert"`, `"delete":"type == 'RowDeleted'","upsert"`, 1)

@@ -52,7 +52,7 @@ func mayImportFoundation(name string, at rule) bool {
 func testMayImport(name, to string, from rule) bool {
 	if within(name, "client") && strings.HasPrefix(to, "internal/") {
 		// "go mod tidy" in a program that imports the client also downloads what the client's tests import.
-		return to == "internal/testkit" || to == "internal/testbin" || slices.Contains(upwardTestImports[name], to)
+		return to == "test/testkit" || to == "test/testbin" || slices.Contains(upwardTestImports[name], to)
 	}
 	at, known := find(to)
 	return known && at.layer <= from.layer || isDisk(to) || slices.Contains(upwardTestImports[name], to)

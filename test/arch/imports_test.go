@@ -79,7 +79,7 @@ func TestCheckImport(t *testing.T) {
 		{"client", module + "api/eventwire", false, true},
 		{"client", module + "internal/base/errs", false, false},
 		{"client", module + "internal/node", true, false},
-		{"client", module + "internal/testbin", true, true},
+		{"client", module + "test/testbin", true, true},
 		{"api/eventwire", module + "internal/base/errs", false, false},
 		{"api/eventwire", module + "client", false, false},
 		{"internal/util", "fmt", false, false},

@@ -157,10 +157,10 @@ var plan = map[string]rule{
 	// retention deletes expired events. It operates on the segments of the leader's replica.
 	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/action/timers", "internal/shard", "internal/index", "internal/event", "internal/resource"}},
 
-	"test/servers":     {layer: layerFoundation, imports: []string{"internal/base/ports"}}, // third-party servers for tests
-	"internal/testkit": {layer: layerFoundation, imports: []string{"internal/base/ports"}},
-	"internal/testbin": {layer: layerFoundation},
-	"internal/testrun": {layer: layerFoundation},
+	"test/servers": {layer: layerFoundation, imports: []string{"internal/base/ports"}}, // third-party servers for tests
+	"test/testkit": {layer: layerFoundation, imports: []string{"internal/base/ports"}},
+	"test/testbin": {layer: layerFoundation},
+	"test/testrun": {layer: layerFoundation},
 
 	// contract tests
 	"internal/gateway/gatewaytest": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/gateway", "internal/event"}},
@@ -250,14 +250,14 @@ var plan = map[string]rule{
 		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/base/redact", "internal/compat/...",
 		"internal/backup/objects", "internal/backup/objects/s3"}},
 	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
-	"internal/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
+	"test/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/base/vfs/crashfs", "internal/base/vfs/faultfs",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects/memstore"}},
-	"internal/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
-	"internal/sim/whole":     {layer: layerTop, imports: []string{"internal/sim", "internal/sim/simnet", "internal/entity", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/base/vfs/crashfs"}},
-	"internal/sim/mutations": {layer: layerTop},
-	"test/arch":              {layer: layerTop},
-	"test/doctest":           {layer: layerTop}, // documentation tests; use only public interfaces
+	"test/sim/simnet":    {layer: layerTop}, // simulated network; independent of the nodes
+	"test/sim/whole":     {layer: layerTop, imports: []string{"test/sim", "test/sim/simnet", "internal/entity", "internal/node", "internal/gateway", "internal/inspect", "internal/shard", "internal/event", "internal/base/vfs/crashfs"}},
+	"test/sim/mutations": {layer: layerTop},
+	"test/arch":          {layer: layerTop},
+	"test/doctest":       {layer: layerTop}, // documentation tests; use only public interfaces
 
 	// Tests of whole nodes and clusters in one process.
 	"test/integration": {layer: layerTop, imports: []string{"client", "internal/node", "internal/cluster"}},
@@ -321,8 +321,8 @@ var connectors = []string{"internal/subscription/sink", "internal/source/postgre
 // restrictedImports maps dependencies to the only packages that may import them, which confines large or far-reaching
 // dependencies. A key also matches its subpackages. Tests may import any dependency.
 var restrictedImports = map[string][]string{
-	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "internal/sim", "internal/cluster/transport", "internal/node"},
-	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "internal/sim", "internal/sim/whole"},
+	"go.etcd.io/raft/v3":            {"internal/replica", "internal/shard", "internal/cluster/meta", "internal/cluster", "internal/inspect", "test/sim", "internal/cluster/transport", "internal/node"},
+	"github.com/cockroachdb/pebble": {"internal/index", "internal/shard", "test/sim", "test/sim/whole"},
 	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/server/admin", "internal/server/rpc", "internal/server/grpc", "internal/cluster/transport", "internal/compat/...", "internal/node", "test/apps/...", "bench/cosbench"},
 	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/server/otlp"},
@@ -345,10 +345,10 @@ var restrictedImports = map[string][]string{
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
 	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop"},
 	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
-	"github.com/anishathalye":         {"internal/sim"},
-	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "internal/testkit", "internal/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
+	"github.com/anishathalye":         {"test/sim"},
+	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "test/testkit", "test/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
 	"pgregory.net/rapid":              {},
-	"github.com/rogpeppe/go-internal": {"internal/testbin"},
+	"github.com/rogpeppe/go-internal": {"test/testbin"},
 	"go.uber.org/goleak":              {},
 	"github.com/google/go-cmp":        {},
 }

@@ -102,7 +102,7 @@ func hasReason(c *ast.CallExpr) bool {
 func TestBubblesUseTestkit(t *testing.T) {
 	forEachSource(t, func(s source) {
 		calls(s, func(c *ast.CallExpr, f *ast.SelectorExpr) {
-			if pkg, ok := f.X.(*ast.Ident); ok && pkg.Name == "synctest" && f.Sel.Name == "Test" && s.pkg() != "internal/testkit" {
+			if pkg, ok := f.X.(*ast.Ident); ok && pkg.Name == "synctest" && f.Sel.Name == "Test" && s.pkg() != "test/testkit" {
 				t.Errorf("%s: synctest.Test can crash the race detector: use testkit.Bubble", s.at(c.Pos()))
 			}
 		})

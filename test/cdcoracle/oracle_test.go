@@ -13,8 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testbin"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testbin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var (

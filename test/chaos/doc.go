@@ -28,7 +28,7 @@
 //
 // # Limitations
 //
-// These tests do not drop unsynced writes, tear writes or flip bits; the simulator (internal/sim) does. A run cannot be
+// These tests do not drop unsynced writes, tear writes or flip bits; the simulator (test/sim) does. A run cannot be
 // replayed exactly, because the seed determines the faults but not the timing. On failure, the test prints a timeline
 // of the faults and the operations that failed or were slow.
 package chaos

@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/testbin"
+	"github.com/gesta-db/gesta/test/testbin"
 )
 
 // Every node listens on these ports in its own network namespace.

@@ -20,8 +20,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testbin"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testbin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const token = "test-token"

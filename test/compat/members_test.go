@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestSerializedNames checks the names that reach disk, another node or another program, without running anything.

@@ -18,7 +18,7 @@ import (
 	"google.golang.org/grpc/credentials/insecure"
 
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // These tests run a "gesta as" mode from the release's binary, and then from the current code with the same variables

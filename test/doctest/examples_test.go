@@ -10,8 +10,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/testbin"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testbin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // tools matches optional programs. A page is skipped if it uses one that is not installed.

@@ -5,7 +5,7 @@ package doctest
 import (
 	"regexp"
 
-	"github.com/gesta-db/gesta/internal/testbin"
+	"github.com/gesta-db/gesta/test/testbin"
 )
 
 // sdkMark matches the comment with which a page asks for an SDK in its directory.

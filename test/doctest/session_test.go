@@ -19,7 +19,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // commandTimeout is how long one command of a page may take on a busy machine.

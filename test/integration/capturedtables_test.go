@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/source"
 	mysqlsource "github.com/gesta-db/gesta/internal/source/mysql"
 	postgressource "github.com/gesta-db/gesta/internal/source/postgres"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // databaseSources returns the option that adds the PostgreSQL and MySQL sources.

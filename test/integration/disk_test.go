@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 
 	"github.com/gesta-db/gesta/internal/base/vfs"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // firstError is a slog.Handler that sends the first error message to a channel.

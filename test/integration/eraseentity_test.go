@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // An entity's event can be erased once a snapshot that the attached handler can read covers it. The entity then loads

@@ -18,7 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // erasureFixture is a node whose SQLite files and log output are in its data directory. It runs in virtual time.

@@ -25,8 +25,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 	httpsink "github.com/gesta-db/gesta/internal/subscription/sink/http"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
-	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 type (

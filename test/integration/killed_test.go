@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // Environment variables that make the test binary run as a killable node.

@@ -28,7 +28,7 @@ import (
 	hook "github.com/gesta-db/gesta/internal/subscription/sink/http"
 	"github.com/gesta-db/gesta/internal/subscription/sink/kafka"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // killedNode is the environment variable that makes the test binary run as a cluster node.

@@ -4,7 +4,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // moveTo assigns new peer addresses to stopped nodes, and sets their seed addresses.

@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestCommandsAreDecidedOnce loses the progress of a subscription to entities after the deduplication window has passed.

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestLagOfPaused checks that a paused subscription reports its lag, also after a restart.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/node"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // alarmCommand sets, cancels or rings an alarm. An alarm that rings sets itself again Repeat times.

@@ -15,8 +15,8 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/client/conformance"
 	"github.com/gesta-db/gesta/internal/cli/localcluster"
-	"github.com/gesta-db/gesta/internal/testbin"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testbin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // cluster is three real nodes and a client for checking them.

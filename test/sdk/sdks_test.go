@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client/conformance"
-	"github.com/gesta-db/gesta/internal/testbin"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testbin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // root is the repository root.

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // showsExamples run the programs in testdata, which use the main features of each SDK in a few lines.

@@ -22,7 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/inspect"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/seglog"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // faultFixture is a backup of two shards, with a request that needs sealed segments, chunks and a repeated erasure.

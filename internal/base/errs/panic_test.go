@@ -12,7 +12,7 @@ import (
 	"testing/synctest"
 	"unicode/utf8"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestGuard(t *testing.T) {

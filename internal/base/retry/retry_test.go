@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestBackoffDoublesUpToMaxAndResets(t *testing.T) {

@@ -23,7 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/ports"
 	"github.com/gesta-db/gesta/internal/cli"
 	"github.com/gesta-db/gesta/internal/node"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func TestMain(m *testing.M) {

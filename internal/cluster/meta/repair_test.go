@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
 	"github.com/gesta-db/gesta/internal/replica"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // segments returns the names of the log's files.

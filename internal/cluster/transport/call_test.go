@@ -12,7 +12,7 @@ import (
 	"google.golang.org/grpc"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func nameOf(names chan<- string) func(context.Context, Peer, string, []byte) ([]byte, error) {

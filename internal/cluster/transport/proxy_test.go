@@ -6,7 +6,7 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // proxy sits between two nodes. It can stall either direction, to simulate a frozen process or a partition, or close

@@ -18,7 +18,7 @@ import (
 	"go.etcd.io/raft/v3/raftpb"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // authority is the certificate authority of one test.

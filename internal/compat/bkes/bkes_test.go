@@ -14,8 +14,8 @@ import (
 
 	"github.com/gesta-db/gesta/internal/compat/bkes"
 	"github.com/gesta-db/gesta/internal/compat/bkes/bkespb"
-	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestRecordsMatchKafka adds records and compares the API's view with Kafka's.

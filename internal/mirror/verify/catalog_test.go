@@ -7,7 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // partialModel also selects two tables that it does not capture. The mirror reads the topic of only one.

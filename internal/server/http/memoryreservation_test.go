@@ -9,7 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // openWithMemoryLimit returns a server with the smallest shared budgets: 8 MiB each for requests and responses.

@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // Requests without a slot wait briefly, and are then admitted one at a time unless memory is low.

@@ -8,7 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const swapColumns = "alter table items rename column a to b, rename column b to a"

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client/conformance"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // Each kind of step fails if the client does something else. The scripts demand wrong behavior of a correct client.

@@ -18,10 +18,10 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/journal"
-	"github.com/gesta-db/gesta/internal/testbin"
-	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/cosjournal"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testbin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestKilledImportOfAJournal kills a Chief of State journal import and its target server in turn. Every event must end

@@ -12,9 +12,9 @@ import (
 	driver "github.com/go-sql-driver/mysql"
 
 	"github.com/gesta-db/gesta/internal/connector/mysql"
-	"github.com/gesta-db/gesta/internal/testbin"
-	"github.com/gesta-db/gesta/internal/testkit"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testbin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 const mysqlSource = `

@@ -17,8 +17,8 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
-	"github.com/gesta-db/gesta/internal/testbin"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testbin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // orderTables defines two projections in one file: the latest event of each order, and sums that would reveal a

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/testbin"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testbin"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var reservationCount = flag.Int("reservations", 1200, "number of reservations in TestReservationsArePaidOrExpiredOnce")

@@ -6,8 +6,8 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/testbin"
 	"github.com/gesta-db/gesta/test/servers"
+	"github.com/gesta-db/gesta/test/testbin"
 )
 
 // TestManagedMySQLSource pauses, resumes, resyncs and deletes a MySQL source through the CLI, and checks the log after

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/testbin"
+	"github.com/gesta-db/gesta/test/testbin"
 )
 
 func TestServerSurvivesClosedLogPipe(t *testing.T) {

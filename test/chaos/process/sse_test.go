@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/testbin"
+	"github.com/gesta-db/gesta/test/testbin"
 )
 
 // TestServerSentEventsResumeAfterRestarts follows a shard with Last-Event-ID, like a browser, across graceful restarts

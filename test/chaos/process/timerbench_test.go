@@ -14,7 +14,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // Each benchmark runs one scenario on three nodes. Use -benchtime 1x, and -count for more samples.

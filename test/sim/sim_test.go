@@ -37,7 +37,7 @@ func alone(seed uint64) Config { return Config{Seed: seed, Nodes: 1, Steps: *ste
 // TestSeeds runs many seeds with three nodes. A failing seed is run again with its trace in the test's output. To run
 // one seed:
 //
-//	go test ./internal/sim -run TestSeeds -seed N -seeds 1
+//	go test ./test/sim -run TestSeeds -seed N -seeds 1
 func TestSeeds(t *testing.T) {
 	var total Stats
 	runAll(t, seeds(), three, Run, total.add)

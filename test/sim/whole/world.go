@@ -13,8 +13,8 @@ import (
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/sim"
-	"github.com/gesta-db/gesta/internal/sim/simnet"
+	"github.com/gesta-db/gesta/test/sim"
+	"github.com/gesta-db/gesta/test/sim/simnet"
 )
 
 // Config configures a run.

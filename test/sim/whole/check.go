@@ -15,7 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/inspect"
-	"github.com/gesta-db/gesta/internal/sim"
+	"github.com/gesta-db/gesta/test/sim"
 )
 
 // responseTimeout is the time within which an append must complete once all nodes are ready.

@@ -11,7 +11,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/sim/simnet"
+	"github.com/gesta-db/gesta/test/sim/simnet"
 )
 
 // act injects one random fault or administrative action.

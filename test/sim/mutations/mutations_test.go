@@ -109,7 +109,7 @@ func (m *Mutation) runOwnTest(overlay string) (string, error) {
 // runSimulations runs each scenario in batches of a hundred seeds.
 func (m *Mutation) runSimulations(dir, overlay string) (string, error) {
 	binary := filepath.Join(dir, "sim.test")
-	if out, err := in(root, 5*time.Minute, "go", "test", "-c", "-ldflags=-s -w", "-overlay="+overlay, "-o", binary, "./internal/sim"); err != nil {
+	if out, err := in(root, 5*time.Minute, "go", "test", "-c", "-ldflags=-s -w", "-overlay="+overlay, "-o", binary, "./test/sim"); err != nil {
 		return "", fmt.Errorf("%w\n%s", err, out)
 	}
 	began := time.Now()

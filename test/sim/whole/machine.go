@@ -16,7 +16,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/shard"
-	"github.com/gesta-db/gesta/internal/sim/simnet"
+	"github.com/gesta-db/gesta/test/sim/simnet"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 var (
@@ -71,7 +71,7 @@ func runSeed(t *testing.T, seed uint64, bank bool) (stats Stats) {
 	name := filepath.Join(os.TempDir(), fmt.Sprintf("whole-%d.trace", seed))
 	_ = os.WriteFile(name, trace.Bytes(), 0o600)
 	test := map[bool]string{false: "TestWhole", true: "TestBank"}[bank]
-	t.Fatalf("%v\nthe full trace is in %s; to reproduce, possibly in several attempts: go test ./internal/sim/whole -run %s -seed %d -seeds 1", err, name, test, seed)
+	t.Fatalf("%v\nthe full trace is in %s; to reproduce, possibly in several attempts: go test ./test/sim/whole -run %s -seed %d -seeds 1", err, name, test, seed)
 	return stats
 }
 

@@ -33,7 +33,7 @@
 // a time, which keeps the runs of a seed similar. The trace of a failed run is saved to a file. It shows the virtual
 // time in seconds, each fault, the nodes' logs, and every client operation with the result of each attempt.
 //
-//	go test ./internal/sim/whole -run TestWhole -seed N -seeds 1
+//	go test ./test/sim/whole -run TestWhole -seed N -seeds 1
 //
 // # Not covered
 //

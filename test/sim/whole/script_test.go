@@ -15,8 +15,8 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/seglog"
-	"github.com/gesta-db/gesta/internal/sim/simnet"
-	"github.com/gesta-db/gesta/internal/testkit"
+	"github.com/gesta-db/gesta/test/sim/simnet"
+	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // script runs a fixed scenario instead of random faults, followed by all checks.
