@@ -23,8 +23,8 @@ CHAOS := /test/chaos
 
 # Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
 # minutes to compile for it.
-NO_RACE := /api/|/examples/|/internal/(backup/repository|backup/restore|cli|cli/demo|cli/scripts|errs|event|filter|inspect|limits|schema|sim/whole|subscription/sink/sqlite|testrun|vfs/crashfs)$$
-NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|sdk)$$
+NO_RACE := /api/|/examples/|/internal/(backup/repository|backup/restore|cli|cli/demo|cli/scripts|base/errs|event|filter|inspect|base/limits|schema|subscription/sink/sqlite|base/vfs/crashfs)$$
+NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|sdk|sim/whole|testrun)$$
 
 # All packages. Tests start in this order, so that no slow package is left to run alone at the end.
 SLOWEST_FIRST := ./test/... ./internal/source/... ./internal/subscription/... ./...
@@ -32,7 +32,7 @@ SLOWEST_FIRST := ./test/... ./internal/source/... ./internal/subscription/... ./
 # The consensus simulator, and the deterministic simulations in other packages. Those run all their seeds only without the
 # race detector (testkit.Seeds).
 SIMULATOR   := /test/sim$$
-SIMULATIONS := -run '^TestSimulation' $(addprefix ./internal/,source source/backed subscription subscription/sink/kafka timers)
+SIMULATIONS := -run '^TestSimulation' $(addprefix ./internal/,source source/backed subscription subscription/sink/kafka action/timers)
 
 # If Go is missing or too old, tools/golang downloads it into bin/tools/go.
 ifneq ($(filter-out help clean,$(MAKECMDGOALS)),)

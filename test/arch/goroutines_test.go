@@ -13,12 +13,12 @@ import (
 )
 
 // connectorDirs are the directories under internal whose goroutines must not crash the node.
-var connectorDirs = []string{"kafka", "mysql", "source", "subscription"}
+var connectorDirs = []string{"connector", "mirror", "source", "subscription"}
 
 // unguardedPrefixes name the files in connectorDirs that run no connector code: test support, and the server side of
 // the consumer and peer protocols.
 var unguardedPrefixes = []string{
-	"kafka/kafkatest/", "subscription/sink/sqlsink/sqlsinktest/",
+	"connector/kafka/kafkatest/", "mirror/verify/", "subscription/sink/sqlsink/sqlsinktest/",
 	"subscription/consumer", "subscription/hub.go", "subscription/server.go",
 }
 

@@ -41,11 +41,11 @@ func TestPlanPointsDown(t *testing.T) {
 	}
 }
 
-// TestServersAreIndependent checks that no server imports another. internal/server/rpc is a shared base, not a server.
+// TestServersAreIndependent checks that no server imports another. The packages rpc and admin are shared, and not servers.
 func TestServersAreIndependent(t *testing.T) {
 	for name, from := range plan {
 		for _, to := range from.imports {
-			if strings.HasPrefix(name, "internal/server/") && strings.HasPrefix(to, "internal/server/") && to != "internal/server/rpc" {
+			if strings.HasPrefix(name, "internal/server/") && strings.HasPrefix(to, "internal/server/") && to != "internal/server/rpc" && to != "internal/server/admin" {
 				t.Errorf("%s may import %s", name, to)
 			}
 		}
