@@ -2,12 +2,12 @@ package apply
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -18,12 +18,12 @@ type Nodes interface {
 	// For returns the nodes that may run a *resource.Subscription or *resource.Source. It returns an Invalid error if
 	// the resource names no existing node.
 	For(body any) ([]string, error)
-	// Ask calls the Server on another node.
-	Ask(ctx context.Context, node, method string, body []byte) ([]byte, error)
+	// Sender returns the function that sends requests to another node.
+	Sender(node string) peer.Sender
 }
 
 // methodTry is the peer method that checks whether a resource would currently work on a node.
-const methodTry = "resources.try"
+var methodTry = peer.NewMethod[resource.Resource, outcome]("resources.try")
 
 // outcome is the result of one node's check. Code is empty on success.
 type outcome struct {
@@ -34,17 +34,14 @@ type outcome struct {
 	unreachable bool // the node did not respond
 }
 
-// AnswerPeer handles another node's request. handled is false if the method does not belong to this package.
-func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
-	if method != methodTry {
-		return nil, false, nil
-	}
-	var r resource.Resource
-	if err := json.Unmarshal(body, &r); err != nil || len(r.Versions) == 0 {
-		return nil, true, errs.New(errs.Unsupported, "this node cannot parse the resource: %w", err)
-	}
-	answer, err = json.Marshal(s.tryLocal(ctx, &r, nil))
-	return answer, true, err
+// ServePeers registers the handlers for other nodes' requests.
+func (s *Server) ServePeers(mux *peer.Mux) {
+	methodTry.Handle(mux, func(ctx context.Context, r resource.Resource) (outcome, error) {
+		if len(r.Versions) == 0 {
+			return outcome{}, errs.New(errs.Unsupported, "this node cannot parse the resource: it has no version")
+		}
+		return s.tryLocal(ctx, &r, nil), nil
+	})
 }
 
 // tryLocal checks a resource on this node. by is the schema view to use, or nil for the current one.
@@ -119,15 +116,8 @@ func groupOutcomes(nodes []string, found []outcome) (all []*finding) {
 }
 
 // tryRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
-func (s *Server) tryRemote(ctx context.Context, node string, r *resource.Resource) (o outcome) {
-	request, err := json.Marshal(r)
-	if err != nil {
-		return outcome{Code: errs.Internal, Message: err.Error()}
-	}
-	answer, err := s.Nodes.Ask(ctx, node, methodTry, request)
-	if err == nil {
-		err = json.Unmarshal(answer, &o)
-	}
+func (s *Server) tryRemote(ctx context.Context, node string, r *resource.Resource) outcome {
+	o, err := methodTry.Send(ctx, s.Nodes.Sender(node), *r)
 	if err != nil && errs.CodeOf(err) != errs.Unsupported {
 		return outcome{unreachable: true}
 	}

@@ -100,8 +100,7 @@ func (c *fakeCluster) Leader(uint32) uint64 {
 }
 
 func (c *fakeCluster) Call(ctx context.Context, _ uint64, method string, body []byte) ([]byte, error) {
-	answer, _, err := c.coordinator.server.AnswerPeer(ctx, method, body)
-	return answer, err
+	return c.coordinator.server.local.Serve(ctx, method, body)
 }
 
 // start starts a server that leads the given shards.

@@ -30,7 +30,7 @@ func (s *Server) Flush(ctx context.Context) {
 				return
 			}
 			q := &gestav1.CreateRestorePointRequest{Name: one.resource.Name, Point: flushPoint}
-			if err := s.callCoordinator(ctx, methodCreatePoint, q, &gestav1.CreateRestorePointResponse{}); err != nil {
+			if _, err := methodCreatePoint.Send(ctx, s.leader(coordinatorShard), q); err != nil {
 				one.log.Warn("the backup did not catch up before a deletion; the last seconds before it may not be restorable", "error", err)
 			}
 		})

@@ -133,10 +133,6 @@ func permanent(err error) error {
 
 // probeAll runs a probe on all nodes. It returns the first failure, and a note for each node that is unreachable.
 func (s *Server) probeAll(ctx context.Context, call probeCall) (notes []string, err error) {
-	body, err := json.Marshal(call)
-	if err != nil {
-		return nil, err
-	}
 	members := s.o.Meta.Members()
 	if len(members) == 0 { // this node has not registered yet
 		members = []meta.Member{{Replica: s.o.Nodes.Self()}}
@@ -149,12 +145,7 @@ func (s *Server) probeAll(ctx context.Context, call probeCall) (notes []string, 
 	}
 	var probed sync.WaitGroup
 	for i, m := range members {
-		probed.Go(func() {
-			var answer []byte
-			if answer, unreachable[i] = s.call(ctx, m.Replica, methodProbe, body); unreachable[i] == nil {
-				unreachable[i] = json.Unmarshal(answer, &results[i])
-			}
-		})
+		probed.Go(func() { results[i], unreachable[i] = methodProbe.Send(ctx, s.node(m.Replica), call) })
 	}
 	probed.Wait()
 	for i, m := range members {
@@ -170,16 +161,11 @@ func (s *Server) probeAll(ctx context.Context, call probeCall) (notes []string, 
 	return notes, nil
 }
 
-func (s *Server) answerProbe(ctx context.Context, body []byte) ([]byte, error) {
-	var call probeCall
-	if err := json.Unmarshal(body, &call); err != nil {
-		return nil, errs.New(errs.Invalid, "cannot decode the request: %w", err)
-	}
-	var result probeResult
+func (s *Server) handleProbe(ctx context.Context, call probeCall) (result probeResult, _ error) {
 	if err := s.probe(ctx, call); err != nil {
 		result = probeResult{Code: errs.CodeOf(err), Message: err.Error()}
 	}
-	return json.Marshal(result)
+	return result, nil
 }
 
 // probe tests the store from this node, and opens the repository if there is one.

@@ -3,7 +3,6 @@ package backup
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"slices"
 	"sync"
@@ -233,13 +232,8 @@ func (r *runner) ship(ctx context.Context, q Request) {
 	s, result := r.session, shipResult{request: q}
 	call, cancel := context.WithTimeout(ctx, shipTimeout)
 	defer cancel()
-	body, err := json.Marshal(shipCall{Backup: s.resource.Name, Version: s.resource.Version().Change, Timeline: s.timeline, Request: q})
-	if err == nil {
-		body, err = s.server.callLeader(call, q.After.Chain.Shard, methodShip, body)
-	}
-	if result.err = err; err == nil {
-		result.err = json.Unmarshal(body, &result.report)
-	}
+	result.report, result.err = methodShip.Send(call, s.server.leader(q.After.Chain.Shard),
+		shipCall{Backup: s.resource.Name, Version: s.resource.Version().Change, Timeline: s.timeline, Request: q})
 	select {
 	case r.reports <- result:
 	case <-ctx.Done():

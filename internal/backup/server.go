@@ -3,7 +3,6 @@ package backup
 import (
 	"context"
 	"crypto/rand"
-	"encoding/json"
 	"log/slog"
 	"maps"
 	"slices"
@@ -22,6 +21,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -33,13 +33,13 @@ const (
 )
 
 // The peer methods. The leader of a shard answers methodShip, any node methodProbe, and the coordinator the others.
-const (
-	methodShip        = "backup.ship"
-	methodProbe       = "backup.probe"
-	methodStatus      = "backup.status"
-	methodCreatePoint = "backup.create_point"
-	methodDeletePoint = "backup.delete_point"
-	methodVerify      = "backup.verify"
+var (
+	methodShip        = peer.NewMethod[shipCall, Report]("backup.ship")
+	methodProbe       = peer.NewMethod[probeCall, probeResult]("backup.probe")
+	methodStatus      = peer.NewMethod[*gestav1.ListBackupsRequest, *gestav1.BackupStatus]("backup.status")
+	methodCreatePoint = peer.NewMethod[*gestav1.CreateRestorePointRequest, *gestav1.CreateRestorePointResponse]("backup.create_point")
+	methodDeletePoint = peer.NewMethod[*gestav1.DeleteRestorePointRequest, *gestav1.DeleteRestorePointResponse]("backup.delete_point")
+	methodVerify      = peer.NewMethod[*gestav1.VerifyBackupRequest, *gestav1.VerifyBackupResponse]("backup.verify")
 )
 
 // Meta is the part of meta.Meta that backups use.
@@ -57,8 +57,7 @@ type Nodes interface {
 	Self() uint64
 	// Leader returns the leader of a shard, or 0 if none is known.
 	Leader(shard uint32) uint64
-	// Call calls AnswerPeer on another node.
-	Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error)
+	peer.Caller
 }
 
 // Options holds the dependencies of a Server.
@@ -85,6 +84,7 @@ type Options struct {
 type Server struct {
 	gestav1.UnimplementedBackupsServer
 	o      Options
+	local  peer.Mux // serves the requests that this node sends to itself
 	ctx    context.Context
 	cancel context.CancelFunc
 
@@ -103,6 +103,7 @@ type Server struct {
 func NewServer(o Options) *Server {
 	s := &Server{o: o, leads: map[uint32]*leadership{}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
+	s.ServePeers(&s.local)
 	s.start(s.follow)
 	return s
 }
@@ -265,113 +266,83 @@ func (s *Server) CreateRestorePoint(ctx context.Context, q *gestav1.CreateRestor
 	if err := repository.CheckPointName(q.GetPoint()); err != nil {
 		return nil, err
 	}
-	response := &gestav1.CreateRestorePointResponse{}
-	return response, s.callCoordinator(ctx, methodCreatePoint, q, response)
+	return methodCreatePoint.Send(ctx, s.leader(coordinatorShard), q)
 }
 
 // DeleteRestorePoint deletes a named restore point.
 func (s *Server) DeleteRestorePoint(ctx context.Context, q *gestav1.DeleteRestorePointRequest) (*gestav1.DeleteRestorePointResponse, error) {
-	response := &gestav1.DeleteRestorePointResponse{}
-	return response, s.callCoordinator(ctx, methodDeletePoint, q, response)
+	return methodDeletePoint.Send(ctx, s.leader(coordinatorShard), q)
 }
 
 // VerifyBackup starts a verification or reports its progress.
 func (s *Server) VerifyBackup(ctx context.Context, q *gestav1.VerifyBackupRequest) (*gestav1.VerifyBackupResponse, error) {
-	response := &gestav1.VerifyBackupResponse{}
-	return response, s.callCoordinator(ctx, methodVerify, q, response)
+	return methodVerify.Send(ctx, s.leader(coordinatorShard), q)
 }
 
-// callCoordinator calls a peer method on the node that runs the coordinators.
-func (s *Server) callCoordinator(ctx context.Context, method string, request, response proto.Message) error {
-	body, err := proto.Marshal(request)
-	if err == nil {
-		body, err = s.callLeader(ctx, coordinatorShard, method, body)
+// leader returns the function that sends requests to the leader of a shard.
+func (s *Server) leader(shard uint32) peer.Sender {
+	return func(ctx context.Context, method string, body []byte) ([]byte, error) {
+		leader := s.o.Nodes.Leader(shard)
+		if leader == 0 {
+			return nil, errs.New(errs.NoLeader, "shard %d has no leader", shard)
+		}
+		return s.node(leader)(ctx, method, body)
 	}
-	if err != nil {
-		return err
-	}
-	return proto.Unmarshal(body, response)
 }
 
-// callLeader calls a peer method on the leader of a shard.
-func (s *Server) callLeader(ctx context.Context, shard uint32, method string, body []byte) ([]byte, error) {
-	leader := s.o.Nodes.Leader(shard)
-	if leader == 0 {
-		return nil, errs.New(errs.NoLeader, "shard %d has no leader", shard)
+// node returns the function that sends requests to a node, which may be this one.
+func (s *Server) node(id uint64) peer.Sender {
+	if id == s.o.Nodes.Self() {
+		return s.local.Serve
 	}
-	return s.call(ctx, leader, method, body)
+	return peer.To(s.o.Nodes, id)
 }
 
-// call calls a peer method on any node, including this one.
-func (s *Server) call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error) {
-	if to != s.o.Nodes.Self() {
-		return s.o.Nodes.Call(ctx, to, method, body)
-	}
-	answer, _, err := s.AnswerPeer(ctx, method, body)
-	return answer, err
+// ServePeers registers the handlers for other nodes' requests.
+func (s *Server) ServePeers(mux *peer.Mux) {
+	methodShip.Handle(mux, recovering(s, s.handleShip))
+	methodProbe.Handle(mux, recovering(s, s.handleProbe))
+	methodStatus.Handle(mux, coordinate(s, func(_ context.Context, r *runner, _ *gestav1.ListBackupsRequest) (*gestav1.BackupStatus, error) {
+		return r.status.Load(), nil
+	}))
+	methodCreatePoint.Handle(mux, coordinate(s, func(ctx context.Context, r *runner, q *gestav1.CreateRestorePointRequest) (*gestav1.CreateRestorePointResponse, error) {
+		p, err := r.requestPoint(ctx, q.GetPoint(), true)
+		return &gestav1.CreateRestorePointResponse{Point: &gestav1.RestorePoint{Name: p.Name, Time: timestamp(p.Time)}}, err
+	}))
+	methodDeletePoint.Handle(mux, coordinate(s, func(ctx context.Context, r *runner, q *gestav1.DeleteRestorePointRequest) (*gestav1.DeleteRestorePointResponse, error) {
+		_, err := r.requestPoint(ctx, q.GetPoint(), false)
+		return &gestav1.DeleteRestorePointResponse{}, err
+	}))
+	methodVerify.Handle(mux, coordinate(s, func(ctx context.Context, r *runner, q *gestav1.VerifyBackupRequest) (*gestav1.VerifyBackupResponse, error) {
+		return r.verify(ctx, q.GetRun())
+	}))
 }
 
-// AnswerPeer handles another node's request. handled is false if the method does not belong to this package.
-func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
-	defer func() { errs.LogPanic(s.o.Logger, err) }()
-	defer errs.Recover(&err)
-	handled = true
-	switch method {
-	case methodShip:
-		answer, err = s.answerShip(ctx, body)
-	case methodProbe:
-		answer, err = s.answerProbe(ctx, body)
-	case methodStatus:
-		answer, err = coordinate(ctx, s, body, &gestav1.ListBackupsRequest{}, func(r *runner, _ *gestav1.ListBackupsRequest) (proto.Message, error) {
-			return r.status.Load(), nil
-		})
-	case methodCreatePoint:
-		answer, err = coordinate(ctx, s, body, &gestav1.CreateRestorePointRequest{}, func(r *runner, q *gestav1.CreateRestorePointRequest) (proto.Message, error) {
-			p, err := r.requestPoint(ctx, q.GetPoint(), true)
-			return &gestav1.CreateRestorePointResponse{Point: &gestav1.RestorePoint{Name: p.Name, Time: timestamp(p.Time)}}, err
-		})
-	case methodDeletePoint:
-		answer, err = coordinate(ctx, s, body, &gestav1.DeleteRestorePointRequest{}, func(r *runner, q *gestav1.DeleteRestorePointRequest) (proto.Message, error) {
-			_, err := r.requestPoint(ctx, q.GetPoint(), false)
-			return &gestav1.DeleteRestorePointResponse{}, err
-		})
-	case methodVerify:
-		answer, err = coordinate(ctx, s, body, &gestav1.VerifyBackupRequest{}, func(r *runner, q *gestav1.VerifyBackupRequest) (proto.Message, error) {
-			return r.verify(ctx, q.GetRun())
-		})
-	default:
-		handled = false
+// recovering returns a handler that logs a panic of serve and returns it as an error.
+func recovering[Q, R any](s *Server, serve func(context.Context, Q) (R, error)) func(context.Context, Q) (R, error) {
+	return func(ctx context.Context, q Q) (response R, err error) {
+		defer func() { errs.LogPanic(s.o.Logger, err) }()
+		defer errs.Recover(&err)
+		return serve(ctx, q)
 	}
-	return answer, handled, err
 }
 
-// namedRequest is a request that names a backup.
-type namedRequest interface {
-	proto.Message
-	GetName() string
-}
-
-// coordinate decodes body into q, and calls handle with the local coordinator of the backup that q names.
-func coordinate[Q namedRequest](ctx context.Context, s *Server, body []byte, q Q, handle func(*runner, Q) (proto.Message, error)) ([]byte, error) {
-	if err := proto.Unmarshal(body, q); err != nil {
-		return nil, errs.New(errs.Invalid, "cannot decode the request: %w", err)
-	}
-	s.tryRefresh(ctx)
-	one, err := s.lookup(q.GetName())
-	if err != nil {
-		return nil, err
-	}
-	s.mu.Lock()
-	r := one.coordinatorLocked()
-	s.mu.Unlock()
-	if r == nil {
-		return nil, errs.New(errs.NoLeader, "the leader of shard %d is changing; retry", coordinatorShard)
-	}
-	response, err := handle(r, q)
-	if err != nil {
-		return nil, err
-	}
-	return proto.Marshal(response)
+// coordinate returns a handler that calls serve with the local coordinator of the backup that the request names.
+func coordinate[Q interface{ GetName() string }, R any](s *Server, serve func(context.Context, *runner, Q) (R, error)) func(context.Context, Q) (R, error) {
+	return recovering(s, func(ctx context.Context, q Q) (none R, _ error) {
+		s.tryRefresh(ctx)
+		one, err := s.lookup(q.GetName())
+		if err != nil {
+			return none, err
+		}
+		s.mu.Lock()
+		r := one.coordinatorLocked()
+		s.mu.Unlock()
+		if r == nil {
+			return none, errs.New(errs.NoLeader, "the leader of shard %d is changing; retry", coordinatorShard)
+		}
+		return serve(ctx, r, q)
+	})
 }
 
 // shipCall is the body of methodShip. Version and Timeline ensure that both nodes use the same repository.
@@ -382,11 +353,7 @@ type shipCall struct {
 	Request  Request `json:"request"`
 }
 
-func (s *Server) answerShip(ctx context.Context, body []byte) ([]byte, error) {
-	var call shipCall
-	if err := json.Unmarshal(body, &call); err != nil {
-		return nil, errs.New(errs.Invalid, "cannot decode the request: %w", err)
-	}
+func (s *Server) handleShip(ctx context.Context, call shipCall) (Report, error) {
 	matches := func(one *session) bool {
 		return one != nil && one.definition.version == call.Version && one.timeline == call.Timeline && !one.resource.Paused
 	}
@@ -395,12 +362,8 @@ func (s *Server) answerShip(ctx context.Context, body []byte) ([]byte, error) {
 	s.mu.Unlock()
 	if !matches(one) {
 		if one, _ = s.find(ctx, call.Backup); !matches(one) {
-			return nil, errChanged(call.Backup)
+			return Report{}, errChanged(call.Backup)
 		}
 	}
-	report, err := one.ship(ctx, call.Request)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(report)
+	return one.ship(ctx, call.Request)
 }

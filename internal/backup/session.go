@@ -257,8 +257,8 @@ func (s *session) lastStatusLocked() *gestav1.BackupStatus {
 func (s *session) fetchStatus(ctx context.Context) *gestav1.BackupStatus {
 	ctx, cancel := context.WithTimeout(ctx, statusTimeout)
 	defer cancel()
-	st := &gestav1.BackupStatus{}
-	if err := s.server.callCoordinator(ctx, methodStatus, &gestav1.ListBackupsRequest{Name: s.resource.Name}, st); err != nil {
+	st, err := methodStatus.Send(ctx, s.server.leader(coordinatorShard), &gestav1.ListBackupsRequest{Name: s.resource.Name})
+	if err != nil {
 		if st = s.initialStatus(); st.State != Paused {
 			st.State, st.Reason = Retrying, "cannot reach the backup's coordinator, which runs on the leader of shard 1: "+err.Error()
 		}

@@ -45,7 +45,8 @@ func (a *admin) TransferShard(ctx context.Context, number uint32, node string) e
 		return errs.New(errs.NotFound, "node %s not found in the cluster", node).With("node", node)
 	}
 	if number == metaGroup {
-		return a.rpc.retryAtLeader(ctx, methodTransfer, transferRequest{number, node})
+		_, err := methodTransfer.Send(ctx, a.rpc.retryAtLeader, transferRequest{number, node})
+		return err
 	}
 	s, ok := m.Shard(number)
 	if !ok {
@@ -62,21 +63,17 @@ func (a *admin) TransferShard(ctx context.Context, number uint32, node string) e
 }
 
 // handleTransfer serves methodTransfer on the meta group's leader: it starts to transfer that group's leadership.
-func (a *admin) handleTransfer(ctx context.Context, body []byte) (any, error) {
-	t, err := decode[transferRequest](body)
-	if err != nil {
-		return nil, err
-	}
+func (a *admin) handleTransfer(ctx context.Context, t transferRequest) (struct{}, error) {
 	m, err := a.roster.openedMeta()
 	if err != nil {
-		return nil, err
+		return struct{}{}, err
 	}
 	to, ok := a.roster.memberNamed(t.Node)
 	if !ok {
-		return nil, errs.New(errs.NotFound, "node %s not found in the cluster", t.Node).With("node", t.Node)
+		return struct{}{}, errs.New(errs.NotFound, "node %s not found in the cluster", t.Node).With("node", t.Node)
 	}
 	if err := a.checkCanLead(ctx, metaGroup, to); err != nil {
-		return nil, err
+		return struct{}{}, err
 	}
 	return struct{}{}, m.Transfer(to.Replica)
 }

@@ -51,7 +51,7 @@ func (rm *replicaManager) catchUp(number uint32, m shard.Manifest) error {
 // reportInstalled sends the result of a catch-up to the leader that offered the snapshot. A failure is only logged,
 // because the leader repeats its offer.
 func (rm *replicaManager) reportInstalled(leader uint64, in installResult) {
-	if err := rm.rpc.callWithTimeout(rm.life.ctx, callTimeout, leader, methodInstalled, in, nil); err != nil {
+	if _, err := methodInstalled.Send(rm.life.ctx, rm.rpc.node(leader).WithTimeout(callTimeout), in); err != nil {
 		rm.o.Logger.Debug("failed to report installed segments to the leader; it will offer them again", "error", err)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/replica"
 	"github.com/gesta-db/gesta/internal/shard"
 )
@@ -59,7 +60,7 @@ func New(o Options) *Host {
 		o: &h.o, roster: &h.roster, peerReports: map[uint64]peerReport{},
 		placements: map[uint32]placementRecord{}, leaderReports: map[uint32]leaderReport{},
 	}
-	h.peerRPC = peerRPC{o: &h.o, roster: &h.roster, health: &h.healthTracker}
+	h.peerRPC = peerRPC{o: &h.o, roster: &h.roster, health: &h.healthTracker, local: new(peer.Mux)}
 	h.prober = prober{o: &h.o, life: &h.life, roster: &h.roster, addrs: &h.addressBook, rpc: &h.peerRPC}
 	h.bootstrapper = bootstrapper{
 		o: &h.o, life: &h.life, roster: &h.roster, addrs: &h.addressBook, rpc: &h.peerRPC, prober: &h.prober,
@@ -115,26 +116,24 @@ func New(o Options) *Host {
 	h.life.ctx, h.life.stop = context.WithCancel(context.Background())
 	h.healthTracker.serving.Store(&map[string]kindInfo{})
 	h.healthTracker.leaders.Store(&map[uint32]uint64{})
-	h.peerRPC.handlers = h.rpcHandlers()
+	h.ServePeers(h.peerRPC.local)
 	return h
 }
 
-// rpcHandlers maps each RPC method to the component that serves it.
-func (h *Host) rpcHandlers() map[string]rpcHandler {
-	return map[string]rpcHandler{
-		methodProbe:        h.prober.handleProbe,
-		methodJoin:         h.bootstrapper.handleJoin,
-		methodPropose:      h.peerRPC.handlePropose,
-		methodMetaState:    h.peerRPC.handleMetaState,
-		methodRemove:       h.nodeRemover.handleRemove,
-		methodTransfer:     h.admin.handleTransfer,
-		methodRemovalLock:  h.members.handleRemovalLock,
-		methodProbeReplica: h.replicaSet.handleProbeReplica,
-		methodInstalled:    h.replicaSet.handleInstalled,
-		methodDigests:      h.replicaSet.handleDigests,
-		methodOffer:        h.replicaSet.handleOffer,
-		methodSurvivorInfo: h.rescuer.handleSurvivorInfo,
-	}
+// ServePeers registers the component that serves each RPC.
+func (h *Host) ServePeers(mux *peer.Mux) {
+	methodProbe.Handle(mux, h.prober.handleProbe)
+	methodJoin.Handle(mux, h.bootstrapper.handleJoin)
+	methodPropose.Handle(mux, h.peerRPC.handlePropose)
+	methodMetaState.Handle(mux, h.peerRPC.handleMetaState)
+	methodRemove.Handle(mux, h.nodeRemover.handleRemove)
+	methodTransfer.Handle(mux, h.admin.handleTransfer)
+	methodRemovalLock.Handle(mux, h.members.handleRemovalLock)
+	methodProbeReplica.Handle(mux, h.replicaSet.handleProbeReplica)
+	methodInstalled.Handle(mux, h.replicaSet.handleInstalled)
+	methodDigests.Handle(mux, h.replicaSet.handleDigests)
+	methodOffer.Handle(mux, h.replicaSet.handleOffer)
+	methodSurvivorInfo.Handle(mux, h.rescuer.handleSurvivorInfo)
 }
 
 // Open bootstraps or joins the cluster and opens this node's replicas. In a single-node cluster it returns once the

@@ -63,7 +63,7 @@ func (b *bootstrapper) joinRound(ctx context.Context, seeds func(context.Context
 			continue
 		}
 		var got joinResponse
-		if reason = b.rpc.callAddr(ctx, addr, methodJoin, joinRequest{Member: b.o.Self, Wait: b.o.Forming.Wait}, &got); reason != nil {
+		if got, reason = methodJoin.Send(ctx, b.rpc.addr(addr), joinRequest{Member: b.o.Self, Wait: b.o.Forming.Wait}); reason != nil {
 			if isPermanent(reason) {
 				return false, reason
 			}
@@ -79,34 +79,30 @@ func (b *bootstrapper) joinRound(ctx context.Context, seeds func(context.Context
 
 // handleJoin serves methodJoin: it validates the node and registers it in the meta group. Existing members also send
 // this request, to find out whether they were removed.
-func (b *bootstrapper) handleJoin(ctx context.Context, body []byte) (any, error) {
-	j, err := decode[joinRequest](body)
-	if err != nil {
-		return nil, err
-	}
+func (b *bootstrapper) handleJoin(ctx context.Context, j joinRequest) (joinResponse, error) {
 	m, err := b.roster.openedMeta()
 	if err != nil {
-		return nil, err
+		return joinResponse{}, err
 	}
 	if b.life.recovering.Load() {
-		return nil, errs.New(errs.Unavailable, "node %s is completing a forced recovery and cannot accept new members yet; retry", b.o.Self.Node)
+		return joinResponse{}, errs.New(errs.Unavailable, "node %s is completing a forced recovery and cannot accept new members yet; retry", b.o.Self.Node)
 	}
 	p := b.prober.probeInfo()
 	if j.Cluster != "" && j.Cluster != p.Cluster {
-		return nil, errForeignCluster(j.Member.Node, j.Cluster, p.Cluster).With("field", "join")
+		return joinResponse{}, errForeignCluster(j.Member.Node, j.Cluster, p.Cluster).With("field", "join")
 	}
 	if err := b.checkFoundersRegistered(); err != nil {
-		return nil, err
+		return joinResponse{}, err
 	}
 	if err := b.checkJoin(m, &j); err != nil {
-		return nil, err
+		return joinResponse{}, err
 	}
 	// Otherwise the new node would serve unauthenticated callers until it learned that access control is enforced.
 	if err := m.BeginClosed(ctx); err != nil {
-		return nil, err
+		return joinResponse{}, err
 	}
 	if err := m.PutMember(ctx, j.Member); err != nil {
-		return nil, err
+		return joinResponse{}, err
 	}
 	return joinResponse{Cluster: p.Cluster, Founders: p.Founders, Members: p.Members}, nil
 }

@@ -16,10 +16,10 @@ type proposeResponse struct {
 }
 
 // handlePropose serves methodPropose: it proposes a meta command that a follower forwarded to this node.
-func (c *peerRPC) handlePropose(ctx context.Context, body []byte) (any, error) {
+func (c *peerRPC) handlePropose(ctx context.Context, body json.RawMessage) (proposeResponse, error) {
 	m, err := c.roster.openedMeta()
 	if err != nil {
-		return nil, err
+		return proposeResponse{}, err
 	}
 	index, err := m.Propose(ctx, body)
 	return proposeResponse{index}, err
@@ -34,7 +34,7 @@ func (c *peerRPC) proposeAt(ctx context.Context, leader uint64, payload []byte) 
 		leader, err = c.metaLeader()
 	}
 	if err == nil {
-		err = c.call(ctx, leader, methodPropose, json.RawMessage(payload), &p)
+		p, err = methodPropose.Send(ctx, c.node(leader), payload)
 	}
 	return p.Index, err
 }
@@ -61,51 +61,48 @@ func (c *peerRPC) fetchMetaState(ctx context.Context) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	var state json.RawMessage
-	err = c.callWithTimeout(ctx, callTimeout, leader, methodMetaState, struct{}{}, &state)
-	return state, err
+	return methodMetaState.Send(ctx, c.node(leader).WithTimeout(callTimeout), struct{}{})
 }
 
 // handleMetaState serves methodMetaState: it returns the meta group's state to a node whose own replica has stopped.
-func (c *peerRPC) handleMetaState(ctx context.Context, _ []byte) (any, error) {
+func (c *peerRPC) handleMetaState(ctx context.Context, _ struct{}) (json.RawMessage, error) {
 	m, err := c.roster.openedMeta()
 	if err != nil {
 		return nil, err
 	}
-	state, err := m.Lend(ctx)
-	return json.RawMessage(state), err
+	return m.Lend(ctx)
 }
 
-// retryAtLeader sends an RPC to the meta group's leader, which may be this node. It waits for a leader as long as a
-// meta proposal would.
-func (c *peerRPC) retryAtLeader(ctx context.Context, method string, request any) error {
+// retryAtLeader sends an RPC with an empty JSON response to the meta group's leader, which may be this node. It waits
+// for a leader as long as a meta proposal would.
+func (c *peerRPC) retryAtLeader(ctx context.Context, method string, body []byte) ([]byte, error) {
 	for began, outcomeUnknown := time.Now(), false; ; {
-		err := c.callLeader(ctx, method, request)
+		response, err := c.callLeader(ctx, method, body)
 		switch errs.CodeOf(err) {
 		case errs.NoLeader:
 			if !outcomeUnknown && time.Since(began) > meta.LeaderTimeout {
-				return err
+				return nil, err
 			}
 		case errs.UnknownOutcome: // the request is safe to repeat
 			outcomeUnknown = true
 		case errs.NotFound:
 			if outcomeUnknown {
-				return nil // an earlier attempt succeeded
+				return []byte("{}"), nil // an earlier attempt succeeded
 			}
-			return err
+			return nil, err
 		case "":
-			return nil
+			return response, nil
 		default:
 			if outcomeUnknown {
-				return errOutcomeUnknown(err)
+				return nil, errOutcomeUnknown(err)
 			}
-			return err
+			return nil, err
 		}
 		if retry.Sleep(ctx, reconcileInterval) != nil {
 			if outcomeUnknown {
-				return errOutcomeUnknown(err)
+				return nil, errOutcomeUnknown(err)
 			}
-			return err
+			return nil, err
 		}
 	}
 }
@@ -116,20 +113,20 @@ func errOutcomeUnknown(err error) error {
 	return errs.New(errs.UnknownOutcome, "the change may have been applied; check the cluster status before retrying (%w)", err)
 }
 
-// callLeader sends an RPC to the meta group's leader once and discards the response. An unreachable leader results in
+// callLeader sends an RPC to the meta group's leader once. An unreachable leader results in
 // errs.NoLeader.
-func (c *peerRPC) callLeader(ctx context.Context, method string, request any) error {
+func (c *peerRPC) callLeader(ctx context.Context, method string, body []byte) ([]byte, error) {
 	if _, err := c.roster.openedMeta(); err != nil {
-		return err
+		return nil, err
 	}
 	leader, err := c.metaLeader()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	err = c.call(ctx, leader, method, request, nil)
+	response, err := c.node(leader)(ctx, method, body)
 	// The leader is down or stopping, so another will be elected.
 	if leader != c.roster.self && errs.CodeOf(err) == errs.Unavailable {
 		err = errs.New(errs.NoLeader, "cluster leader is unreachable; retry (%w)", err)
 	}
-	return err
+	return response, err
 }

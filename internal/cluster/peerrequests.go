@@ -105,21 +105,16 @@ func (rs *replicaSet) OpenFile(number uint32, name string) (*File, error) {
 }
 
 // handleInstalled serves methodInstalled: it passes the result of a follower's catch-up to the local leader.
-func (rs *replicaSet) handleInstalled(_ context.Context, body []byte) (any, error) {
-	in, err := decode[installResult](body)
-	if s := rs.Local(in.Shard); err == nil && s != nil {
+func (rs *replicaSet) handleInstalled(_ context.Context, in installResult) (struct{}, error) {
+	if s := rs.Local(in.Shard); s != nil {
 		s.ReportSnapshot(in.Replica, in.OK)
 	}
-	return struct{}{}, err
+	return struct{}{}, nil
 }
 
 // handleDigests serves methodDigests: it lists the local replica's sealed segments with their hashes, for a peer's
 // scrubber to compare.
-func (rs *replicaSet) handleDigests(_ context.Context, body []byte) (any, error) {
-	q, err := decode[shardRequest](body)
-	if err != nil {
-		return nil, err
-	}
+func (rs *replicaSet) handleDigests(_ context.Context, q shardRequest) ([]shard.Piece, error) {
 	s := rs.Local(q.Shard)
 	if s == nil {
 		return nil, errs.New(errs.Unavailable, "node %s has no replica of shard %d", rs.o.Self.Node, q.Shard)
@@ -135,11 +130,7 @@ func (rs *replicaSet) handleDigests(_ context.Context, body []byte) (any, error)
 
 // handleOffer serves methodOffer: it returns a manifest of the local replica's sealed segments, from which a peer can
 // repair its own.
-func (rs *replicaSet) handleOffer(_ context.Context, body []byte) (any, error) {
-	q, err := decode[shardRequest](body)
-	if err != nil {
-		return nil, err
-	}
+func (rs *replicaSet) handleOffer(_ context.Context, q shardRequest) ([]byte, error) {
 	s := rs.Local(q.Shard)
 	if s == nil {
 		return nil, errs.New(errs.Unavailable, "node %s has no replica of shard %d", rs.o.Self.Node, q.Shard)
@@ -152,12 +143,11 @@ func (rs *replicaSet) handleOffer(_ context.Context, body []byte) (any, error) {
 }
 
 // handleProbeReplica serves methodProbeReplica. It succeeds only if the local replica of the group is intact.
-func (rs *replicaSet) handleProbeReplica(_ context.Context, body []byte) (any, error) {
-	q, err := decode[shardRequest](body)
-	if err == nil && !rs.hasIntactReplica(q.Shard) {
-		err = errs.New(errs.Unavailable, "the replica of %s on node %s is stopped, or has lost the end of its log and is still catching up", groupName(q.Shard), rs.o.Self.Node)
+func (rs *replicaSet) handleProbeReplica(_ context.Context, q shardRequest) (struct{}, error) {
+	if !rs.hasIntactReplica(q.Shard) {
+		return struct{}{}, errs.New(errs.Unavailable, "the replica of %s on node %s is stopped, or has lost the end of its log and is still catching up", groupName(q.Shard), rs.o.Self.Node)
 	}
-	return struct{}{}, err
+	return struct{}{}, nil
 }
 
 // hasIntactReplica reports whether this node runs a replica of the group that still has every entry that it

@@ -49,7 +49,7 @@ func (pr *prober) choose(with []uint64) {
 
 // probe exchanges a probeInfo with the node at addr, records the addresses that it reports, and returns its response.
 func (pr *prober) probe(ctx context.Context, addr string) (p probeInfo, err error) {
-	err = pr.rpc.callAddr(ctx, addr, methodProbe, pr.probeInfo(), &p)
+	p, err = methodProbe.Send(ctx, pr.rpc.addr(addr), pr.probeInfo())
 	if err == nil {
 		pr.addrs.learnAddr(p.Replica, addr)
 		pr.addrs.recordAddrs(&p)
@@ -58,12 +58,9 @@ func (pr *prober) probe(ctx context.Context, addr string) (p probeInfo, err erro
 }
 
 // handleProbe serves methodProbe: it records the caller's addresses and returns this node's description.
-func (pr *prober) handleProbe(_ context.Context, body []byte) (any, error) {
-	p, err := decode[probeInfo](body)
-	if err == nil {
-		pr.addrs.recordAddrs(&p)
-	}
-	return pr.probeInfo(), err
+func (pr *prober) handleProbe(_ context.Context, p probeInfo) (probeInfo, error) {
+	pr.addrs.recordAddrs(&p)
+	return pr.probeInfo(), nil
 }
 
 // probeInfo returns this node's description of itself for a probe.

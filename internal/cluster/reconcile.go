@@ -195,7 +195,7 @@ func (r *reconciler) checkRemoved() {
 		if !known {
 			continue
 		}
-		err := r.rpc.callAddr(r.life.ctx, addr, methodJoin, joinRequest{Member: r.o.Self, Cluster: r.roster.Identity().Cluster}, &joinResponse{})
+		_, err := methodJoin.Send(r.life.ctx, r.rpc.addr(addr), joinRequest{Member: r.o.Self, Cluster: r.roster.Identity().Cluster})
 		if e := errs.As(err); err != nil && e.Code == errs.Exists && e.Details["removed"] != "" {
 			r.notifyRemoved(r.o.Self.Node)
 			return

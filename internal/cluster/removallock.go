@@ -44,11 +44,7 @@ type removalLock struct {
 
 // handleRemovalLock serves methodRemovalLock on a group's leader: it freezes the group's membership and returns the
 // members, or releases the lock. It fails with errs.Busy while the membership is changing.
-func (mm *memberManager) handleRemovalLock(_ context.Context, body []byte) (any, error) {
-	q, err := decode[removalLockRequest](body)
-	if err != nil {
-		return nil, err
-	}
+func (mm *memberManager) handleRemovalLock(_ context.Context, q removalLockRequest) ([]replica.Member, error) {
 	if _, err := mm.roster.openedMeta(); err != nil {
 		return nil, err
 	}

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 )
 
 // A removal lock freezes only its own group, and expires if the removal never happens.
@@ -27,6 +28,8 @@ func TestReleaseKeepsOtherRemovalLocks(t *testing.T) {
 	lock := removalLock{id: 2, at: time.Unix(1000, 0)}
 	o := &Options{Clock: clock.NewManual(lock.at)}
 	mm := memberManager{o: o, roster: newRoster(t, o), removalLocks: map[removalLockKey]removalLock{{1, 0}: lock, {1, 7}: lock, {2, 7}: lock}}
+	var mux peer.Mux
+	methodRemovalLock.Handle(&mux, mm.handleRemovalLock)
 	for _, step := range []struct {
 		request string
 		locked  [2]bool // groups 1 and 2
@@ -35,7 +38,7 @@ func TestReleaseKeepsOtherRemovalLocks(t *testing.T) {
 		{`{"group":1,"replica":0}`, [2]bool{false, true}}, // as earlier versions send it
 		{`{"group":2,"replica":0,"attempt":7}`, [2]bool{false, false}},
 	} {
-		if _, err := mm.handleRemovalLock(t.Context(), []byte(step.request)); err != nil {
+		if _, err := mux.Serve(t.Context(), "cluster.spare", []byte(step.request)); err != nil {
 			t.Fatal(err)
 		}
 		if got := [2]bool{mm.isRemovalLocked(1), mm.isRemovalLocked(2)}; got != step.locked {

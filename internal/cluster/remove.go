@@ -38,28 +38,25 @@ type removeRequest struct {
 // fails if a group would lose its quorum. With acceptLoss, that check applies only to the meta group, and shards
 // continue from their surviving replicas.
 func (nr *nodeRemover) Remove(ctx context.Context, node string, acceptLoss bool) error {
-	return nr.rpc.retryAtLeader(ctx, methodRemove, removeRequest{node, acceptLoss})
+	_, err := methodRemove.Send(ctx, nr.rpc.retryAtLeader, removeRequest{node, acceptLoss})
+	return err
 }
 
 // handleRemove serves methodRemove on the meta group's leader: it checks that the removal is safe and records it in the
 // meta group.
-func (nr *nodeRemover) handleRemove(ctx context.Context, body []byte) (any, error) {
-	n, err := decode[removeRequest](body)
-	if err != nil {
-		return nil, err
-	}
+func (nr *nodeRemover) handleRemove(ctx context.Context, n removeRequest) (struct{}, error) {
 	m, err := nr.roster.openedMeta()
 	if err != nil {
-		return nil, err
+		return struct{}{}, err
 	}
 	select { // Serialize removals. Otherwise each of two concurrent checks would count on the other node.
 	case nr.removing <- struct{}{}:
 		defer func() { <-nr.removing }()
 	case <-ctx.Done():
-		return nil, errs.New(errs.Busy, "another node removal is in progress; retry later")
+		return struct{}{}, errs.New(errs.Busy, "another node removal is in progress; retry later")
 	}
 	if nr.roster.isRemoved(nr.roster.self) { // its peers are about to disconnect, so it could not release its locks
-		return nil, errs.New(errs.NoLeader, "node %s was removed and no longer leads the meta group; retry", nr.o.Self.Node)
+		return struct{}{}, errs.New(errs.NoLeader, "node %s was removed and no longer leads the meta group; retry", nr.o.Self.Node)
 	}
 	member, ok := nr.roster.memberNamed(n.Node)
 	if _, expected := m.IsExpected(n.Node); expected && !ok {
@@ -69,7 +66,7 @@ func (nr *nodeRemover) handleRemove(ctx context.Context, body []byte) (any, erro
 	if absent && !ok {
 		member = meta.Member{Node: n.Node, Replica: founder.Replica}
 	} else if !ok {
-		return nil, errs.New(errs.NotFound, "node %s not found in the cluster", n.Node).With("node", n.Node)
+		return struct{}{}, errs.New(errs.NotFound, "node %s not found in the cluster", n.Node).With("node", n.Node)
 	}
 	check := nr.checkRemoval
 	if n.AcceptLoss {
@@ -83,7 +80,7 @@ func (nr *nodeRemover) handleRemove(ctx context.Context, body []byte) (any, erro
 	nr.attempt = rand.Uint64()
 	if err := check(ctx, member, groups); err != nil {
 		nr.releaseLocks(ctx, groups)
-		return nil, err
+		return struct{}{}, err
 	}
 	// Continue even if the caller stops waiting: the next removal must not be checked until this one is decided.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*meta.LeaderTimeout)
@@ -227,7 +224,7 @@ func (nr *nodeRemover) requestRemovalLock(ctx context.Context, q removalLockRequ
 	if leader == 0 {
 		return nil, errs.New(errs.NoLeader, "%s has no known leader", groupName(number))
 	}
-	err = nr.rpc.callWithTimeout(context.WithoutCancel(ctx), callTimeout, leader, methodRemovalLock, q, &ms)
+	ms, err = methodRemovalLock.Send(context.WithoutCancel(ctx), nr.rpc.node(leader).WithTimeout(callTimeout), q)
 	// The request changes no stored state, so it is safe to retry.
 	if code := errs.CodeOf(err); leader != nr.roster.self && (code == errs.Unavailable || code == errs.UnknownOutcome) {
 		err = errs.New(errs.NoLeader, "the leader of %s is unreachable: %w", groupName(number), err)
@@ -259,7 +256,8 @@ func (nr *nodeRemover) probeReplica(ctx context.Context, id uint64, group uint32
 	if _, member := nr.roster.meta.Member(id); !member || !nr.roster.isReachable(id) {
 		return false
 	}
-	return nr.rpc.callWithTimeout(ctx, callTimeout/2, id, methodProbeReplica, shardRequest{group}, nil) == nil
+	_, err := methodProbeReplica.Send(ctx, nr.rpc.node(id).WithTimeout(callTimeout/2), shardRequest{group})
+	return err == nil
 }
 
 // quorumLossHint returns the remedy for a group that has permanently lost its quorum.

@@ -77,8 +77,8 @@ func (r *repairer) Source(number uint32, replica uint64) shard.Source {
 func (r *repairer) Digests(ctx context.Context, number uint32) (map[uint64][]shard.Piece, error) {
 	all, last := map[uint64][]shard.Piece{}, error(nil)
 	for _, id := range r.roster.OtherReplicas(number) {
-		var pieces []shard.Piece
-		if err := r.rpc.callWithTimeout(ctx, digestsTimeout, id, methodDigests, shardRequest{number}, &pieces); err != nil {
+		pieces, err := methodDigests.Send(ctx, r.rpc.node(id).WithTimeout(digestsTimeout), shardRequest{number})
+		if err != nil {
 			last = err
 			continue
 		}
@@ -95,8 +95,7 @@ func (r *repairer) Digests(ctx context.Context, number uint32) (map[uint64][]sha
 func (r *repairer) Offers(ctx context.Context, number uint32) (map[uint64]shard.Manifest, error) {
 	all, last := map[uint64]shard.Manifest{}, error(nil)
 	for _, id := range r.roster.OtherReplicas(number) {
-		var b []byte
-		err := r.rpc.callWithTimeout(ctx, digestsTimeout, id, methodOffer, shardRequest{number}, &b)
+		b, err := methodOffer.Send(ctx, r.rpc.node(id).WithTimeout(digestsTimeout), shardRequest{number})
 		if err == nil {
 			all[id], err = shard.DecodeManifest(b)
 		}

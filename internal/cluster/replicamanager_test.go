@@ -69,7 +69,7 @@ func TestRepairRunsInBackground(t *testing.T) {
 		t.Fatalf("openShards waited for the repair: %v", h.Stopped(1))
 	}
 	<-net.asked
-	if _, err := h.rescuer.handleSurvivorInfo(t.Context(), []byte(`{"shard":1}`)); errs.CodeOf(err) != errs.Unavailable {
+	if _, err := h.rescuer.handleSurvivorInfo(t.Context(), shardRequest{1}); errs.CodeOf(err) != errs.Unavailable {
 		t.Errorf("survivor query during the repair returned %v, want unavailable", err)
 	}
 	close(net.response)

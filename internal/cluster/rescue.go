@@ -57,14 +57,10 @@ func (r *survivorInfo) isNewerThan(o *survivorInfo) bool {
 
 // handleSurvivorInfo serves methodSurvivorInfo: it describes the local replica of a shard that is being rescued. It
 // fails if a replica exists but cannot be inspected now, so that the best survivor is never overlooked.
-func (re *rescuer) handleSurvivorInfo(ctx context.Context, body []byte) (any, error) {
-	q, err := decode[shardRequest](body)
-	if err != nil {
-		return nil, err
-	}
+func (re *rescuer) handleSurvivorInfo(ctx context.Context, q shardRequest) (survivorInfo, error) {
 	s := re.replicas.Local(q.Shard)
 	if s == nil && re.replicas.isClaimed(q.Shard) {
-		return nil, errs.New(errs.Unavailable, "shard %d is being repaired or is catching up on node %s; retry later", q.Shard, re.o.Self.Node)
+		return survivorInfo{}, errs.New(errs.Unavailable, "shard %d is being repaired or is catching up on node %s; retry later", q.Shard, re.o.Self.Node)
 	}
 	if s == nil {
 		return survivorInfo{}, re.replicas.Stopped(q.Shard) // A replica that fails to open may have more entries than any other.
@@ -123,8 +119,8 @@ func (re *rescuer) rescueShard(ctx context.Context, number uint32) error {
 // a leader.
 func (re *rescuer) bestSurvivor(ctx context.Context, number uint32) (node uint64, best survivorInfo, err error) {
 	for _, m := range re.roster.meta.Members() {
-		var r survivorInfo
-		if err := re.rpc.callWithTimeout(ctx, callTimeout/2, m.Replica, methodSurvivorInfo, shardRequest{number}, &r); err != nil {
+		r, err := methodSurvivorInfo.Send(ctx, re.rpc.node(m.Replica).WithTimeout(callTimeout/2), shardRequest{number})
+		if err != nil {
 			return 0, best, fmt.Errorf("node %s: %w", m.Node, err)
 		}
 		if r.Led {

@@ -7,24 +7,26 @@ import (
 
 	pb "go.etcd.io/raft/v3/raftpb"
 
-	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/replica"
+	"github.com/gesta-db/gesta/internal/shard"
 )
 
-// Methods of the RPCs between nodes, with their request and response types.
-const (
-	methodProbe        = "cluster.probe"    // probeInfo → probeInfo
-	methodJoin         = "cluster.join"     // joinRequest → joinResponse
-	methodPropose      = "cluster.propose"  // a meta command → proposeResponse
-	methodRemove       = "cluster.remove"   // removeRequest → empty
-	methodTransfer     = "cluster.transfer" // transferRequest → empty
-	methodRemovalLock  = "cluster.spare"    // removalLockRequest → []replica.Member
-	methodProbeReplica = "cluster.runs"     // shardRequest → empty
-	methodMetaState    = "cluster.lend"     // empty → the meta group's state
+// Methods of the RPCs between nodes.
+var (
+	methodProbe        = peer.NewMethod[probeInfo, probeInfo]("cluster.probe")
+	methodJoin         = peer.NewMethod[joinRequest, joinResponse]("cluster.join")
+	methodPropose      = peer.NewMethod[json.RawMessage, proposeResponse]("cluster.propose") // a meta command
+	methodRemove       = peer.NewMethod[removeRequest, struct{}]("cluster.remove")
+	methodTransfer     = peer.NewMethod[transferRequest, struct{}]("cluster.transfer")
+	methodRemovalLock  = peer.NewMethod[removalLockRequest, []replica.Member]("cluster.spare")
+	methodProbeReplica = peer.NewMethod[shardRequest, struct{}]("cluster.runs")
+	methodMetaState    = peer.NewMethod[struct{}, json.RawMessage]("cluster.lend")
 
-	methodInstalled    = "shard.installed" // installResult → empty
-	methodDigests      = "shard.digests"   // shardRequest → []shard.Piece
-	methodOffer        = "shard.offer"     // shardRequest → an encoded shard.Manifest
-	methodSurvivorInfo = "shard.remnant"   // shardRequest → survivorInfo
+	methodInstalled    = peer.NewMethod[installResult, struct{}]("shard.installed")
+	methodDigests      = peer.NewMethod[shardRequest, []shard.Piece]("shard.digests")
+	methodOffer        = peer.NewMethod[shardRequest, []byte]("shard.offer") // an encoded shard.Manifest
+	methodSurvivorInfo = peer.NewMethod[shardRequest, survivorInfo]("shard.remnant")
 )
 
 // callTimeout limits one RPC to a node.
@@ -35,79 +37,30 @@ type shardRequest struct {
 	Shard uint32 `json:"shard"`
 }
 
-// rpcHandler serves one RPC method. It takes the JSON request and returns the response to encode.
-type rpcHandler func(ctx context.Context, body []byte) (any, error)
-
-// peerRPC sends this package's RPCs and dispatches incoming ones to the components that serve them. It also finds the
-// meta group's leader for the RPCs that must run there. It does not change after New.
+// peerRPC sends this package's RPCs. It also finds the meta group's leader for the RPCs that must run there. It does not
+// change after New.
 type peerRPC struct {
 	o      *Options
 	roster *roster
 	health *healthTracker
 
-	handlers map[string]rpcHandler // by method
+	local *peer.Mux // serves the RPCs that this node sends to itself
 }
 
-// Call serves a peer's RPC. It returns handled == false if the method does not belong to this package.
-func (c *peerRPC) Call(ctx context.Context, method string, body []byte) (response []byte, handled bool, err error) {
-	serve, ok := c.handlers[method]
-	if !ok {
-		return nil, false, nil
+// node returns the function that sends RPCs to a node, which may be this one.
+func (c *peerRPC) node(id uint64) peer.Sender {
+	if id == c.roster.self {
+		return c.local.Serve
 	}
-	got, err := serve(ctx, body)
-	if err != nil {
-		return nil, true, err
-	}
-	response, err = json.Marshal(got)
-	return response, true, err
+	return peer.To(c.o.Transport, id)
 }
 
-// call sends an RPC to a node, which may be this one, and decodes the reply into response unless that is nil.
-func (c *peerRPC) call(ctx context.Context, to uint64, method string, request, response any) error {
-	body, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
-	if to == c.roster.self {
-		body, _, err = c.Call(ctx, method, body)
-	} else {
-		body, err = c.o.Transport.Call(ctx, to, method, body)
-	}
-	if err != nil || response == nil {
-		return err
-	}
-	return json.Unmarshal(body, response)
-}
-
-// callWithTimeout is like call, but gives up after limit.
-func (c *peerRPC) callWithTimeout(ctx context.Context, limit time.Duration, to uint64, method string, request, response any) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	return c.call(ctx, to, method, request, response)
-}
-
-// callAddr sends an RPC to the node at an address, which need not be a member, and decodes the reply into response. It
-// gives up after callTimeout.
-func (c *peerRPC) callAddr(ctx context.Context, addr, method string, request, response any) error {
-	ctx, cancel := context.WithTimeout(ctx, callTimeout)
-	defer cancel()
-	body, err := json.Marshal(request)
-	if err != nil {
-		return err
-	}
-	got, err := c.o.Transport.CallAddr(ctx, addr, method, body)
-	if err != nil {
-		return err
-	}
-	return json.Unmarshal(got, response)
-}
-
-// decode parses the JSON request of an RPC. A malformed request results in errs.Invalid.
-func decode[T any](body []byte) (v T, err error) {
-	if err := json.Unmarshal(body, &v); err != nil {
-		return v, errs.New(errs.Invalid, "cannot decode peer request: %w", err)
-	}
-	return v, nil
+// addr returns the function that sends RPCs to the node at an address, which need not be a member. They time out after
+// callTimeout.
+func (c *peerRPC) addr(addr string) peer.Sender {
+	return peer.Sender(func(ctx context.Context, method string, body []byte) ([]byte, error) {
+		return c.o.Transport.CallAddr(ctx, addr, method, body)
+	}).WithTimeout(callTimeout)
 }
 
 // sender returns the function through which a group's local replica sends Raft messages.

@@ -17,6 +17,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/entity"
 )
 
@@ -24,13 +25,12 @@ import (
 // which node it considers the owner. If two nodes briefly decide for the same entity, the expected revision lets only
 // one of the commits succeed.
 
-// methodState is the peer method that fetches an entity's state. It takes a StateRequest and returns a StateResponse.
-const methodState = "entity.state"
+// methodState is the peer method that fetches an entity's state.
+var methodState = peer.NewMethod[*gestav1.StateRequest, *gestav1.StateResponse]("entity.state")
 
 // Nodes sends requests to other nodes.
 type Nodes interface {
-	// Call sends a request to a node and returns the response. Remote errors keep their codes.
-	Call(ctx context.Context, node uint64, method string, body []byte) ([]byte, error)
+	peer.Caller
 	// Execute sends a command to a node without blocking. Commands for the same node arrive in order. The done callback
 	// is called once, must not block and must not retain the response. Its error is a transport error: Unavailable
 	// means that the command was not delivered, and UnknownOutcome that it may have been.
@@ -248,41 +248,10 @@ func isRedirect(e *gestav1.Error) bool {
 	return errs.Code(e.GetCode()) == errs.Unavailable && (reason == entity.ReasonMoved || reason == "draining")
 }
 
-// callPeer sends the request q to a node and decodes its response into r.
-func (er *entityRouter) callPeer(ctx context.Context, node uint64, method string, q, r proto.Message) error {
-	body, err := proto.Marshal(q)
-	if err != nil {
-		return err
-	}
-	got, err := er.nodes.Call(ctx, node, method, body)
-	if err != nil {
-		return err
-	}
-	if err := proto.Unmarshal(got, r); err != nil {
-		return errs.New(errs.Internal, "cannot decode entity response from peer: %w", err)
-	}
-	return nil
-}
-
-// AnswerPeer serves an entity request from another node. It returns handled == false if method is not an entity method,
-// so that the caller can try other services.
-func (er *entityRouter) AnswerPeer(ctx context.Context, method string, body []byte) (response []byte, handled bool, err error) {
-	if method != methodState && method != methodKinds {
-		return nil, false, nil
-	}
-	if er.dispatcher == nil {
-		return nil, true, errNoEntities()
-	}
-	if method == methodKinds {
-		response, err = er.servePeerKinds()
-		return response, true, err
-	}
-	r, err := er.servePeerState(ctx, body)
-	if err != nil {
-		return nil, true, err
-	}
-	response, err = proto.Marshal(r)
-	return response, true, err
+// ServePeers registers the handlers for other nodes' requests about entities.
+func (er *entityRouter) ServePeers(mux *peer.Mux) {
+	methodState.Handle(mux, er.servePeerState)
+	methodKinds.Handle(mux, er.servePeerKinds)
 }
 
 // ExecuteForPeer executes a forwarded command on this node, regardless of the entity's current owner. It calls done
@@ -318,11 +287,12 @@ func (er *entityRouter) ExecuteForPeer(body []byte, deadline time.Time, done fun
 
 // remoteState fetches an entity's state from the node that runs the entity.
 func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *StateQuery) (entity.Outcome, error) {
-	q, r := &gestav1.StateRequest{Kind: query.Kind, Key: query.Key, AsJson: query.JSON, FromEvents: query.FromEvents}, &gestav1.StateResponse{}
+	q := &gestav1.StateRequest{Kind: query.Kind, Key: query.Key, AsJson: query.JSON, FromEvents: query.FromEvents}
 	if query.Revision > 0 {
 		q.Moment = &gestav1.StateRequest_Revision{Revision: query.Revision}
 	}
-	if err := er.callPeer(ctx, node, methodState, q, r); err != nil {
+	r, err := methodState.Send(ctx, peer.To(er.nodes, node), q)
+	if err != nil {
 		if errs.CodeOf(err) == errs.UnknownOutcome { // a state query writes nothing
 			err = errs.New(errs.Unavailable, "the node that owns %s/%s did not respond; retry", query.Kind, query.Key)
 		}
@@ -333,10 +303,9 @@ func (er *entityRouter) remoteState(ctx context.Context, node uint64, query *Sta
 }
 
 // servePeerState answers the request that remoteState sends.
-func (er *entityRouter) servePeerState(ctx context.Context, body []byte) (*gestav1.StateResponse, error) {
-	q := &gestav1.StateRequest{}
-	if err := proto.Unmarshal(body, q); err != nil {
-		return nil, errs.New(errs.Invalid, "cannot decode forwarded state request: %w", err)
+func (er *entityRouter) servePeerState(ctx context.Context, q *gestav1.StateRequest) (*gestav1.StateResponse, error) {
+	if er.dispatcher == nil {
+		return nil, errNoEntities()
 	}
 	o, err := er.foldLocal(ctx, &StateQuery{Kind: q.GetKind(), Key: q.GetKey(), Revision: q.GetRevision(), JSON: q.GetAsJson(), FromEvents: q.GetFromEvents()})
 	if err != nil {

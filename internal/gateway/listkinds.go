@@ -9,15 +9,14 @@ import (
 	"sync"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/auth/authz"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
-// methodKinds is the peer method that lists a node's own handlers. It returns a ListKindsResponse.
-const methodKinds = "entity.kinds"
+// methodKinds is the peer method that lists a node's own handlers.
+var methodKinds = peer.NewMethod[peer.Empty, *gestav1.ListKindsResponse]("entity.kinds")
 
 // listKindsTimeout limits the wait for the other nodes. It is shorter than the delay after which a client sends its
 // call to a second node.
@@ -75,8 +74,7 @@ func (h handlersServer) collect(ctx context.Context) (byNode map[string][]*gesta
 	var calls sync.WaitGroup
 	for node, replica := range h.others() {
 		calls.Go(func() {
-			r := &gestav1.ListKindsResponse{}
-			err := h.router.callPeer(ctx, replica, methodKinds, &gestav1.ListKindsRequest{}, r)
+			r, err := methodKinds.Send(ctx, peer.To(h.router.nodes, replica), peer.Empty{})
 			mu.Lock()
 			defer mu.Unlock()
 			if err != nil {
@@ -92,6 +90,9 @@ func (h handlersServer) collect(ctx context.Context) (byNode map[string][]*gesta
 }
 
 // servePeerKinds answers the request that collect sends.
-func (er *entityRouter) servePeerKinds() ([]byte, error) {
-	return proto.Marshal(&gestav1.ListKindsResponse{Kinds: er.dispatcher.Kinds()})
+func (er *entityRouter) servePeerKinds(context.Context, peer.Empty) (*gestav1.ListKindsResponse, error) {
+	if er.dispatcher == nil {
+		return nil, errNoEntities()
+	}
+	return &gestav1.ListKindsResponse{Kinds: er.dispatcher.Kinds()}, nil
 }

@@ -3,7 +3,6 @@ package node
 import (
 	"context"
 	"slices"
-	"sync"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -47,7 +46,7 @@ func (n *Node) initAuthn(o *options) {
 	n.issuers = n.newIssuers(o)
 	n.authn = authn.New(authn.Options{
 		Store: group, Known: n.accessStateKnown, Enforcer: &n.authorizer, Clock: o.clock, Own: n.adminAuth.tokenSource, Self: n.ID(), Ran: !n.dataDir.fresh, Issuers: n.issuers,
-		Others: n.callMembers, MayChange: n.checkAccessChange, Logger: n.log.With("part", "access"),
+		Others: n.engine.callMembers, MayChange: n.checkAccessChange, Logger: n.log.With("part", "access"),
 		Obstacles: func() []string { return n.enforcementWarnings(o) }, Unproved: func() string { return n.peerAuthProblem(o) },
 		Refused: func(r authz.Refusal) {
 			n.metrics.refused.WithLabelValues(r.Action).Add(float64(r.Count))
@@ -60,9 +59,7 @@ func (n *Node) initAuthn(o *options) {
 // serveAccess registers the access-control API.
 func (n *Node) serveAccess() {
 	gestav1.RegisterAccessServer(n.gate.Admin(), n.authn)
-	if n.engine.peers != nil {
-		n.engine.peers.access.Store(n.authn)
-	}
+	n.authn.ServePeers(&n.engine.mux)
 }
 
 // accessStateKnown reports whether this node has received the cluster's access-control state. A joining node has none
@@ -102,31 +99,6 @@ func (n *Node) enforcementWarnings(o *options) (all []string) {
 		all = append(all, "on node "+n.ID()+", "+what)
 	}
 	return all
-}
-
-// callMembers calls a peer method on all other members concurrently and returns their responses.
-func (n *Node) callMembers(ctx context.Context, method string, body []byte) (answers []authn.Answer) {
-	nodes := otherNodes{n.engine}
-	var others []meta.Member
-	for _, m := range nodes.host.Meta().Members() {
-		if m.Replica != nodes.Self() {
-			others = append(others, m)
-		}
-	}
-	answers = make([]authn.Answer, len(others))
-	var asked sync.WaitGroup
-	for i, m := range others {
-		asked.Go(func() {
-			a := &answers[i]
-			if a.Node = m.Node; n.engine.peers == nil {
-				a.Err = errs.New(errs.Unavailable, "cannot query the other nodes: this node has no peer listener; start it with --peer-listen")
-				return
-			}
-			a.Body, a.Err = nodes.Call(ctx, m.Replica, method, body)
-		})
-	}
-	asked.Wait()
-	return answers
 }
 
 // checkAccessChange returns an error unless the caller may change the access-control configuration. The check applies

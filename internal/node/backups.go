@@ -38,9 +38,7 @@ func (n *Node) startBackups(o *options) {
 	})
 	n.metrics.backupMetrics(n.backups.Known, o.clock.Now)
 	gestav1.RegisterBackupsServer(n.gate.Admin(), n.backups)
-	if n.engine.peers != nil {
-		n.engine.peers.backups.Store(n.backups)
-	}
+	n.backups.ServePeers(&n.engine.mux)
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) {
 		if replica := n.engine.host.Local(lead.Shard); replica != nil {
 			n.backups.Lead(ctx, lead.Shard, leaderLog{replica.BackupLog(), replica, lead.Term})
@@ -83,14 +81,6 @@ type backupNodes struct{ otherNodes }
 
 // Leader returns the replica ID of a shard's leader, or 0 if none is known.
 func (b backupNodes) Leader(number uint32) uint64 { return b.host.Leader(number) }
-
-// Call calls a peer method on another node.
-func (b backupNodes) Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error) {
-	if b.peers == nil {
-		return nil, errs.New(errs.Unavailable, "cannot reach other nodes: this node has no peer listener")
-	}
-	return b.otherNodes.Call(ctx, to, method, body)
-}
 
 var byBackup = []string{"backup"}
 

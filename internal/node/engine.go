@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/discovery"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/index"
@@ -24,7 +25,8 @@ import (
 // engine holds the components behind the gateway: this node's part of the cluster, and its connections to other nodes.
 type engine struct {
 	host    *cluster.Host
-	peers   *peers // nil on a standalone node
+	peers   *peers   // nil on a standalone node
+	mux     peer.Mux // the handlers for requests from other nodes
 	shards  shards
 	router  *router.Router
 	backed  *backed.Topics
@@ -73,7 +75,7 @@ func openEngine(f *dataDir, c *Config, l listeners, m *metrics, with *options, r
 		o.Recovered, o.DropTokens = f.finishRecovery, f.dropTokens
 	}
 	if l.byName("peer") != nil {
-		if e.peers, err = newPeers(c, f, with, m, forming.Join); err != nil {
+		if e.peers, err = newPeers(&e.mux, c, f, with, m, forming.Join); err != nil {
 			return nil, err
 		}
 		o.Transport = hostTransport{e.peers.transport}

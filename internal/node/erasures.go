@@ -26,20 +26,11 @@ func (n *Node) serveErasures(work *retention.Retention) {
 		Allow: func(ctx context.Context) error {
 			return group.Require(ctx, meta.FeatureRemovals, "deleting events")
 		},
-		Others: func(ctx context.Context, method string, body []byte) []retention.Answer {
-			others := n.callOthers(ctx, method, body)
-			answers := make([]retention.Answer, len(others))
-			for i, a := range others {
-				answers[i] = retention.Answer(a)
-			}
-			return answers
-		},
+		Others: n.engine.callOthers,
 	})
 	n.erasures = server
 	gestav1.RegisterErasuresServer(n.gate.Admin(), server)
-	if n.engine.peers != nil {
-		n.engine.peers.erasures.Store(server)
-	}
+	server.ServePeers(&n.engine.mux)
 }
 
 // lineage returns the view of the cluster from which erasures find derived topics.

@@ -11,19 +11,12 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
-	"github.com/gesta-db/gesta/internal/apply"
-	"github.com/gesta-db/gesta/internal/auth/authn"
-	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/cluster/transport"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
-	"github.com/gesta-db/gesta/internal/mirror/verify"
-	"github.com/gesta-db/gesta/internal/retention"
-	"github.com/gesta-db/gesta/internal/schema/registry"
-	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/subscription"
 )
 
 // peers owns the peer transport and dispatches requests from other nodes to the local components.
@@ -33,20 +26,11 @@ type peers struct {
 	health    healthSource // supplies this node's own health
 	auth      peerAuth
 	gate      atomic.Pointer[gateway.Gateway]
-
-	subscriptions atomic.Pointer[subscription.Server]
-	sources       atomic.Pointer[source.Server]
-	verifier      atomic.Pointer[verify.Server]
-	resources     atomic.Pointer[apply.Server]
-	access        atomic.Pointer[authn.Server]
-	schemas       atomic.Pointer[registry.Server]
-	erasures      atomic.Pointer[retention.Erasures]
-	retention     atomic.Pointer[retention.Server]
-	backups       atomic.Pointer[backup.Server]
+	mux       *peer.Mux
 }
 
-func newPeers(c *Config, f *dataDir, with *options, m *metrics, find func(context.Context) ([]string, error)) (*peers, error) {
-	p := &peers{auth: peerAuth{find: find, clock: with.clock}}
+func newPeers(mux *peer.Mux, c *Config, f *dataDir, with *options, m *metrics, find func(context.Context) ([]string, error)) (*peers, error) {
+	p := &peers{mux: mux, auth: peerAuth{find: find, clock: with.clock}}
 	i := f.identity
 	var err error
 	p.transport, err = transport.New(transport.Options{
@@ -90,6 +74,11 @@ type peerServer struct{ *peers }
 
 func (n *Node) newPeerServer() Server {
 	n.engine.peers.host, n.engine.peers.auth.host = n.engine.host, n.engine.host
+	n.engine.host.ServePeers(&n.engine.mux)
+	transport.ServeShards(&n.engine.mux, n.engine.peers.shard)
+	methodRefreshClock.Handle(&n.engine.mux, func(ctx context.Context, _ peer.Empty) (peer.Empty, error) {
+		return peer.Empty{}, n.engine.host.Meta().Refresh(ctx)
+	})
 	return peerServer{n.engine.peers}
 }
 
@@ -97,7 +86,10 @@ func (n *Node) newPeerServer() Server {
 func (s peerServer) Serve(l net.Listener) error { return s.transport.Serve(l) }
 
 // Open lets peers call the gateway. Calls to the cluster host are served before that.
-func (s peerServer) Open(g *gateway.Gateway) { s.gate.Store(g) }
+func (s peerServer) Open(g *gateway.Gateway) {
+	s.gate.Store(g)
+	g.ServePeers(s.mux)
+}
 
 // Close closes the transport, which ends the peers' pending calls.
 func (s peerServer) Close(ctx context.Context) error { return s.transport.Close(ctx) }
@@ -130,49 +122,9 @@ func (p *peers) rejections() (why []string) {
 	return why
 }
 
-// Call dispatches a peer's request to the first component that handles the method.
+// Call serves a peer's request.
 func (p *peers) Call(ctx context.Context, _ transport.Peer, method string, body []byte) ([]byte, error) {
-	if method == methodRefreshClock {
-		return nil, p.host.Meta().Refresh(ctx)
-	}
-	answer, handled, err := p.host.Call(ctx, method, body)
-	if !handled {
-		answer, handled, err = transport.AnswerShard(ctx, p.shard, method, body)
-	}
-	if gate := p.gate.Load(); !handled && gate != nil {
-		answer, handled, err = gate.AnswerPeer(ctx, method, body)
-	}
-	if s := p.subscriptions.Load(); !handled && s != nil {
-		answer, handled, err = s.AnswerPeer(ctx, method, body)
-	}
-	if s := p.sources.Load(); !handled && s != nil {
-		answer, handled, err = s.AnswerPeer(ctx, method, body)
-	}
-	if s := p.verifier.Load(); !handled && s != nil {
-		answer, handled, err = s.AnswerPeer(ctx, method, body)
-	}
-	if s := p.resources.Load(); !handled && s != nil {
-		answer, handled, err = s.AnswerPeer(ctx, method, body)
-	}
-	if s := p.schemas.Load(); !handled && s != nil {
-		answer, handled, err = s.AnswerPeer(ctx, method, body)
-	}
-	if s := p.retention.Load(); !handled && s != nil {
-		answer, handled, err = s.AnswerPeer(ctx, method, body)
-	}
-	if s := p.access.Load(); !handled && s != nil {
-		answer, handled, err = s.AnswerPeer(ctx, method, body)
-	}
-	if s := p.erasures.Load(); !handled && s != nil {
-		answer, handled, err = s.AnswerPeer(ctx, method, body)
-	}
-	if s := p.backups.Load(); !handled && s != nil {
-		answer, handled, err = s.AnswerPeer(ctx, method, body)
-	}
-	if !handled {
-		return nil, errs.New(errs.Unsupported, "this node does not support peer method %s; it may be running an older version", method)
-	}
-	return answer, err
+	return p.mux.Serve(ctx, method, body)
 }
 
 // shard returns the local replica of a shard, to serve a node that has no replica.

@@ -10,6 +10,7 @@ import (
 	declaration "github.com/gesta-db/gesta/internal/apply"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -63,9 +64,7 @@ func (n *Node) serveResources(sinks map[string]subscription.Factory, sources map
 	})
 	gestav1.RegisterResourcesServer(n.gate.Admin(), server)
 	gestav1.RegisterFlowsServer(n.gate.Admin(), declaration.NewFlows(n.engine.host.Meta(), n.topicNames))
-	if n.engine.peers != nil {
-		n.engine.peers.resources.Store(server)
-	}
+	server.ServePeers(&n.engine.mux)
 }
 
 // resourceNodes determines which nodes run a resource, and sends calls to them.
@@ -110,16 +109,16 @@ func ownerOf(name string, all []string) ([]string, error) {
 // remoteCheckTimeout is how long another node may take to check a resource.
 const remoteCheckTimeout = checkTimeout + time.Second
 
-// Ask calls a peer method on the node with the given ID.
-func (r resourceNodes) Ask(ctx context.Context, node, method string, body []byte) ([]byte, error) {
-	members := r.host.Meta().Members()
-	i := slices.IndexFunc(members, func(m meta.Member) bool { return m.Node == node })
-	if i < 0 || r.peers == nil {
-		return nil, errs.New(errs.Unavailable, "node %s is unreachable", node)
+// Sender returns the function that sends requests to the node with the given ID.
+func (r resourceNodes) Sender(node string) peer.Sender {
+	return func(ctx context.Context, method string, body []byte) ([]byte, error) {
+		members := r.host.Meta().Members()
+		i := slices.IndexFunc(members, func(m meta.Member) bool { return m.Node == node })
+		if i < 0 {
+			return nil, errs.New(errs.Unavailable, "node %s is unreachable", node)
+		}
+		return peer.To(r, members[i].Replica).WithTimeout(remoteCheckTimeout)(ctx, method, body)
 	}
-	ctx, cancel := context.WithTimeout(ctx, remoteCheckTimeout)
-	defer cancel()
-	return r.Call(ctx, members[i].Replica, method, body)
 }
 
 // checkTimeout is how long an external system may take to respond while a resource is being applied.

@@ -38,18 +38,9 @@ func (n *Node) startRetention(o *options, countActions func(context.Context, act
 		}
 	})
 	n.serveErasures(here)
-	server := retention.NewServer(here, func(ctx context.Context, method string, body []byte) (answers [][]byte) {
-		for _, a := range n.callOthers(ctx, method, body) {
-			if a.Err == nil {
-				answers = append(answers, a.Body)
-			}
-		}
-		return answers
-	})
+	server := retention.NewServer(here, n.engine.callOthers)
 	n.retention.Store(server)
-	if n.engine.peers != nil {
-		n.engine.peers.retention.Store(server)
-	}
+	server.ServePeers(&n.engine.mux)
 }
 
 func (m *metrics) retentionMetrics(r *retention.Retention) {

@@ -33,20 +33,10 @@ func (n *Node) reading() event.Reading { return n.engine.schemas.Reading() }
 // startSchemas registers the schema API, and starts recording schema changes in the shards that this node leads.
 func (n *Node) startSchemas() {
 	book := n.engine.schemas
-	server := registry.NewServer(book, n.engine.router, func(ctx context.Context, method string,
-		body []byte) (answers [][]byte) {
-		for _, a := range n.callOthers(ctx, method, body) {
-			if a.Err == nil {
-				answers = append(answers, a.Body)
-			}
-		}
-		return answers
-	})
+	server := registry.NewServer(book, n.engine.router, n.engine.callOthers)
 	server.Described = n.gate.Described
 	gestav1.RegisterSchemasServer(n.gate.Admin(), server)
-	if n.engine.peers != nil {
-		n.engine.peers.schemas.Store(server)
-	}
+	server.ServePeers(&n.engine.mux)
 	n.metrics.schemaMetrics(book.Tallies)
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { book.Lead(ctx, lead) })
 }

@@ -36,19 +36,10 @@ func (n *Node) startSources(o *options) {
 		Validate: n.engine.schemas.Validate, Encode: n.engine.schemas.EncodeData, JSON: n.engine.schemas.Data, Reading: n.reading,
 	})
 	n.metrics.sourceMetrics(n.sources.Status)
-	server := source.NewServer(n.sources, n.engine.host.Meta(), func(ctx context.Context, method string, body []byte) []source.Answer {
-		others := n.callOthers(ctx, method, body)
-		answers := make([]source.Answer, len(others))
-		for i, a := range others {
-			answers[i] = source.Answer(a)
-		}
-		return answers
-	})
+	server := source.NewServer(n.sources, n.engine.host.Meta(), n.engine.callOthers)
 	n.sourceServer = server
 	gestav1.RegisterSourcesServer(n.gate.Admin(), server)
-	if n.engine.peers != nil {
-		n.engine.peers.sources.Store(server)
-	}
+	server.ServePeers(&n.engine.mux)
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { n.sources.Lead(ctx, lead.Shard, lead) })
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { n.engine.backed.Lead(ctx, lead.Shard, lead) })
 }

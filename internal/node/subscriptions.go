@@ -66,14 +66,12 @@ func (n *Node) startSubscriptions(o *options) {
 	})
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.sinkUsageMetrics(o.sinkUsage)
-	server := subscription.NewServer(n.subscriptions, n.engine.host.Meta(), n.callOthers)
+	server := subscription.NewServer(n.subscriptions, n.engine.host.Meta(), n.engine.callOthers)
 	n.consumers, n.sinkResidue = server, o.sinkResidue
 	n.verifier = n.newVerifier(o)
 	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), subscriptionsAPI{server, n.verifier})
-	if n.engine.peers != nil {
-		n.engine.peers.subscriptions.Store(server)
-		n.engine.peers.verifier.Store(n.verifier)
-	}
+	server.ServePeers(&n.engine.mux)
+	n.verifier.ServePeers(&n.engine.mux)
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { n.subscriptions.Lead(ctx, lead.Shard, lead) })
 }
 
@@ -89,44 +87,4 @@ func (n *Node) shardLoad(number uint32) (newest uint64, busy bool) {
 		return newest, queued > busyBytes
 	}
 	return 0, false
-}
-
-// callOthers calls a peer method on all other nodes concurrently and returns their responses.
-func (n *Node) callOthers(ctx context.Context, method string, body []byte) []subscription.Answer {
-	nodes := otherNodes{n.engine}
-	others := nodes.Others()
-	answers := make([]subscription.Answer, len(others))
-	var asked sync.WaitGroup
-	for i, to := range others {
-		asked.Go(func() {
-			a := &answers[i]
-			a.Body, a.Err = nodes.Call(ctx, to, method, body)
-		})
-	}
-	asked.Wait()
-	return answers
-}
-
-// otherNodes provides access to the other members of the cluster.
-type otherNodes struct{ *engine }
-
-// Self returns this node's replica ID.
-func (o otherNodes) Self() uint64 { return o.host.Identity().Replica }
-
-// Others returns the replica IDs of the other members, or nil on a standalone node.
-func (o otherNodes) Others() (others []uint64) {
-	if o.peers == nil {
-		return nil
-	}
-	for _, m := range o.host.Meta().Members() {
-		if m.Replica != o.Self() {
-			others = append(others, m.Replica)
-		}
-	}
-	return others
-}
-
-// Call calls a peer method on another node.
-func (o otherNodes) Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error) {
-	return o.peers.transport.Call(ctx, to, method, body)
 }

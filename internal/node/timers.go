@@ -10,6 +10,7 @@ import (
 	"github.com/gesta-db/gesta/internal/action/timers"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -127,7 +128,7 @@ func (n *Node) advanceTime(ctx context.Context, d time.Duration, undelivered fun
 }
 
 // methodRefreshClock is the peer method that waits until a node knows the current shifts of the test clock.
-const methodRefreshClock = "timers.refresh_clock"
+var methodRefreshClock = peer.NewMethod[peer.Empty, peer.Empty]("timers.refresh_clock")
 
 // refreshClockTimeout limits the wait for other nodes, which may be down.
 const refreshClockTimeout = 5 * time.Second
@@ -141,6 +142,6 @@ func (n *Node) setClockShift(ctx context.Context, shift time.Duration) error {
 	}
 	limited, cancel := context.WithTimeout(ctx, refreshClockTimeout)
 	defer cancel()
-	n.callOthers(limited, methodRefreshClock, nil) // a node that is down catches up when it starts
+	methodRefreshClock.Broadcast(limited, n.engine.callOthers, peer.Empty{}) // a node that is down catches up when it starts
 	return group.ShiftClock(ctx, shift, shift)
 }

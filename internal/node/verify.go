@@ -44,12 +44,7 @@ func (n *Node) newVerifier(o *options) *verify.Server {
 		OpenMirror: func(ctx context.Context, id string, s *resource.Subscription) (tabledef.RowReader, error) {
 			return readMirrorTables(ctx, o.sinks[s.To.Kind()], id, s)
 		},
-		Others: func(ctx context.Context, method string, body []byte) (answers []verify.Answer) {
-			for _, a := range n.callOthers(ctx, method, body) {
-				answers = append(answers, verify.Answer(a))
-			}
-			return answers
-		},
+		Others: n.engine.callOthers,
 	})
 }
 

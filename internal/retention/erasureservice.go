@@ -3,7 +3,6 @@ package retention
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 	"sync"
 	"time"
@@ -14,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -62,12 +62,6 @@ type Reader struct {
 	Remedy    string
 }
 
-// Answer is another node's response.
-type Answer struct {
-	Body []byte
-	Err  error
-}
-
 // ErasureOptions configures the Erasures service.
 type ErasureOptions struct {
 	// Topic looks up a topic.
@@ -75,8 +69,8 @@ type ErasureOptions struct {
 	// Allow waits until every cluster member supports removal records, or returns an error that names one that does
 	// not.
 	Allow func(ctx context.Context) error
-	// Others sends a request to all other nodes, which handle it in AnswerPeer.
-	Others func(ctx context.Context, method string, body []byte) []Answer
+	// Others sends a request to all other nodes.
+	Others peer.Broadcaster
 	// Replicas returns the nodes that hold a replica of each shard. Self is this node's name.
 	Replicas func() map[uint32][]string
 	Self     string
@@ -349,70 +343,43 @@ func (s *Erasures) executeLocal(ctx context.Context, place *Place, requests []er
 }
 
 // Methods of the RPCs between nodes.
-const (
-	methodExecute = "erasures/fulfil"
-	methodList    = "erasures/list"
-	methodFiles   = "erasures/files"
-	methodExpired = "erasures/expired"
+var (
+	methodExecute = peer.NewMethod[[]eraseRequest, []eraseResult]("erasures/fulfil")
+	methodList    = peer.NewMethod[listRequest, []eraseResult]("erasures/list")
+	methodFiles   = peer.NewMethod[peer.Empty, fileProgress]("erasures/files")
+	methodExpired = peer.NewMethod[[]uint32, []eraseResult]("erasures/expired")
 )
 
-// AnswerPeer serves another node's RPC. It returns handled == false if the method is not an erasure method.
-func (s *Erasures) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
-	switch method {
-	case methodExecute:
-		answer, err = reply(ctx, body, s.handleRequests)
-	case methodList:
-		answer, err = reply(ctx, body, s.handleList)
-	case methodExpired:
-		answer, err = reply(ctx, body, s.handleExpired)
-	case methodFiles:
-		answer, err = json.Marshal(s.localProgress(ctx))
-	default:
-		return nil, false, nil
-	}
-	return answer, true, err
-}
-
-// reply decodes a peer's JSON request, passes it to serve, and returns the encoded results.
-func reply[Q any](ctx context.Context, body []byte, serve func(context.Context, Q) ([]eraseResult, error)) ([]byte, error) {
-	var q Q
-	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, errs.New(errs.Invalid, "cannot decode peer request: %w", err)
-	}
-	all, err := serve(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(all)
+// ServePeers registers the handlers for other nodes' requests.
+func (s *Erasures) ServePeers(mux *peer.Mux) {
+	methodExecute.Handle(mux, s.handleRequests)
+	methodList.Handle(mux, s.handleList)
+	methodExpired.Handle(mux, s.handleExpired)
+	methodFiles.Handle(mux, func(ctx context.Context, _ peer.Empty) (fileProgress, error) { return s.localProgress(ctx), nil })
 }
 
 // fanOut runs a request on this node and all others. It skips unreachable nodes; any other error fails the call.
-func fanOut[Q any](ctx context.Context, s *Erasures, method string, q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([]eraseResult, error) {
+func fanOut[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([]eraseResult, error) {
 	answers, err := askAll(ctx, s, method, q, serve)
 	return slices.Concat(answers...), err
 }
 
 // askAll is like fanOut, but returns each node's results separately.
-func askAll[Q any](ctx context.Context, s *Erasures, method string, q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([][]eraseResult, error) {
+func askAll[Q any](ctx context.Context, s *Erasures, method peer.Method[Q, []eraseResult], q Q, serve func(context.Context, Q) ([]eraseResult, error)) ([][]eraseResult, error) {
 	local, err := serve(ctx, q)
 	if err != nil {
 		return nil, err
 	}
 	all := [][]eraseResult{local}
-	body, err := json.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
-	for _, a := range s.o.Others(ctx, method, body) {
+	for _, a := range method.Broadcast(ctx, s.o.Others, q) {
 		switch errs.CodeOf(a.Err) {
 		case errs.Unavailable, errs.UnknownOutcome, errs.NoLeader, errs.Unsupported:
 			continue
 		}
-		var some []eraseResult
-		if err := cmp.Or(a.Err, json.Unmarshal(a.Body, &some)); err != nil {
-			return nil, err
+		if a.Err != nil {
+			return nil, a.Err
 		}
-		all = append(all, some)
+		all = append(all, a.Response)
 	}
 	return all, nil
 }

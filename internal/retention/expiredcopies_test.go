@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -93,7 +94,7 @@ func TestErasureReachesExpiredCopies(t *testing.T) {
 	t.Run("other shard", func(t *testing.T) {
 		x := newExpiredFixture(t, "b")
 		defer x.w.parent.workers.add(x.w)()
-		s := NewErasures(x.w.parent, ErasureOptions{Others: func(context.Context, string, []byte) []Answer { return nil }})
+		s := NewErasures(x.w.parent, ErasureOptions{Others: func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil }})
 		other, before := x.w.Number+1, x.s.Removed()
 		for _, e := range []eraseResult{{Shard: other}, {Shard: other, Asked: true, Dry: true}, {Shard: x.w.Number, Asked: true}} {
 			if err := s.eraseExpired(t.Context(), []eraseResult{e}); err != nil || x.s.Removed() != before {

@@ -5,28 +5,29 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // A listing is complete or fails: it waits for the leader of each of the topic's shards.
 func TestListingWaitsForEveryShard(t *testing.T) {
-	unreachable := Answer{Err: errs.New(errs.Unavailable, "no connection")}
-	starting := Answer{Body: []byte(`[{"Listed":[]}]`)}
-	first, second := Answer{Body: []byte(`[{"Listed":[1]},{"Shard":1}]`)}, Answer{Body: []byte(`[{"Listed":[2]},{"Shard":2}]`)}
+	unreachable := peer.Result[peer.Raw]{Err: errs.New(errs.Unavailable, "no connection")}
+	starting := peer.Result[peer.Raw]{Response: []byte(`[{"Listed":[]}]`)}
+	first, second := peer.Result[peer.Raw]{Response: []byte(`[{"Listed":[1]},{"Shard":1}]`)}, peer.Result[peer.Raw]{Response: []byte(`[{"Listed":[2]},{"Shard":2}]`)}
 	for name, c := range map[string]struct {
-		rounds [][]Answer // the last one repeats
+		rounds [][]peer.Result[peer.Raw] // the last one repeats
 		want   int
 		code   errs.Code
 	}{
-		"both leaders respond":     {rounds: [][]Answer{{first, second}}, want: 2},
-		"a leader is starting":     {rounds: [][]Answer{{first, starting}, {first, unreachable}, {first, second}}, want: 2},
-		"a leader is unreachable":  {rounds: [][]Answer{{first, unreachable}}, code: errs.NoLeader},
-		"an earlier release leads": {rounds: [][]Answer{{first, {Body: []byte(`[{"Shard":2}]`)}}}, want: 2},
+		"both leaders respond":     {rounds: [][]peer.Result[peer.Raw]{{first, second}}, want: 2},
+		"a leader is starting":     {rounds: [][]peer.Result[peer.Raw]{{first, starting}, {first, unreachable}, {first, second}}, want: 2},
+		"a leader is unreachable":  {rounds: [][]peer.Result[peer.Raw]{{first, unreachable}}, code: errs.NoLeader},
+		"an earlier release leads": {rounds: [][]peer.Result[peer.Raw]{{first, {Response: []byte(`[{"Shard":2}]`)}}}, want: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			testkit.VirtualTime(t, func(t *testing.T) {
 				round := -1
-				s := NewErasures(&Retention{}, ErasureOptions{Others: func(context.Context, string, []byte) []Answer {
+				s := NewErasures(&Retention{}, ErasureOptions{Others: func(context.Context, string, []byte) []peer.Result[peer.Raw] {
 					round = min(round+1, len(c.rounds)-1)
 					return c.rounds[round]
 				}})

@@ -3,7 +3,6 @@ package retention
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -199,11 +199,8 @@ func (w *Worker) listFrom(ctx context.Context, q *listRequest, prefix string, al
 // collectFileProgress asks every node for its fileProgress.
 func (s *Erasures) collectFileProgress(ctx context.Context) map[string]fileProgress {
 	all := map[string]fileProgress{s.o.Self: s.localProgress(ctx)}
-	for _, a := range s.o.Others(ctx, methodFiles, nil) {
-		var f fileProgress
-		if a.Err == nil && json.Unmarshal(a.Body, &f) == nil {
-			all[f.Node] = f
-		}
+	for _, f := range methodFiles.Collect(ctx, s.o.Others, peer.Empty{}) {
+		all[f.Node] = f
 	}
 	return all
 }

@@ -3,30 +3,29 @@ package retention
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"slices"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // Server serves retention status and forecasts. A node handles the shards that it leads and asks the other nodes for
 // the rest.
 type Server struct {
-	local *Retention
-	// others sends a request to all other nodes, which handle it in AnswerPeer, and returns their responses.
-	others func(ctx context.Context, method string, body []byte) [][]byte
+	local  *Retention
+	others peer.Broadcaster
 }
 
 // NewServer returns a Server.
-func NewServer(here *Retention, others func(ctx context.Context, method string, body []byte) [][]byte) *Server {
+func NewServer(here *Retention, others peer.Broadcaster) *Server {
 	return &Server{local: here, others: others}
 }
 
 // Methods of the RPCs between nodes.
-const (
-	methodStatus   = "retention.status"
-	methodForecast = "retention.forecast"
+var (
+	methodStatus   = peer.NewMethod[peer.Empty, []Status]("retention.status")
+	methodForecast = peer.NewMethod[forecastRequest, []Forecast]("retention.forecast")
 )
 
 // forecastRequest is the request of methodForecast.
@@ -36,30 +35,20 @@ type forecastRequest struct {
 	Shards []uint32       `json:"shards"`
 }
 
-// AnswerPeer serves another node's RPC for the locally led shards. It returns handled == false if the method is not a
-// retention method.
-func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
-	switch method {
-	case methodStatus:
-		answer, err = json.Marshal(s.local.Status())
-	case methodForecast:
-		var q forecastRequest
-		if err := json.Unmarshal(body, &q); err != nil || q.Keep == nil {
-			return nil, true, errs.New(errs.Invalid, "cannot decode peer request: %w", err)
+// ServePeers registers the handlers for other nodes' requests about the shards that this node leads.
+func (s *Server) ServePeers(mux *peer.Mux) {
+	methodStatus.Handle(mux, func(context.Context, peer.Empty) ([]Status, error) { return s.local.Status(), nil })
+	methodForecast.Handle(mux, func(ctx context.Context, q forecastRequest) ([]Forecast, error) {
+		if q.Keep == nil {
+			return nil, errs.New(errs.Invalid, "the peer's request for a forecast has no policy")
 		}
-		var all []Forecast
-		if all, err = s.local.Forecast(ctx, q.Topic, q.Keep, q.Shards); err == nil {
-			answer, err = json.Marshal(all)
-		}
-	default:
-		return nil, false, nil
-	}
-	return answer, true, err
+		return s.local.Forecast(ctx, q.Topic, q.Keep, q.Shards)
+	})
 }
 
 // Status returns the status of every shard that has a policy and whose leader responds.
 func (s *Server) Status(ctx context.Context) []Status {
-	return collectShards(s, ctx, methodStatus, nil, s.local.Status(), func(a *Status) uint32 { return a.Shard })
+	return mergeShards(s.local.Status(), methodStatus.Collect(ctx, s.others, peer.Empty{}), func(a *Status) uint32 { return a.Shard })
 }
 
 // Forecast returns the effect of a policy on each of the topic's shards whose leader responds.
@@ -68,21 +57,13 @@ func (s *Server) Forecast(ctx context.Context, topic string, keep *resource.Keep
 	if err != nil || len(here) == len(shards) {
 		return here, err
 	}
-	body, err := json.Marshal(forecastRequest{topic, keep, shards})
-	if err != nil {
-		return nil, err
-	}
-	return collectShards(s, ctx, methodForecast, body, here, func(a *Forecast) uint32 { return a.Shard }), nil
+	others := methodForecast.Collect(ctx, s.others, forecastRequest{topic, keep, shards})
+	return mergeShards(here, others, func(a *Forecast) uint32 { return a.Shard }), nil
 }
 
-// collectShards appends the other nodes' responses and returns one result per shard, sorted by shard.
-func collectShards[T any](s *Server, ctx context.Context, method string, body []byte, all []T, shard func(*T) uint32) []T {
-	for _, b := range s.others(ctx, method, body) {
-		var some []T
-		if json.Unmarshal(b, &some) == nil {
-			all = append(all, some...)
-		}
-	}
+// mergeShards combines this node's results with those of the others, and returns one per shard, sorted by shard.
+func mergeShards[T any](local []T, others [][]T, shard func(*T) uint32) []T {
+	all := append(local, slices.Concat(others...)...)
 	slices.SortFunc(all, func(a, b T) int { return cmp.Compare(shard(&a), shard(&b)) })
 	return slices.CompactFunc(all, func(a, b T) bool { return shard(&a) == shard(&b) })
 }

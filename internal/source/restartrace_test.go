@@ -10,6 +10,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -72,7 +73,7 @@ func slowNode(t *testing.T) (*Server, *oneSource) {
 	done := make(chan struct{})
 	time.AfterFunc(50*time.Millisecond, func() { defer close(done); m.Lead(t.Context(), 1, b) })
 	t.Cleanup(func() { <-done })
-	return NewServer(m, store, func(context.Context, string, []byte) []Answer { return nil }), store
+	return NewServer(m, store, func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil }), store
 }
 
 // TestCallsWhileSourceRestarts makes each management call at various times around each cause of a source's start.

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
 	"time"
-
-	"google.golang.org/protobuf/proto"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
@@ -29,64 +27,46 @@ type Server struct {
 	gestav1.UnimplementedSourcesServer
 	local  *Sources
 	store  Store
-	others func(ctx context.Context, method string, body []byte) []Answer
+	others peer.Broadcaster
 }
 
-// Answer is the response of another node.
-type Answer struct {
-	Body []byte
-	Err  error
-}
-
-// NewServer returns a Server. others sends a request to all other nodes, which handle it with AnswerPeer.
-func NewServer(here *Sources, s Store, others func(ctx context.Context, method string, body []byte) []Answer) *Server {
+// NewServer returns a Server.
+func NewServer(here *Sources, s Store, others peer.Broadcaster) *Server {
 	return &Server{local: here, store: s, others: others}
 }
 
-// Peer methods that act on the workers of a source on the receiving node. The request is the source's name, and the
-// response is the number of affected workers.
-const (
-	methodRetry      = "sources/retry"
-	methodAccept     = "sources/accept"
-	methodConfirm    = "sources/confirm-exclusions"
-	methodResync     = "sources/resync"
-	methodDrain      = "sources/drain"
-	methodWaitPaused = "sources/rest"
-	methodRemove     = "sources/remove"
+// methodList is the peer method that returns the status of the named source, or of all, on the receiving node.
+var methodList = peer.NewMethod[peer.Raw, *gestav1.ListSourcesResponse](gestav1.Sources_ListSources_FullMethodName)
+
+// command is an operation on the workers of a source. The request is the source's name, and the response is the number
+// of affected workers on the receiving node.
+type command struct {
+	method peer.Method[peer.Raw, int]
+	run    func(s *Sources, ctx context.Context, name string) (parts int, err error)
+}
+
+var (
+	commandRetry      = command{peer.NewMethod[peer.Raw, int]("sources/retry"), resumeWith("")}
+	commandAccept     = command{peer.NewMethod[peer.Raw, int]("sources/accept"), resumeWith(Accept)}
+	commandConfirm    = command{peer.NewMethod[peer.Raw, int]("sources/confirm-exclusions"), resumeWith(ConfirmExclusions)}
+	commandResync     = command{peer.NewMethod[peer.Raw, int]("sources/resync"), resumeWith(Resync)}
+	commandDrain      = command{peer.NewMethod[peer.Raw, int]("sources/drain"), (*Sources).Drain}
+	commandWaitPaused = command{peer.NewMethod[peer.Raw, int]("sources/rest"), (*Sources).WaitPaused}
+	commandRemove     = command{peer.NewMethod[peer.Raw, int]("sources/remove"), (*Sources).Remove}
 )
+
+func resumeWith(how string) func(*Sources, context.Context, string) (int, error) {
+	return func(s *Sources, ctx context.Context, name string) (int, error) { return s.Resume(ctx, name, how) }
+}
 
 // A request waits this long for sources to be started or replaced. A status request waits only briefly, because it is
 // how an operator finds a worker that does not stop.
 const statusSyncTimeout, commandSyncTimeout = time.Second, 5 * time.Second
 
-// command returns the implementation of a peer method, or nil if the method is not recognized.
-func (s *Server) command(method string) func(ctx context.Context, name string) (parts int, err error) {
-	resume := func(how string) func(context.Context, string) (int, error) {
-		return func(ctx context.Context, name string) (int, error) { return s.local.Resume(ctx, name, how) }
-	}
-	switch method {
-	case methodRetry:
-		return resume("")
-	case methodAccept:
-		return resume(Accept)
-	case methodConfirm:
-		return resume(ConfirmExclusions)
-	case methodResync:
-		return resume(Resync)
-	case methodDrain:
-		return s.local.Drain
-	case methodWaitPaused:
-		return s.local.WaitPaused
-	case methodRemove:
-		return s.local.Remove
-	}
-	return nil
-}
-
-// runLocal executes a peer method on this node, once its sources reflect the current resources.
-func (s *Server) runLocal(ctx context.Context, method, name string) (parts int, err error) {
+// runLocal executes a command on this node, once its sources reflect the current resources.
+func (s *Server) runLocal(ctx context.Context, c command, name string) (parts int, err error) {
 	s.local.waitStarted(ctx, name, s.shards(name), commandSyncTimeout)
-	return s.command(method)(ctx, name)
+	return c.run(s.local, ctx, name)
 }
 
 // localStatus returns the status of the sources on this node, once they reflect the current resources.
@@ -95,42 +75,37 @@ func (s *Server) localStatus(ctx context.Context, name string) *gestav1.ListSour
 	return &gestav1.ListSourcesResponse{Sources: s.local.Status(name)}
 }
 
-// AnswerPeer handles another node's request for the shards that this node leads. handled is false if the method does
-// not belong to this service.
-func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
-	if method == gestav1.Sources_ListSources_FullMethodName {
-		answer, err = proto.Marshal(s.localStatus(ctx, string(body)))
-		return answer, true, err
+// ServePeers registers the handlers for other nodes' requests about the shards that this node leads.
+func (s *Server) ServePeers(mux *peer.Mux) {
+	methodList.Handle(mux, func(ctx context.Context, name peer.Raw) (*gestav1.ListSourcesResponse, error) {
+		return s.localStatus(ctx, string(name)), nil
+	})
+	for _, c := range []command{commandRetry, commandAccept, commandConfirm, commandResync, commandDrain, commandWaitPaused, commandRemove} {
+		c.method.Handle(mux, func(ctx context.Context, name peer.Raw) (int, error) {
+			// The sender may have changed the source just before. An error is ignored, so that sources can be managed
+			// while the meta group has no leader.
+			refreshing, cancel := context.WithTimeout(ctx, statusSyncTimeout)
+			defer cancel()
+			_ = s.store.Refresh(refreshing)
+			return s.runLocal(ctx, c, string(name))
+		})
 	}
-	if s.command(method) == nil {
-		return nil, false, nil
-	}
-	// The sender may have changed the source just before. An error is ignored, so that sources can be managed while the
-	// meta group has no leader.
-	refreshing, cancel := context.WithTimeout(ctx, statusSyncTimeout)
-	defer cancel()
-	_ = s.store.Refresh(refreshing)
-	parts, err := s.runLocal(ctx, method, string(body))
-	return strconv.AppendInt(nil, int64(parts), 10), true, err
 }
 
-// broadcast executes a peer method on all nodes and returns the first error. An unreachable node is an error only if
+// broadcast executes a command on all nodes and returns the first error. An unreachable node is an error only if
 // the other nodes do not cover all of the source's shards. If all nodes respond and a shard is still not covered, the
 // error is no_leader.
-func (s *Server) broadcast(ctx context.Context, method, name string) error {
-	parts, err := s.runLocal(ctx, method, name)
+func (s *Server) broadcast(ctx context.Context, c command, name string) error {
+	parts, err := s.runLocal(ctx, c, name)
 	var unreachable error
-	for _, a := range s.others(ctx, method, []byte(name)) {
+	for _, a := range c.method.Broadcast(ctx, s.others, peer.Raw(name)) {
 		switch errs.CodeOf(a.Err) {
 		case errs.Unavailable, errs.UnknownOutcome:
 			unreachable = cmp.Or(unreachable, a.Err)
 			continue
 		}
-		n, parseErr := strconv.Atoi(string(a.Body))
-		if err = cmp.Or(err, a.Err); a.Err == nil {
-			err = cmp.Or(err, parseErr)
-		}
-		parts += n
+		err = cmp.Or(err, a.Err)
+		parts += a.Response
 	}
 	missing := name != "" && parts < s.workerCount(name)
 	switch {
@@ -179,11 +154,8 @@ func (s *Server) ListSources(ctx context.Context, q *gestav1.ListSourcesRequest)
 		return nil, err
 	}
 	list := s.localStatus(ctx, q.GetName())
-	for _, a := range s.others(ctx, gestav1.Sources_ListSources_FullMethodName, []byte(q.GetName())) {
-		var there gestav1.ListSourcesResponse
-		if a.Err == nil && proto.Unmarshal(a.Body, &there) == nil {
-			list.Sources = append(list.Sources, there.GetSources()...)
-		}
+	for _, other := range methodList.Collect(ctx, s.others, peer.Raw(q.GetName())) {
+		list.Sources = append(list.Sources, other.GetSources()...)
 	}
 	s.addMissing(q.GetName(), list)
 	slices.SortStableFunc(list.GetSources(), func(a, b *gestav1.SourceStatus) int {
@@ -237,7 +209,7 @@ func (s *Server) PauseSource(ctx context.Context, q *gestav1.PauseSourceRequest)
 
 // Drain waits until a source has committed every change that was made upstream before the call. It does not pause it.
 func (s *Server) Drain(ctx context.Context, name string) error {
-	return s.broadcast(ctx, methodDrain, name)
+	return s.broadcast(ctx, commandDrain, name)
 }
 
 // pauseAndWait pauses a source and waits until it has stopped. A source whose shard has no leader counts as stopped.
@@ -245,7 +217,7 @@ func (s *Server) pauseAndWait(ctx context.Context, name string) error {
 	if err := s.pause(ctx, name, true); err != nil {
 		return err
 	}
-	if err := s.broadcast(ctx, methodWaitPaused, name); errs.CodeOf(err) != errs.NoLeader {
+	if err := s.broadcast(ctx, commandWaitPaused, name); errs.CodeOf(err) != errs.NoLeader {
 		return err
 	}
 	return nil
@@ -286,14 +258,14 @@ func (s *Server) ResumeSource(ctx context.Context, q *gestav1.ResumeSourceReques
 		if err := requireName(q.GetName()); err != nil {
 			return answer, err
 		}
-		if err := s.broadcast(ctx, methodAccept, q.GetName()); err != nil {
+		if err := s.broadcast(ctx, commandAccept, q.GetName()); err != nil {
 			return answer, err
 		}
 	}
 	if err := s.pause(ctx, q.GetName(), false); err != nil {
 		return answer, err
 	}
-	if err := s.broadcast(ctx, methodRetry, q.GetName()); errs.CodeOf(err) != errs.NoLeader && errs.CodeOf(err) != errs.Unavailable {
+	if err := s.broadcast(ctx, commandRetry, q.GetName()); errs.CodeOf(err) != errs.NoLeader && errs.CodeOf(err) != errs.Unavailable {
 		return answer, err
 	}
 	return answer, nil // an unreachable node retries on its own
@@ -309,7 +281,7 @@ func (s *Server) confirmExclusions(ctx context.Context, name string) error {
 		return errs.New(errs.Invalid, "%s is not a PostgreSQL or MySQL source, so it has no exclude_columns to confirm",
 			name).With("field", "confirm_exclusions")
 	}
-	return s.broadcast(ctx, methodConfirm, name)
+	return s.broadcast(ctx, commandConfirm, name)
 }
 
 // ResyncSource requests a new snapshot. A paused source takes it when it is resumed.
@@ -330,7 +302,7 @@ func (s *Server) ResyncSource(ctx context.Context, q *gestav1.ResyncSourceReques
 		return answer, errs.New(errs.Invalid, "cannot resync a Kafka source; continue with the remaining records using "+
 			"`gesta sources resume %s --accept-history`, or read from the start with a new source and topic", q.GetName()).With("field", "name")
 	}
-	return answer, s.broadcast(ctx, methodResync, q.GetName())
+	return answer, s.broadcast(ctx, commandResync, q.GetName())
 }
 
 // Remove stops a source that is being deleted and drops the objects that it created upstream. It is idempotent.
@@ -338,5 +310,5 @@ func (s *Server) Remove(ctx context.Context, name string) error {
 	if err := s.pauseAndWait(ctx, name); err != nil {
 		return err
 	}
-	return s.broadcast(ctx, methodRemove, name)
+	return s.broadcast(ctx, commandRemove, name)
 }

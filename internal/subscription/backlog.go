@@ -2,13 +2,12 @@ package subscription
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"sync"
 	"time"
 
 	"github.com/gesta-db/gesta/api/position"
-	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -159,7 +158,7 @@ func (m *Subscriptions) copyCheckpoint(ctx context.Context, lane Lane, log Log, 
 }
 
 // methodCheckpoint is the peer method that returns the checkpoint that a lane has stored in its sink.
-const methodCheckpoint = "subscriptions.place"
+var methodCheckpoint = peer.NewMethod[checkpointRequest, peer.Raw]("subscriptions.place")
 
 // checkpointRequest identifies the lane in a methodCheckpoint call.
 type checkpointRequest struct {
@@ -174,14 +173,10 @@ func (m *Subscriptions) sinkCheckpoint(ctx context.Context, at laneKey) (c Curso
 	if c, known = m.localCheckpoint(ctx, at); known || m.o.Nodes == nil {
 		return c, known
 	}
-	request, err := json.Marshal(checkpointRequest{at.id, at.shard, at.lane})
-	if err != nil {
-		return c, false
-	}
 	ctx, cancel := context.WithTimeout(ctx, 2*statusWait)
 	defer cancel()
 	for _, node := range m.o.Nodes.Others() {
-		answer, err := m.o.Nodes.Call(ctx, node, methodCheckpoint, request)
+		answer, err := methodCheckpoint.Send(ctx, peer.To(m.o.Nodes, node), checkpointRequest{at.id, at.shard, at.lane})
 		if err == nil && len(answer) > 0 && c.Fold(answer) == nil {
 			return c, true
 		}
@@ -213,11 +208,7 @@ func (m *Subscriptions) localCheckpoint(ctx context.Context, at laneKey) (c Curs
 }
 
 // handleCheckpoint serves methodCheckpoint.
-func (m *Subscriptions) handleCheckpoint(ctx context.Context, body []byte) ([]byte, error) {
-	var q checkpointRequest
-	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, errs.New(errs.Invalid, "malformed peer request: %w", err)
-	}
+func (m *Subscriptions) handleCheckpoint(ctx context.Context, q checkpointRequest) (peer.Raw, error) {
 	c, known := m.localCheckpoint(ctx, laneKey{q.ID, q.Shard, q.Lane})
 	if !known {
 		return nil, nil

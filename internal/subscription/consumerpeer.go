@@ -2,7 +2,6 @@ package subscription
 
 import (
 	"context"
-	"encoding/json"
 	"strconv"
 	"strings"
 	"time"
@@ -11,13 +10,14 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 )
 
 // Nodes provides calls to the other nodes of the cluster.
 type Nodes interface {
 	Self() uint64
 	Others() []uint64
-	Call(ctx context.Context, to uint64, method string, body []byte) ([]byte, error)
+	peer.Caller
 }
 
 // consumerRequest is sent by a consumer's node to the nodes that lead shards. Its field names are part of the peer
@@ -37,10 +37,11 @@ type consumerRequest struct {
 	opaque bool
 }
 
-// The peer method for consumer groups, and its operations.
-const (
-	consumersMethod = "consumers"
+// methodConsumers is the peer method for consumer groups.
+var methodConsumers = peer.NewMethod[consumerRequest, *gestav1.ConsumeResponse]("consumers")
 
+// The operations of a consumerRequest.
+const (
 	doTake   = "take"
 	doWait   = "wait"
 	doSettle = "settle"
@@ -53,29 +54,13 @@ func (g *consumerGroups) callNode(ctx context.Context, node uint64, q *consumerR
 	if node == g.self() {
 		return g.serveConsumerRequest(ctx, q)
 	}
-	body, err := json.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
-	got, err := g.peers.Call(ctx, node, consumersMethod, body)
-	if err != nil {
-		return nil, err
-	}
-	a := new(gestav1.ConsumeResponse)
-	return a, proto.Unmarshal(got, a)
+	return methodConsumers.Send(ctx, peer.To(g.peers, node), *q)
 }
 
 // handleConsumers serves a consumerRequest from another node.
-func (g *consumerGroups) handleConsumers(ctx context.Context, body []byte) ([]byte, error) {
-	q := consumerRequest{opaque: true}
-	if err := json.Unmarshal(body, &q); err != nil {
-		return nil, errs.New(errs.Invalid, "malformed peer request for a consumer group: %w", err)
-	}
-	a, err := g.serveConsumerRequest(ctx, &q)
-	if err != nil {
-		return nil, err
-	}
-	return proto.Marshal(a)
+func (g *consumerGroups) handleConsumers(ctx context.Context, q consumerRequest) (*gestav1.ConsumeResponse, error) {
+	q.opaque = true
+	return g.serveConsumerRequest(ctx, &q)
 }
 
 // serveConsumerRequest executes a consumer's request on this node's hub for the subscription.

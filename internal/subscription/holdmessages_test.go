@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -15,9 +16,11 @@ func TestHoldMessages(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultPark, Code: "422", Message: "no customer Ada"}}
 		leader := inLanes(t, log, sink, `,"on_error":"park_event"`)
-		follower := NewServer(NewSubscriptions(leader.local.o), leader.store, func(ctx context.Context, method string, body []byte) []Answer {
-			answer, _, err := leader.AnswerPeer(ctx, method, body)
-			return []Answer{{answer, err}}
+		follower := NewServer(NewSubscriptions(leader.local.o), leader.store, func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
+			var mux peer.Mux
+			leader.ServePeers(&mux)
+			answer, err := mux.Serve(ctx, method, body)
+			return []peer.Result[peer.Raw]{{Response: answer, Err: err}}
 		})
 		log.append("orders", keyIn(1), "Paid", 2)
 		<-time.After(time.Minute)

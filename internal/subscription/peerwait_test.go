@@ -8,6 +8,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -17,12 +18,14 @@ func TestWaitOnFollower(t *testing.T) {
 		log := newMemLog()
 		leader := inLanes(t, log, &pickySink{refuses: "*"}, "")
 		log.append("orders", "a", "Paid", 1)
-		callLeader := func(ctx context.Context, method string, body []byte) []Answer {
-			answer, _, err := leader.AnswerPeer(ctx, method, body)
+		callLeader := func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
+			var mux peer.Mux
+			leader.ServePeers(&mux)
+			answer, err := mux.Serve(ctx, method, body)
 			if <-time.After(7 * time.Millisecond); ctx.Err() != nil {
 				err = errs.New(errs.UnknownOutcome, "the node did not answer")
 			}
-			return []Answer{{answer, err}}
+			return []peer.Result[peer.Raw]{{Response: answer, Err: err}}
 		}
 		options := leader.local.o
 		options.Topics = func() (map[string][]uint32, <-chan struct{}) { return map[string][]uint32{"orders": {1}}, nil }

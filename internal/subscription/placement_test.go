@@ -12,6 +12,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -45,7 +46,7 @@ func placed(t *testing.T, store *memStore, topics *fakeTopics) (*Server, func(sh
 		Declared: store.Declared, Topics: topics.list, Logger: slog.New(slog.DiscardHandler), Factories: map[string]Factory{"http": hook},
 		Shard: func(uint32) (uint64, bool) { return 0, false },
 	})
-	none := func(context.Context, string, []byte) []Answer { return nil }
+	none := func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil }
 	return NewServer(m, store, none), func(shard uint32) func() {
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan struct{})
@@ -134,8 +135,8 @@ func TestUnreachableNode(t *testing.T) {
 		store, topics := newMemStore(), &fakeTopics{}
 		topics.set(map[string][]uint32{"orders": {1, 2}})
 		s, lead := placed(t, store, topics)
-		s.others = func(context.Context, string, []byte) []Answer {
-			return []Answer{{Err: errs.New(errs.Unavailable, "node 3 cannot be reached")}}
+		s.others = func(context.Context, string, []byte) []peer.Result[peer.Raw] {
+			return []peer.Result[peer.Raw]{{Err: errs.New(errs.Unavailable, "node 3 cannot be reached")}}
 		}
 		declare(store, "mails", mails)
 		lead(1)

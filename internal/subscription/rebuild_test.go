@@ -19,6 +19,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -239,7 +240,7 @@ func rebuilding(t *testing.T, with ...func(*Options)) (*Server, *memStore, *memD
 	done := make(chan struct{})
 	go func() { defer close(done); m.Lead(ctx, 1, log) }()
 	t.Cleanup(func() { cancel(); <-done })
-	return NewServer(m, store, func(context.Context, string, []byte) []Answer { return nil }), store, db, log
+	return NewServer(m, store, func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil }), store, db, log
 }
 
 func declare(s *memStore, name, spec string) {

@@ -9,6 +9,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -38,7 +39,7 @@ func slowNode(t *testing.T) (*Server, *memStore, *fakeTopics) {
 		time.AfterFunc(50*time.Millisecond, func() { defer close(done); m.Lead(t.Context(), shard, newMemLog()) })
 		t.Cleanup(func() { <-done })
 	}
-	return NewServer(m, store, func(context.Context, string, []byte) []Answer { return nil }), store, topics
+	return NewServer(m, store, func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil }), store, topics
 }
 
 // managementCalls are calls that must succeed for a healthy subscription, unless they state another result.
@@ -148,6 +149,9 @@ func TestStatusDuringReplacement(t *testing.T) {
 	}
 }
 
+// coversShard1 is an encoded empty response that covers one shard, number 1.
+var coversShard1 = peer.Raw{1, 1}
+
 // TestOneStreamOnSeveralNodes checks that a command for one stream succeeds although the leader of the subscription's
 // other shard does not know the stream.
 func TestOneStreamOnSeveralNodes(t *testing.T) {
@@ -156,8 +160,8 @@ func TestOneStreamOnSeveralNodes(t *testing.T) {
 		topics.set(map[string][]uint32{"orders": {1, 2}})
 		declare(store, "mails", mails)
 		s, _ := placed(t, store, topics)
-		s.others = func(context.Context, string, []byte) []Answer {
-			return []Answer{{Body: appendShards(nil, []uint32{1})}, {Err: errs.New(errs.NotFound, "no failing event")}}
+		s.others = func(context.Context, string, []byte) []peer.Result[peer.Raw] {
+			return []peer.Result[peer.Raw]{{Response: coversShard1}, {Err: errs.New(errs.NotFound, "no failing event")}}
 		}
 		q := &gestav1.SkipEventRequest{Name: "mails", Topic: "orders", Key: "a", Revision: 1}
 		if _, err := s.SkipEvent(t.Context(), q); err != nil {
@@ -169,23 +173,25 @@ func TestOneStreamOnSeveralNodes(t *testing.T) {
 // TestSkipFailingIsNotRetried checks that no result invites a retry once an event may have been skipped. The retry
 // would skip the next failing event.
 func TestSkipFailingIsNotRetried(t *testing.T) {
-	skipped := Answer{Body: appendShards(nil, []uint32{1})}
-	failed := func(code errs.Code) Answer { return Answer{Err: errs.New(code, "failed")} }
+	skipped := peer.Result[peer.Raw]{Response: coversShard1}
+	failed := func(code errs.Code) peer.Result[peer.Raw] {
+		return peer.Result[peer.Raw]{Err: errs.New(code, "failed")}
+	}
 	for name, c := range map[string]struct {
-		peers   []Answer
+		peers   []peer.Result[peer.Raw]
 		unknown bool
 	}{
-		"nothing fails on the other shard": {[]Answer{skipped, failed(errs.NotFound)}, false},
-		"the other leader is unreachable":  {[]Answer{skipped, failed(errs.Unavailable)}, false},
-		"the other leader is busy":         {[]Answer{skipped, failed(errs.Busy)}, true},
-		"the skip is unconfirmed":          {[]Answer{failed(errs.Unavailable), failed(errs.UnknownOutcome)}, true},
+		"nothing fails on the other shard": {[]peer.Result[peer.Raw]{skipped, failed(errs.NotFound)}, false},
+		"the other leader is unreachable":  {[]peer.Result[peer.Raw]{skipped, failed(errs.Unavailable)}, false},
+		"the other leader is busy":         {[]peer.Result[peer.Raw]{skipped, failed(errs.Busy)}, true},
+		"the skip is unconfirmed":          {[]peer.Result[peer.Raw]{failed(errs.Unavailable), failed(errs.UnknownOutcome)}, true},
 	} {
 		testkit.Bubble(t, func(t *testing.T) {
 			store, topics := newMemStore(), &fakeTopics{}
 			topics.set(map[string][]uint32{"orders": {1, 2}})
 			declare(store, "mails", mails)
 			s, _ := placed(t, store, topics)
-			s.others = func(context.Context, string, []byte) []Answer { return c.peers }
+			s.others = func(context.Context, string, []byte) []peer.Result[peer.Raw] { return c.peers }
 			_, err := s.SkipEvent(t.Context(), &gestav1.SkipEventRequest{Name: "mails", Lane: new(uint32)})
 			if c.unknown && errs.CodeOf(err) != errs.UnknownOutcome || !c.unknown && err != nil {
 				t.Errorf("%s: got %v, want an unknown outcome: %v", name, err, c.unknown)

@@ -2,12 +2,13 @@ package subscription
 
 import (
 	"context"
-	"encoding/json"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 )
 
 // methodRestartTimes is the peer method that returns the restart times of a node's lanes.
-const methodRestartTimes = "subscriptions.restarts"
+var methodRestartTimes = peer.NewMethod[peer.Empty, RestartTimes]("subscriptions.restarts")
 
 // RestartTimes holds the time of the latest restart of any lane, by subscription name and shard.
 type RestartTimes map[string]map[uint32]time.Time
@@ -25,11 +26,7 @@ func (r RestartTimes) add(name string, shard uint32, at time.Time) {
 // RestartTimes returns the restart times of the lanes on all nodes that respond.
 func (s *Server) RestartTimes(ctx context.Context) RestartTimes {
 	all := s.local.restartTimes(ctx)
-	for _, a := range s.others(ctx, methodRestartTimes, nil) {
-		var some RestartTimes
-		if a.Err != nil || json.Unmarshal(a.Body, &some) != nil {
-			continue
-		}
+	for _, some := range methodRestartTimes.Collect(ctx, s.others, peer.Empty{}) {
 		for name, shards := range some {
 			for shard, at := range shards {
 				all.add(name, shard, at)

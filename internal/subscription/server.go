@@ -2,7 +2,6 @@ package subscription
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/action"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -35,33 +35,25 @@ type Store interface {
 	Withdraw(ctx context.Context, kind, name string, expect *uint64) error
 }
 
-// Answer is another node's response.
-type Answer struct {
-	Body []byte
-	Err  error
-}
-
 // Server implements the Subscriptions service. It handles the shards that this node leads, and forwards each request to
 // the other nodes for theirs.
 type Server struct {
 	gestav1.UnimplementedSubscriptionsServer
 	local  *Subscriptions
 	store  Store
-	others func(ctx context.Context, method string, body []byte) []Answer
+	others peer.Broadcaster
 }
 
-// NewServer returns a Server. others must send a request to all other nodes, which handle it with AnswerPeer.
-func NewServer(here *Subscriptions, s Store, others func(ctx context.Context, method string, body []byte) []Answer) *Server {
+// NewServer returns a Server.
+func NewServer(here *Subscriptions, s Store, others peer.Broadcaster) *Server {
 	return &Server{local: here, store: s, others: others}
 }
 
-const (
-	// methodWaitApplied is the peer method that waits until a node runs the current resource version.
-	methodWaitApplied = "subscriptions.taken"
-	// waitAppliedTimeout limits how long an apply waits for that. A worker may be unable to stop until its sink
-	// responds.
-	waitAppliedTimeout = 3 * time.Second
-)
+// methodWaitApplied is the peer method that waits until a node runs the current resource version.
+var methodWaitApplied = peer.NewMethod[peer.Empty, peer.Empty]("subscriptions.taken")
+
+// waitAppliedTimeout limits how long an apply waits for that. A worker may be unable to stop until its sink responds.
+const waitAppliedTimeout = 3 * time.Second
 
 // Taken waits until subscriptions and other resource-driven workers run the current resource version on all nodes, so
 // that events appended afterwards are not delivered under an old definition. It gives up after a few seconds.
@@ -69,7 +61,7 @@ func (s *Server) Taken(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, waitAppliedTimeout)
 	defer cancel()
 	var others sync.WaitGroup
-	others.Go(func() { s.others(ctx, methodWaitApplied, nil) })
+	others.Go(func() { methodWaitApplied.Broadcast(ctx, s.others, peer.Empty{}) })
 	s.local.waitAllApplied(ctx)
 	others.Wait()
 }
@@ -85,42 +77,25 @@ func (m *Subscriptions) waitAllApplied(ctx context.Context) {
 }
 
 // handleWaitApplied serves methodWaitApplied.
-func (s *Server) handleWaitApplied(ctx context.Context) error {
+func (s *Server) handleWaitApplied(ctx context.Context, _ peer.Empty) (peer.Empty, error) {
 	err := s.store.Refresh(ctx)
 	s.local.waitAllApplied(ctx)
-	return err
+	return peer.Empty{}, err
 }
 
-// AnswerPeer handles another node's request for the shards that this node leads. handled is false if the method does
-// not belong to this package.
-func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
-	switch method {
-	case gestav1.Subscriptions_ListSubscriptions_FullMethodName:
-		answer, err = handlePeer(ctx, s, body, s.list)
-	case gestav1.Subscriptions_PauseSubscription_FullMethodName:
-		answer, err = handlePeer(ctx, s, body, s.pause)
-	case gestav1.Subscriptions_RestartSubscription_FullMethodName:
-		answer, err = handlePeer(ctx, s, body, s.restart)
-	case gestav1.Subscriptions_RebuildSubscription_FullMethodName:
-		answer, err = handlePeer(ctx, s, body, s.rebuildable)
-	case gestav1.Subscriptions_ReplaySubscription_FullMethodName:
-		answer, err = handlePeer(ctx, s, body, s.replay)
-	case gestav1.Subscriptions_SkipEvent_FullMethodName:
-		answer, err = handlePeer(ctx, s, body, s.skip)
-	case gestav1.Subscriptions_WaitForSubscription_FullMethodName:
-		answer, err = handlePeer(ctx, s, body, s.wait)
-	case methodWaitApplied:
-		err = s.handleWaitApplied(ctx)
-	case methodCheckpoint:
-		answer, err = s.local.handleCheckpoint(ctx, body)
-	case methodRestartTimes:
-		answer, err = json.Marshal(s.local.restartTimes(ctx))
-	case consumersMethod:
-		answer, err = s.local.groups.handleConsumers(ctx, body)
-	default:
-		return nil, false, nil
-	}
-	return answer, true, err
+// ServePeers registers the handlers for other nodes' requests about the shards that this node leads.
+func (s *Server) ServePeers(mux *peer.Mux) {
+	methodList.Handle(mux, withCoverage(s, s.list))
+	methodPause.Handle(mux, withCoverage(s, s.pause))
+	methodRestart.Handle(mux, withCoverage(s, s.restart))
+	methodRebuild.Handle(mux, withCoverage(s, s.rebuildable))
+	methodReplay.Handle(mux, withCoverage(s, s.replay))
+	methodSkip.Handle(mux, withCoverage(s, s.skip))
+	methodWait.Handle(mux, withCoverage(s, s.wait))
+	methodWaitApplied.Handle(mux, s.handleWaitApplied)
+	methodCheckpoint.Handle(mux, s.local.handleCheckpoint)
+	methodRestartTimes.Handle(mux, func(ctx context.Context, _ peer.Empty) (RestartTimes, error) { return s.local.restartTimes(ctx), nil })
+	methodConsumers.Handle(mux, s.local.groups.handleConsumers)
 }
 
 // RestartSubscription restarts a subscription on all nodes. It performs a dry run first, so that nothing changes if any
@@ -136,7 +111,7 @@ func (s *Server) RestartSubscription(ctx context.Context, q *gestav1.RestartSubs
 			return a, err
 		}
 	}
-	all, err := broadcast(ctx, s, gestav1.Subscriptions_RestartSubscription_FullMethodName, q, s.restart)
+	all, err := broadcast(ctx, s, methodRestart, q, s.restart)
 	sum := &gestav1.RestartSubscriptionResponse{}
 	for _, a := range all {
 		sum.Events += a.GetEvents()
@@ -177,7 +152,7 @@ func (s *Server) RebuildSubscription(ctx context.Context, q *gestav1.RebuildSubs
 			return nil, err
 		}
 	}
-	all, err := broadcast(ctx, s, gestav1.Subscriptions_RebuildSubscription_FullMethodName, q, s.rebuildable)
+	all, err := broadcast(ctx, s, methodRebuild, q, s.rebuildable)
 	sum := &gestav1.RebuildSubscriptionResponse{Rebuild: live.Name + rebuildSuffix}
 	for _, a := range all {
 		sum.Events += a.GetEvents()
@@ -196,7 +171,7 @@ func (s *Server) cancelRebuild(ctx context.Context, q *gestav1.RebuildSubscripti
 	if !under {
 		return none, errs.New(errs.NotFound, "no rebuild is in progress for subscription %s", q.GetName())
 	}
-	_, err := broadcast(ctx, s, gestav1.Subscriptions_RebuildSubscription_FullMethodName, q, s.rebuildable)
+	_, err := broadcast(ctx, s, methodRebuild, q, s.rebuildable)
 	if err != nil && errs.CodeOf(err) != errs.NotFound {
 		return none, err
 	}
@@ -225,7 +200,7 @@ func (s *Server) rebuildable(ctx context.Context, q *gestav1.RebuildSubscription
 
 // ReplaySubscription retries blocked events on all nodes.
 func (s *Server) ReplaySubscription(ctx context.Context, q *gestav1.ReplaySubscriptionRequest) (*gestav1.ReplaySubscriptionResponse, error) {
-	_, err := broadcast(ctx, s, gestav1.Subscriptions_ReplaySubscription_FullMethodName, q, s.replay)
+	_, err := broadcast(ctx, s, methodReplay, q, s.replay)
 	return &gestav1.ReplaySubscriptionResponse{}, err
 }
 
@@ -248,7 +223,7 @@ func (s *Server) SkipEvent(ctx context.Context, q *gestav1.SkipEventRequest) (*g
 	if err := s.hasLane(ctx, q.GetName(), q.Lane); err != nil {
 		return nil, err
 	}
-	_, err := broadcast(ctx, s, gestav1.Subscriptions_SkipEvent_FullMethodName, q, s.skip)
+	_, err := broadcast(ctx, s, methodSkip, q, s.skip)
 	return &gestav1.SkipEventResponse{}, err
 }
 
@@ -272,7 +247,7 @@ func (s *Server) WaitForSubscription(ctx context.Context, q *gestav1.WaitForSubs
 	retryCtx, cancel := withReplyMargin(ctx)
 	defer cancel()
 	for poll := (retry.Backoff{Min: minPollInterval, Max: maxPollInterval}); ; {
-		_, err := broadcast(ctx, s, gestav1.Subscriptions_WaitForSubscription_FullMethodName, q, s.wait)
+		_, err := broadcast(ctx, s, methodWait, q, s.wait)
 		err = ignoreIfIdle(err)
 		switch errs.CodeOf(err) {
 		case errs.NoLeader, errs.Unavailable, errs.UnknownOutcome:

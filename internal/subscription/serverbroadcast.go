@@ -11,17 +11,23 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
 // Management requests are broadcast to all nodes. Each response lists the shards that it covers, so that a shard that
 // currently has no leader is not silently skipped.
 
-// message is a pointer to a generated Protobuf message.
-type message[T any] interface {
-	*T
-	proto.Message
-}
+// The peer methods for management requests.
+var (
+	methodList    = peer.NewMethod[*gestav1.ListSubscriptionsRequest, covered[*gestav1.ListSubscriptionsResponse]](gestav1.Subscriptions_ListSubscriptions_FullMethodName)
+	methodPause   = peer.NewMethod[*gestav1.PauseSubscriptionRequest, covered[*gestav1.PauseSubscriptionResponse]](gestav1.Subscriptions_PauseSubscription_FullMethodName)
+	methodRestart = peer.NewMethod[*gestav1.RestartSubscriptionRequest, covered[*gestav1.RestartSubscriptionResponse]](gestav1.Subscriptions_RestartSubscription_FullMethodName)
+	methodRebuild = peer.NewMethod[*gestav1.RebuildSubscriptionRequest, covered[*gestav1.RebuildSubscriptionResponse]](gestav1.Subscriptions_RebuildSubscription_FullMethodName)
+	methodReplay  = peer.NewMethod[*gestav1.ReplaySubscriptionRequest, covered[*gestav1.ReplaySubscriptionResponse]](gestav1.Subscriptions_ReplaySubscription_FullMethodName)
+	methodSkip    = peer.NewMethod[*gestav1.SkipEventRequest, covered[*gestav1.SkipEventResponse]](gestav1.Subscriptions_SkipEvent_FullMethodName)
+	methodWait    = peer.NewMethod[*gestav1.WaitForSubscriptionRequest, covered[*gestav1.WaitForSubscriptionResponse]](gestav1.Subscriptions_WaitForSubscription_FullMethodName)
+)
 
 // namedRequest is a request about one subscription, or about all of them if the name is empty.
 type namedRequest interface {
@@ -29,27 +35,19 @@ type namedRequest interface {
 	GetName() string
 }
 
-// handlePeer serves a request that another node has broadcast. The response begins with the shards that it covers.
-func handlePeer[Q any, PQ interface {
-	*Q
-	namedRequest
-}, A proto.Message](ctx context.Context, s *Server, body []byte, serve func(context.Context, PQ) (A, error)) ([]byte, error) {
-	q := PQ(new(Q))
-	if err := proto.Unmarshal(body, q); err != nil {
-		return nil, errs.New(errs.Invalid, "malformed peer request: %w", err)
+// withCoverage returns the handler for a request that another node has broadcast.
+func withCoverage[Q namedRequest, R proto.Message](s *Server, serve func(context.Context, Q) (R, error)) func(context.Context, Q) (covered[R], error) {
+	return func(ctx context.Context, q Q) (covered[R], error) {
+		timeout := statusWait
+		if _, list := any(q).(*gestav1.ListSubscriptionsRequest); !list {
+			s.tryRefresh(ctx) // the sender may have changed the subscription just before
+			timeout = commandSyncTimeout
+		}
+		s.local.waitStarted(ctx, q.GetName(), timeout)
+		led := s.local.shardsOf(q.GetName())
+		response, err := serve(ctx, q)
+		return covered[R]{led, response}, err
 	}
-	timeout := statusWait
-	if _, list := any(q).(*gestav1.ListSubscriptionsRequest); !list {
-		s.tryRefresh(ctx) // the sender may have changed the subscription just before
-		timeout = commandSyncTimeout
-	}
-	s.local.waitStarted(ctx, q.GetName(), timeout)
-	led := s.local.shardsOf(q.GetName())
-	a, err := serve(ctx, q)
-	if err != nil {
-		return nil, err
-	}
-	return proto.MarshalOptions{}.MarshalAppend(appendShards(nil, led), a)
 }
 
 // tryRefresh briefly waits for this node to see the latest resources. An error is ignored, so that lanes can be managed
@@ -60,39 +58,44 @@ func (s *Server) tryRefresh(ctx context.Context) {
 	_ = s.store.Refresh(ctx)
 }
 
-// appendShards appends the number of shards, followed by the shard numbers.
-func appendShards(dst []byte, shards []uint32) []byte {
-	dst = binary.AppendUvarint(dst, uint64(len(shards)))
-	for _, shard := range shards {
-		dst = binary.AppendUvarint(dst, uint64(shard))
-	}
-	return dst
+// covered is a node's response, with the shards that it covers.
+type covered[R proto.Message] struct {
+	shards   []uint32
+	response R
 }
 
-// cutShards splits a response of handlePeer into the shard list and the message.
-func cutShards(b []byte) (shards []uint32, rest []byte, err error) {
+// MarshalPeer encodes the number of shards, the shard numbers and the response.
+func (c *covered[R]) MarshalPeer() ([]byte, error) {
+	b := binary.AppendUvarint(nil, uint64(len(c.shards)))
+	for _, shard := range c.shards {
+		b = binary.AppendUvarint(b, uint64(shard))
+	}
+	return proto.MarshalOptions{}.MarshalAppend(b, c.response)
+}
+
+// UnmarshalPeer is the inverse of MarshalPeer.
+func (c *covered[R]) UnmarshalPeer(b []byte) error {
 	left, size := binary.Uvarint(b)
 	for ; size > 0 && left > 0; left-- {
 		var shard uint64
 		b = b[size:]
 		shard, size = binary.Uvarint(b)
-		shards = append(shards, uint32(shard))
+		c.shards = append(c.shards, uint32(shard))
 	}
 	if size <= 0 {
-		return nil, nil, errs.New(errs.Unavailable, "malformed peer response; the node may run a different version")
+		return errors.New("malformed list of shards")
 	}
-	return shards, b[size:], nil
+	c.response = c.response.ProtoReflect().Type().New().Interface().(R)
+	return proto.Unmarshal(b[size:], c.response)
 }
 
 // broadcast sends a request to every node, including this one, even if some fail. It returns the responses or the first
 // error. A node that leads none of the subscription's shards responds with NotFound, which is an error only if all
 // nodes do. An unreachable node matters only if no other node covers its shards. A shard that no node covers results in
 // NoLeader.
-func broadcast[A any, PA message[A], Q namedRequest](ctx context.Context, s *Server, method string, q Q, serve func(context.Context, Q) (PA, error)) (all []PA, err error) {
-	body, err := proto.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
+func broadcast[Q namedRequest, R proto.Message](
+	ctx context.Context, s *Server, method peer.Method[Q, covered[R]], q Q, serve func(context.Context, Q) (R, error),
+) (all []R, err error) {
 	unknown := s.checkExists(ctx, q.GetName())
 	read := s.shardsRead(q.GetName()) // determined first, because a topic that is created later has no lanes yet
 	s.local.waitStarted(ctx, q.GetName(), commandSyncTimeout)
@@ -105,7 +108,7 @@ func broadcast[A any, PA message[A], Q namedRequest](ctx context.Context, s *Ser
 		err = missing
 	}
 	var unreachable error
-	for _, o := range s.others(ctx, method, body) {
+	for _, o := range method.Broadcast(ctx, s.others, q) {
 		switch errs.CodeOf(o.Err) {
 		case errs.NotFound:
 			continue
@@ -116,10 +119,8 @@ func broadcast[A any, PA message[A], Q namedRequest](ctx context.Context, s *Ser
 			unreachable = o.Err
 			continue
 		}
-		a := PA(new(A))
-		failed := o.unmarshal(a, &led)
-		if err = cmp.Or(err, failed); failed == nil {
-			all = append(all, a)
+		if err = cmp.Or(err, o.Err); o.Err == nil {
+			all, led = append(all, o.Response.response), append(led, o.Response.shards...)
 		}
 	}
 	if _, skips := any(q).(*gestav1.SkipEventRequest); skips && err != nil && len(all) > 0 {
@@ -140,19 +141,6 @@ func broadcast[A any, PA message[A], Q namedRequest](ctx context.Context, s *Ser
 		return nil, err
 	}
 	return all, nil
-}
-
-// unmarshal decodes a response and appends the shards that it covers to led.
-func (o *Answer) unmarshal(into proto.Message, led *[]uint32) error {
-	if o.Err != nil {
-		return o.Err
-	}
-	shards, body, err := cutShards(o.Body)
-	if err != nil {
-		return err
-	}
-	*led = append(*led, shards...)
-	return proto.Unmarshal(body, into)
 }
 
 // completeOnceApplied reports whether a request is complete once one node has applied it, because it concerns a single

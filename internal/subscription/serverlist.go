@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
@@ -20,20 +19,13 @@ func (s *Server) ListSubscriptions(ctx context.Context, q *gestav1.ListSubscript
 	if err := s.checkExists(ctx, q.GetName()); err != nil {
 		return nil, err
 	}
-	body, err := proto.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
 	s.local.waitStarted(ctx, q.GetName(), statusWait)
 	list, err := s.list(ctx, q)
 	if err != nil {
 		return nil, err
 	}
-	for _, o := range s.others(ctx, gestav1.Subscriptions_ListSubscriptions_FullMethodName, body) {
-		var exists gestav1.ListSubscriptionsResponse
-		if o.unmarshal(&exists, new([]uint32)) == nil {
-			list.Lanes = append(list.Lanes, exists.GetLanes()...)
-		}
+	for _, other := range methodList.Collect(ctx, s.others, q) {
+		list.Lanes = append(list.Lanes, other.response.GetLanes()...)
 	}
 	s.addMissing(q.GetName(), list)
 	if q.Lane != nil {

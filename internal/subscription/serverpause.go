@@ -18,7 +18,7 @@ func (s *Server) PauseSubscription(ctx context.Context, q *gestav1.PauseSubscrip
 	if err := s.storePause(ctx, q); err != nil {
 		return nil, err
 	}
-	_, err := broadcast(ctx, s, gestav1.Subscriptions_PauseSubscription_FullMethodName, q, s.pause)
+	_, err := broadcast(ctx, s, methodPause, q, s.pause)
 	if q.GetPaused() && errs.CodeOf(err) == errs.NotFound {
 		err = nil // no lane is running, so the pause is already in effect
 	}

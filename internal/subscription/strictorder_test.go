@@ -11,6 +11,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -36,7 +37,7 @@ func inLanes(t *testing.T, log Log, sink Sink, more string) *Server {
 	done := make(chan struct{})
 	go func() { defer close(done); m.Lead(ctx, 1, log) }()
 	t.Cleanup(func() { cancel(); <-done })
-	return NewServer(m, store, func(context.Context, string, []byte) []Answer { return nil })
+	return NewServer(m, store, func(context.Context, string, []byte) []peer.Result[peer.Raw] { return nil })
 }
 
 func (s *Server) lane(t *testing.T, number uint32) *gestav1.SubscriptionLane {

@@ -41,8 +41,9 @@ var foundation = map[string]rule{
 	"internal/base/text/suggest":     {layer: layerFoundation},
 	"internal/base/text/usertext":    {layer: layerFoundation},
 	"internal/base/text/yamltext":    {layer: layerFoundation, imports: []string{"internal/base/text/usertext"}},
-	"internal/mirror/tabledef":       {layer: layerFoundation}, // describes captured tables, for sources and sinks
-	"internal/base/tlsmux":           {layer: layerFoundation}, // serves TLS and plaintext on one address
+	"internal/mirror/tabledef":       {layer: layerFoundation},                                          // describes captured tables, for sources and sinks
+	"internal/base/tlsmux":           {layer: layerFoundation},                                          // serves TLS and plaintext on one address
+	"internal/cluster/peer":          {layer: layerFoundation, imports: []string{"internal/base/errs"}}, // typed requests between nodes
 }
 
 // public lists the packages that any package may import. They import nothing internal, so that other programs can use

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/server/admin"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -88,10 +89,12 @@ func node(t *testing.T, m *memory, others ...*Server) (*Server, *clock.Manual) {
 			}
 			return ""
 		},
-		Others: func(ctx context.Context, method string, body []byte) (all []Answer) {
+		Others: func(ctx context.Context, method string, body []byte) (all []peer.Result[peer.Raw]) {
 			for _, o := range others {
-				answer, _, err := o.AnswerPeer(ctx, method, body)
-				all = append(all, Answer{Node: o.Self, Body: answer, Err: err})
+				var mux peer.Mux
+				o.ServePeers(&mux)
+				answer, err := mux.Serve(ctx, method, body)
+				all = append(all, peer.Result[peer.Raw]{Node: o.Self, Response: answer, Err: err})
 			}
 			return all
 		},
@@ -172,8 +175,8 @@ func TestUnknownTokenTriggersRefresh(t *testing.T) {
 	first, _ := node(t, m)
 	enforce(t, first)
 	second, _ := node(t, m)
-	first.Others = func(context.Context, string, []byte) []Answer {
-		return []Answer{{Node: "n2", Err: errs.New(errs.Unavailable, "away")}}
+	first.Others = func(context.Context, string, []byte) []peer.Result[peer.Raw] {
+		return []peer.Result[peer.Raw]{{Node: "n2", Err: errs.New(errs.Unavailable, "away")}}
 	}
 	r, err := first.CreateToken(t.Context(), &gestav1.CreateTokenRequest{Name: "a"})
 	if err != nil || len(r.GetSilentNodes()) != 1 || r.GetSilentNodes()[0] != "n2" {

@@ -11,6 +11,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/clock"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/server/admin"
 )
@@ -36,13 +37,6 @@ type Issuers interface {
 	Tick()
 }
 
-// Answer is another node's response.
-type Answer struct {
-	Node string
-	Body []byte
-	Err  error
-}
-
 // Options configures a Server.
 type Options struct {
 	Store Store
@@ -54,9 +48,9 @@ type Options struct {
 	Own func(authz.Token) string
 	// Issuers authenticates tokens that the cluster did not issue.
 	Issuers Issuers
-	// Self is this node's ID. Others sends a request to all other members, which serve it with AnswerPeer.
+	// Self is this node's ID. Others sends a request to all other members.
 	Self   string
-	Others func(ctx context.Context, method string, body []byte) []Answer
+	Others peer.Broadcaster
 	// Ran is set if the node has been restarted, and has therefore lost its record of earlier denials.
 	Ran bool
 	// Obstacles returns this node's reasons against enabling enforced mode.

@@ -3,7 +3,6 @@ package authn
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,14 +14,15 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // Peer methods.
-const (
-	methodConfirm  = "access/confirm"  // responds once the latest state is in effect
-	methodRefusals = "access/refusals" // takes a reportRequest and returns a report
+var (
+	methodConfirm  = peer.NewMethod[peer.Empty, peer.Empty]("access/confirm") // responds once the latest state is in effect
+	methodRefusals = peer.NewMethod[reportRequest, report]("access/refusals")
 )
 
 // report holds a node's denials and its reasons against enabling enforced mode.
@@ -47,20 +47,10 @@ const (
 	lookupTimeout = 5 * time.Second
 )
 
-// AnswerPeer serves another node's request. The result handled is false if the method is not an access control method.
-func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
-	switch method {
-	case methodConfirm:
-		return nil, true, s.refresh(ctx)
-	case methodRefusals:
-		var q reportRequest
-		if err := json.Unmarshal(body, &q); err != nil {
-			return nil, true, errs.New(errs.Invalid, "malformed peer request for denied callers: %w", err)
-		}
-		answer, err = json.Marshal(s.localReport(q.Since))
-		return answer, true, err
-	}
-	return nil, false, nil
+// ServePeers registers the handlers for other nodes' requests.
+func (s *Server) ServePeers(mux *peer.Mux) {
+	methodConfirm.Handle(mux, func(ctx context.Context, _ peer.Empty) (peer.Empty, error) { return peer.Empty{}, s.refresh(ctx) })
+	methodRefusals.Handle(mux, func(_ context.Context, q reportRequest) (report, error) { return s.localReport(q.Since), nil })
 }
 
 func (s *Server) localReport(since time.Duration) (r report) {
@@ -84,10 +74,9 @@ func (s *Server) clusterReport(ctx context.Context, since time.Duration) (all re
 		since = defaultSince
 	}
 	all = s.localReport(since)
-	body, _ := json.Marshal(reportRequest{since})
-	for _, a := range s.broadcast(ctx, methodRefusals, body) {
-		var r report
-		if a.Err != nil || json.Unmarshal(a.Body, &r) != nil {
+	for _, a := range methodRefusals.Broadcast(ctx, s.broadcast, reportRequest{since}) {
+		r := a.Response
+		if a.Err != nil {
 			unreachable = append(unreachable, a.Node)
 			continue
 		}
@@ -100,7 +89,7 @@ func (s *Server) clusterReport(ctx context.Context, since time.Duration) (all re
 	return all, unreachable
 }
 
-func (s *Server) broadcast(ctx context.Context, method string, body []byte) []Answer {
+func (s *Server) broadcast(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
 	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	return s.Others(ctx, method, body)
@@ -113,7 +102,7 @@ func (s *Server) change(ctx context.Context, c authz.Change) (unreachable []stri
 	}
 	s.Update()
 	ctx = context.WithoutCancel(ctx) // the change may have revoked the caller's own permission
-	for _, a := range s.broadcast(ctx, methodConfirm, nil) {
+	for _, a := range methodConfirm.Broadcast(ctx, s.broadcast, peer.Empty{}) {
 		if a.Err != nil {
 			unreachable = append(unreachable, a.Node)
 		}

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway/gatewaytest"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -77,11 +78,9 @@ func (h *host) Call(ctx context.Context, from Peer, method string, body []byte) 
 	if h.call != nil {
 		return h.call(ctx, from, method, body)
 	}
-	answer, handled, err := AnswerShard(ctx, h.shardOf, method, body)
-	if !handled {
-		return nil, errs.New(errs.Unsupported, "no method %s", method)
-	}
-	return answer, err
+	var mux peer.Mux
+	ServeShards(&mux, h.shardOf)
+	return mux.Serve(ctx, method, body)
 }
 
 // countedShard reports one event in every bucket.

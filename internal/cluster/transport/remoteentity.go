@@ -5,22 +5,24 @@ import (
 
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Peer methods used by a node that runs an entity whose shard is on another node.
-const (
-	methodLoad   = "shard.load"
-	methodLookup = "shard.look"
+var (
+	methodLoad   = peer.NewMethod[*peerv1.LoadQuestion, *peerv1.LoadAnswer]("shard.load")
+	methodLookup = peer.NewMethod[*peerv1.LookQuestion, *peerv1.LookAnswer]("shard.look")
 )
 
 // Load reads an entity's snapshot and the events after it from the remote shard; see event.Log.
 func (r *RemoteShard) Load(ctx context.Context, spec event.LoadSpec) (l event.Loaded, err error) {
-	q, a := &peerv1.LoadQuestion{
+	q := &peerv1.LoadQuestion{
 		Shard: r.number, Topic: spec.Topic, Key: spec.Key, AtMost: spec.AtMost, StateType: spec.Accept.Type, StateVersions: spec.Accept.Versions,
 		Below: spec.Below, After: spec.After, Bytes: uint32(spec.Bytes), Barrier: spec.Barrier, StateAlone: spec.StateAlone,
-	}, new(peerv1.LoadAnswer)
-	if err := r.exchange(ctx, methodLoad, q, a); err != nil {
+	}
+	a, err := methodLoad.Send(ctx, r.send, q)
+	if err != nil {
 		return l, err
 	}
 	l = event.Loaded{
@@ -56,11 +58,12 @@ func serveLoad(ctx context.Context, s event.Log, q *peerv1.LoadQuestion) (*peerv
 // Lookup fills in each lookup with the current revision of its stream and the outcomes of those of its command IDs that
 // have already been committed; see event.Log.
 func (r *RemoteShard) Lookup(ctx context.Context, lookups []*event.Lookup) error {
-	q, a := &peerv1.LookQuestion{Shard: r.number, Looks: make([]*peerv1.Look, len(lookups))}, new(peerv1.LookAnswer)
+	q := &peerv1.LookQuestion{Shard: r.number, Looks: make([]*peerv1.Look, len(lookups))}
 	for i, l := range lookups {
 		q.Looks[i] = &peerv1.Look{Topic: l.Topic, Key: l.Key, Ids: l.IDs}
 	}
-	if err := r.exchange(ctx, methodLookup, q, a); err != nil {
+	a, err := methodLookup.Send(ctx, r.send, q)
+	if err != nil {
 		return err
 	}
 	if len(a.GetLooked()) != len(lookups) {

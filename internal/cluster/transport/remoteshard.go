@@ -4,8 +4,6 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
@@ -40,7 +38,7 @@ func (r *RemoteShard) target() (uint64, error) {
 
 // Head returns the end of a stream, linearizably.
 func (r *RemoteShard) Head(ctx context.Context, topic, key []byte) (h event.Head, at position.Position, err error) {
-	a, err := r.query(ctx, methodHead, &peerv1.ShardQuestion{Topic: topic, Key: key})
+	a, err := methodHead.Send(ctx, r.send, &peerv1.ShardQuestion{Shard: r.number, Topic: topic, Key: key})
 	if err != nil {
 		return h, at, err
 	}
@@ -54,7 +52,7 @@ func (r *RemoteShard) Head(ctx context.Context, topic, key []byte) (h event.Head
 func (r *RemoteShard) Streams(topic, prefix, after []byte, hasAfter bool, limit int) (streams []event.StreamHead, more bool, err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), remoteTimeout)
 	defer cancel()
-	a, err := r.query(ctx, methodStreams, &peerv1.ShardQuestion{Topic: topic, Prefix: prefix, After: after, HasAfter: hasAfter, Limit: uint32(limit)})
+	a, err := methodStreams.Send(ctx, r.send, &peerv1.ShardQuestion{Shard: r.number, Topic: topic, Prefix: prefix, After: after, HasAfter: hasAfter, Limit: uint32(limit)})
 	if err != nil {
 		return nil, false, err
 	}
@@ -69,7 +67,7 @@ func (r *RemoteShard) Streams(topic, prefix, after []byte, hasAfter bool, limit 
 func (r *RemoteShard) TopicEvents(topic []byte) (uint64, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), remoteTimeout)
 	defer cancel()
-	a, err := r.query(ctx, methodEvents, &peerv1.ShardQuestion{Topic: topic})
+	a, err := methodEvents.Send(ctx, r.send, &peerv1.ShardQuestion{Shard: r.number, Topic: topic})
 	if err != nil {
 		return 0, err
 	}
@@ -81,7 +79,7 @@ func (r *RemoteShard) TopicEvents(topic []byte) (uint64, error) {
 
 // Counts returns the number of events recorded in each of the equal buckets of a time range.
 func (r *RemoteShard) Counts(ctx context.Context, topic []byte, from, to time.Time, buckets int) ([]uint64, error) {
-	a, err := r.query(ctx, methodCounts, &peerv1.ShardQuestion{Topic: topic, FromUnixNanos: uint64(from.UnixNano()), ToUnixNanos: uint64(to.UnixNano()), Buckets: uint32(buckets)})
+	a, err := methodCounts.Send(ctx, r.send, &peerv1.ShardQuestion{Shard: r.number, Topic: topic, FromUnixNanos: uint64(from.UnixNano()), ToUnixNanos: uint64(to.UnixNano()), Buckets: uint32(buckets)})
 	if err != nil {
 		return nil, err
 	}
@@ -91,38 +89,18 @@ func (r *RemoteShard) Counts(ctx context.Context, topic []byte, from, to time.Ti
 	return a.GetCounts(), nil
 }
 
-// query is like exchange for the methods that share the ShardQuestion and ShardAnswer messages.
-func (r *RemoteShard) query(ctx context.Context, method string, q *peerv1.ShardQuestion) (*peerv1.ShardAnswer, error) {
-	q.Shard = r.number
-	a := new(peerv1.ShardAnswer)
-	if err := r.exchange(ctx, method, q, a); err != nil {
-		return nil, err
-	}
-	return a, nil
-}
-
-// exchange sends the request q to the node that has the shard and decodes the response into a. Requests are read-only
-// and safe to retry, so an unknown outcome is reported as Unavailable.
-func (r *RemoteShard) exchange(ctx context.Context, method string, q, a proto.Message) error {
+// send sends a request to the node that has the shard. Requests are read-only and safe to retry, so an unknown outcome
+// is reported as Unavailable.
+func (r *RemoteShard) send(ctx context.Context, method string, body []byte) ([]byte, error) {
 	to, err := r.target()
 	if err != nil {
-		return err
+		return nil, err
 	}
-	body, err := proto.Marshal(q)
-	if err != nil {
-		return errs.New(errs.Internal, "%s: %w", method, err)
-	}
-	answer, err := r.t.Call(ctx, to, method, body)
+	response, err := r.t.Call(ctx, to, method, body)
 	if errs.CodeOf(err) == errs.UnknownOutcome {
-		return errs.New(errs.Unavailable, "%w", err)
+		return nil, errs.New(errs.Unavailable, "%w", err)
 	}
-	if err != nil {
-		return err
-	}
-	if proto.Unmarshal(answer, a) != nil {
-		return malformed("a shard response")
-	}
-	return nil
+	return response, err
 }
 
 // headOf is the inverse of streamHead.

@@ -100,15 +100,8 @@ func TestRemoteEntities(t *testing.T) {
 func TestShardRequests(t *testing.T) {
 	t.Parallel()
 	h := newHost()
-	_, handled, _ := AnswerShard(t.Context(), h.shardOf, "other", nil)
-	if handled {
-		t.Error("an unrelated method was handled")
-	}
-	_, handled, err := AnswerShard(t.Context(), h.shardOf, methodHead, []byte{0xff})
-	if !handled {
-		t.Error("not answered")
-	}
+	_, err := h.Call(t.Context(), Peer{}, "shard.head", []byte{0xff})
 	wantCode(t, err, errs.Invalid)
-	_, _, err = AnswerShard(t.Context(), h.shardOf, methodHead, []byte{8, 9})
+	_, err = h.Call(t.Context(), Peer{}, "shard.head", []byte{8, 9})
 	wantCode(t, err, errs.NotFound)
 }

@@ -4,56 +4,39 @@ import (
 	"context"
 	"time"
 
-	"google.golang.org/protobuf/proto"
-
 	peerv1 "github.com/gesta-db/gesta/api/gesta/peer/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
 // Peer methods that query a shard.
-const (
-	methodHead    = "shard.head"
-	methodStreams = "shard.streams"
-	methodEvents  = "shard.events"
-	methodCounts  = "shard.counts"
+var (
+	methodHead    = peer.NewMethod[*peerv1.ShardQuestion, *peerv1.ShardAnswer]("shard.head")
+	methodStreams = peer.NewMethod[*peerv1.ShardQuestion, *peerv1.ShardAnswer]("shard.streams")
+	methodEvents  = peer.NewMethod[*peerv1.ShardQuestion, *peerv1.ShardAnswer]("shard.events")
+	methodCounts  = peer.NewMethod[*peerv1.ShardQuestion, *peerv1.ShardAnswer]("shard.counts")
 )
 
-// AnswerShard serves the requests of a RemoteShard, and is meant to be called from Handler.Call. The result handled is
-// false for any other method. The find function returns this node's replica of a shard, or an error if it has none.
-func AnswerShard(ctx context.Context, find func(shard uint32) (event.Log, error), method string, body []byte) (answer []byte, handled bool, err error) {
-	serve, ok := map[string]shardHandler{
-		methodHead: newShardHandler(serveHead), methodStreams: newShardHandler(serveStreams), methodEvents: newShardHandler(serveEvents), methodCounts: newShardHandler(serveCounts),
-		methodLoad: newShardHandler(serveLoad), methodLookup: newShardHandler(serveLookup),
-	}[method]
-	if !ok {
-		return nil, false, nil
-	}
-	a, err := serve(ctx, find, body)
-	if err != nil {
-		return nil, true, err
-	}
-	answer, err = proto.Marshal(a)
-	return answer, true, err
+// ServeShards registers the handlers for the requests of a RemoteShard. The find function returns this node's replica
+// of a shard, or an error if it has none.
+func ServeShards(mux *peer.Mux, find func(shard uint32) (event.Log, error)) {
+	methodHead.Handle(mux, onShard(find, serveHead))
+	methodStreams.Handle(mux, onShard(find, serveStreams))
+	methodEvents.Handle(mux, onShard(find, serveEvents))
+	methodCounts.Handle(mux, onShard(find, serveCounts))
+	methodLoad.Handle(mux, onShard(find, serveLoad))
+	methodLookup.Handle(mux, onShard(find, serveLookup))
 }
 
-// shardHandler serves one shard method.
-type shardHandler func(ctx context.Context, find func(shard uint32) (event.Log, error), body []byte) (proto.Message, error)
-
-// newShardHandler returns a handler that decodes a request, finds the shard that it names, and calls serve.
-func newShardHandler[Q any, A proto.Message, P interface {
-	*Q
-	proto.Message
-	GetShard() uint32
-}](serve func(context.Context, event.Log, P) (A, error)) shardHandler {
-	return func(ctx context.Context, find func(shard uint32) (event.Log, error), body []byte) (proto.Message, error) {
-		q := P(new(Q))
-		if proto.Unmarshal(body, q) != nil {
-			return nil, malformed("a shard request")
-		}
+// onShard returns a handler that calls serve with the shard that the request names.
+func onShard[Q interface{ GetShard() uint32 }, R any](
+	find func(shard uint32) (event.Log, error), serve func(context.Context, event.Log, Q) (R, error),
+) func(context.Context, Q) (R, error) {
+	return func(ctx context.Context, q Q) (none R, _ error) {
 		s, err := find(q.GetShard())
 		if err != nil {
-			return nil, err
+			return none, err
 		}
 		return serve(ctx, s, q)
 	}

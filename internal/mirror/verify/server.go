@@ -12,6 +12,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -37,12 +38,6 @@ type Subscriptions interface {
 	WaitForSubscription(context.Context, *gestav1.WaitForSubscriptionRequest) (*gestav1.WaitForSubscriptionResponse, error)
 }
 
-// Answer is another node's response.
-type Answer struct {
-	Body []byte
-	Err  error
-}
-
 // Options holds the dependencies of a Server.
 type Options struct {
 	Store         Store
@@ -54,8 +49,8 @@ type Options struct {
 	OpenMirror func(ctx context.Context, id string, s *resource.Subscription) (tabledef.RowReader, error)
 	// Mine reports whether this node stores the SQLite files that are assigned to the given node ID.
 	Mine func(node string) bool
-	// Others sends a request to all other nodes, which handle it with AnswerPeer.
-	Others func(ctx context.Context, method string, body []byte) []Answer
+	// Others sends a request to all other nodes.
+	Others peer.Broadcaster
 	Logger *slog.Logger
 }
 
@@ -66,8 +61,6 @@ const (
 	pollWait = 500 * time.Millisecond
 	// idleTimeout is how long a run and its result outlive the last poll.
 	idleTimeout = time.Minute
-
-	peerMethod = gestav1.Subscriptions_VerifySubscription_FullMethodName
 )
 
 // Server serves VerifySubscription. A run executes on the node that receives the first call or, for a SQLite target, on
@@ -129,18 +122,14 @@ func (s *Server) VerifySubscription(
 func (s *Server) forward(
 	ctx context.Context, q *gestav1.VerifySubscriptionRequest,
 ) (*gestav1.VerifySubscriptionResponse, error) {
-	body, err := proto.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
 	failure := errs.New(errs.NotFound, "run %.80q of subscription %.80q not found: it has expired, or its node has "+
 		"restarted; verify again", q.GetRun(), q.GetName()).With("field", "run")
 	if q.GetRun() == "" {
 		failure = errs.New(errs.Unavailable, "the node that stores the SQLite file of subscription %s is unreachable "+
 			"or runs an older version", q.GetName())
 	}
-	err = failure
-	for _, a := range s.o.Others(ctx, peerMethod, body) {
+	var err error = failure
+	for _, a := range methodVerify.Broadcast(ctx, s.o.Others, q) {
 		switch errs.CodeOf(a.Err) {
 		case errs.Unsupported:
 		case errs.Unavailable, errs.UnknownOutcome: // may come from an unrelated node, so any other result has priority
@@ -150,31 +139,19 @@ func (s *Server) forward(
 		default:
 			if a.Err != nil {
 				err = a.Err
-			} else if len(a.Body) > 0 {
-				response := &gestav1.VerifySubscriptionResponse{}
-				return response, proto.Unmarshal(a.Body, response)
+			} else if proto.Size(a.Response) > 0 {
+				return a.Response, nil
 			}
 		}
 	}
 	return nil, err
 }
 
-// AnswerPeer handles a request that another node has forwarded. The answer is empty if this node is not responsible for
-// it. handled is false if the method does not belong to this package.
-func (s *Server) AnswerPeer(ctx context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
-	if method != peerMethod {
-		return nil, false, nil
-	}
-	q := &gestav1.VerifySubscriptionRequest{}
-	if err = proto.Unmarshal(body, q); err != nil {
-		return nil, true, errs.New(errs.Invalid, "malformed peer request: %w", err)
-	}
-	response, err := s.serve(ctx, q)
-	if response != nil {
-		answer, err = proto.Marshal(response)
-	}
-	return answer, true, err
-}
+// methodVerify is the peer method that forwards a request. The response is empty if the node is not responsible for it.
+var methodVerify = peer.NewMethod[*gestav1.VerifySubscriptionRequest, *gestav1.VerifySubscriptionResponse](gestav1.Subscriptions_VerifySubscription_FullMethodName)
+
+// ServePeers registers the handlers for other nodes' requests.
+func (s *Server) ServePeers(mux *peer.Mux) { methodVerify.Handle(mux, s.serve) }
 
 // serve handles a request on this node. It returns neither a response nor an error if another node is responsible.
 func (s *Server) serve(

@@ -11,6 +11,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -50,9 +51,11 @@ func newCluster(t *testing.T) *cluster {
 			OpenMirror: func(context.Context, string, *resource.Subscription) (tabledef.RowReader, error) {
 				return modelReader{c.model, targetSide}, nil
 			},
-			Others: func(ctx context.Context, method string, body []byte) []Answer {
-				answer, _, err := c.nodes[1-i].AnswerPeer(ctx, method, body)
-				return []Answer{{Err: errs.New(errs.Unsupported, "an older node")}, {answer, err}}
+			Others: func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
+				var mux peer.Mux
+				c.nodes[1-i].ServePeers(&mux)
+				answer, err := mux.Serve(ctx, method, body)
+				return []peer.Result[peer.Raw]{{Err: errs.New(errs.Unsupported, "an older node")}, {Response: answer, Err: err}}
 			},
 		})
 		t.Cleanup(c.nodes[i].Close)

@@ -5,11 +5,11 @@ import (
 	"context"
 	"slices"
 
-	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
@@ -19,31 +19,30 @@ type Server struct {
 	gestav1.UnimplementedSchemasServer
 	registry *Registry
 	log      Events
-	others   func(ctx context.Context, method string, body []byte) [][]byte
+	others   peer.Broadcaster
 	// Described returns the event descriptions that the handlers on this node have provided for a topic. It may be nil.
 	Described func(topic string) []*gestav1.DescribedEvent
 }
 
-// NewServer returns a Server. others sends a request to all other nodes, which handle it with AnswerPeer.
-func NewServer(b *Registry, log Events, others func(ctx context.Context, method string, body []byte) [][]byte) *Server {
+// NewServer returns a Server.
+func NewServer(b *Registry, log Events, others peer.Broadcaster) *Server {
 	return &Server{registry: b, log: log, others: others}
 }
 
-// AnswerPeer handles another node's request for this node's violation counts or event descriptions. handled is false
-// for any other method.
-func (s *Server) AnswerPeer(_ context.Context, method string, body []byte) (answer []byte, handled bool, err error) {
-	switch method {
-	case gestav1.Schemas_ListSchemas_FullMethodName:
-		answer, err = proto.Marshal(&gestav1.ListSchemasResponse{Schemas: s.registry.status()})
-		return answer, true, err
-	case gestav1.Schemas_DescribeEvents_FullMethodName:
-		var q gestav1.DescribeEventsRequest
-		if err = proto.Unmarshal(body, &q); err == nil {
-			answer, err = proto.Marshal(&gestav1.DescribeEventsResponse{Events: s.described(q.GetTopic())})
-		}
-		return answer, true, err
-	}
-	return nil, false, nil
+// The peer methods that return a node's violation counts and event descriptions.
+var (
+	methodList     = peer.NewMethod[peer.Empty, *gestav1.ListSchemasResponse](gestav1.Schemas_ListSchemas_FullMethodName)
+	methodDescribe = peer.NewMethod[*gestav1.DescribeEventsRequest, *gestav1.DescribeEventsResponse](gestav1.Schemas_DescribeEvents_FullMethodName)
+)
+
+// ServePeers registers the handlers for other nodes' requests.
+func (s *Server) ServePeers(mux *peer.Mux) {
+	methodList.Handle(mux, func(context.Context, peer.Empty) (*gestav1.ListSchemasResponse, error) {
+		return &gestav1.ListSchemasResponse{Schemas: s.registry.status()}, nil
+	})
+	methodDescribe.Handle(mux, func(_ context.Context, q *gestav1.DescribeEventsRequest) (*gestav1.DescribeEventsResponse, error) {
+		return &gestav1.DescribeEventsResponse{Events: s.described(q.GetTopic())}, nil
+	})
 }
 
 func (s *Server) described(topic string) []*gestav1.DescribedEvent {
@@ -59,16 +58,8 @@ func (s *Server) DescribeEvents(ctx context.Context, q *gestav1.DescribeEventsRe
 		return nil, errs.As(err).With("field", "topic")
 	}
 	all := &gestav1.DescribeEventsResponse{Events: s.described(q.GetTopic())}
-	body, err := proto.Marshal(q)
-	if err != nil {
-		return nil, err
-	}
-	for _, answer := range s.others(ctx, gestav1.Schemas_DescribeEvents_FullMethodName, body) {
-		var exists gestav1.DescribeEventsResponse
-		if proto.Unmarshal(answer, &exists) != nil {
-			continue
-		}
-		for _, e := range exists.GetEvents() {
+	for _, other := range methodDescribe.Collect(ctx, s.others, q) {
+		for _, e := range other.GetEvents() {
 			if !slices.ContainsFunc(all.GetEvents(), func(known *gestav1.DescribedEvent) bool { return known.GetType() == e.GetType() }) {
 				all.Events = append(all.Events, e)
 			}
@@ -99,11 +90,8 @@ func (s *Server) ListSchemas(ctx context.Context, q *gestav1.ListSchemasRequest)
 	}
 	list := &gestav1.ListSchemasResponse{}
 	counted := s.registry.status()
-	for _, body := range s.others(ctx, gestav1.Schemas_ListSchemas_FullMethodName, nil) {
-		var exists gestav1.ListSchemasResponse
-		if proto.Unmarshal(body, &exists) == nil {
-			counted = append(counted, exists.GetSchemas()...)
-		}
+	for _, other := range methodList.Collect(ctx, s.others, peer.Empty{}) {
+		counted = append(counted, other.GetSchemas()...)
 	}
 	for _, c := range s.registry.Schemas() {
 		if q.GetName() == "" || q.GetName() == c.Name {
