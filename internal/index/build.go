@@ -93,10 +93,13 @@ func syncDir(fs vfs.FS, dir string) error {
 	return err
 }
 
+// tableWriter is the part of sstable.Writer that a builder uses.
+type tableWriter interface{ Set(key, value []byte) error }
+
 // builder converts a frozen table into sorted keys and values.
 type builder struct {
 	t          *table
-	w          *sstable.Writer
+	w          tableWriter
 	layout     layout
 	key        []byte
 	value      []byte
@@ -108,7 +111,7 @@ type builder struct {
 }
 
 // write writes all keys of the table to w. The steps run in the order of their key kinds, as an SSTable requires.
-func (b *builder) write(w *sstable.Writer) error {
+func (b *builder) write(w tableWriter) error {
 	b.w = w
 	ids := b.ids()
 	b.describe(ids)

@@ -147,7 +147,7 @@ func TestNothingIsCompacted(t *testing.T) {
 	ix, err := s.open(vfs.NewMem())
 	ok(t, err)
 	ok(t, s.run(ix))
-	m := ix.db.Metrics()
+	m := ix.db.(*pebbleDB).db.Metrics()
 	if bottom := m.Levels[6].TablesCount; bottom != int64(len(s.firsts)) || m.Total().TablesCount != bottom {
 		t.Fatalf("tables are not all at the bottom:\n%s", m)
 	}

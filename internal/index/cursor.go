@@ -2,9 +2,6 @@ package index
 
 import (
 	"bytes"
-	"context"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // idleCursors is the number of cursors that are pooled for reuse.
@@ -14,7 +11,7 @@ const idleCursors = 32
 // to move.
 type cursor struct {
 	store      *store
-	it         *pebble.Iterator
+	it         iterator
 	version    uint64
 	key        []byte
 	block      blockReader
@@ -35,7 +32,7 @@ func (st *store) cursor() (*cursor, error) {
 			}
 			c.close()
 		default:
-			it, err := st.db.NewIterWithContext(context.Background(), nil)
+			it, err := st.db.newIterator()
 			if err != nil {
 				return nil, st.readError(err)
 			}

@@ -1,13 +1,10 @@
 package index
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"slices"
 	"strings"
-
-	"github.com/cockroachdb/pebble/v2"
 )
 
 // Drop immediately hides the segments before first from all readers. front is the offset of the first retained event. A
@@ -34,9 +31,8 @@ func (ix *Index) Free() error {
 	if v.first == 0 || ix.corrupt.Load() {
 		return nil
 	}
-	span := pebble.KeyRange{Start: appendKey(nil, 0, 0), End: appendKey(nil, v.first, 0)}
 	ix.version.Add(1)
-	if err := ix.guardManifestWrite(func() error { return ix.db.Excise(context.Background(), span) }); err != nil {
+	if err := ix.guardManifestWrite(func() error { return ix.db.excise(appendKey(nil, 0, 0), appendKey(nil, v.first, 0)) }); err != nil {
 		return wrapNoSpace(err)
 	}
 	names, err := ix.fs.List(ix.o.Dir)

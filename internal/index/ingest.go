@@ -8,7 +8,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/sstable"
 	"github.com/cockroachdb/pebble/v2/vfs"
 
@@ -124,11 +123,9 @@ func (ix *Index) ingestFile(s *segment, file string) error {
 	}
 	return ix.guardManifestWrite(func() error {
 		if ix.sealed(s.Segment) == nil {
-			return ix.db.Ingest(context.Background(), []string{tmp})
+			return ix.db.ingest(tmp)
 		}
-		span := pebble.KeyRange{Start: appendKey(nil, s.Segment, 0), End: appendKey(nil, s.Segment, kindEnd)}
-		_, err := ix.db.IngestAndExcise(context.Background(), []string{tmp}, nil, nil, span)
-		return err
+		return ix.db.replace(tmp, appendKey(nil, s.Segment, 0), appendKey(nil, s.Segment, kindEnd))
 	})
 }
 

@@ -19,11 +19,11 @@ type Metrics struct {
 // Metrics returns the current metrics.
 func (ix *Index) Metrics() Metrics {
 	v := ix.view.Load()
-	blocks := ix.cache.Metrics()
+	blockBytes, hits, misses := ix.db.blockCache()
 	m := Metrics{
 		Segments: len(v.sealed), Tables: len(v.active), DiskBytes: ix.Bytes(),
-		FilterBytes: ix.filterBytes(), IDWindowBytes: ix.ids.bytes(), BlockCacheBytes: blocks.Size,
-		BlockHits: uint64(blocks.Hits), BlockMisses: uint64(blocks.Misses),
+		FilterBytes: ix.filterBytes(), IDWindowBytes: ix.ids.bytes(), BlockCacheBytes: blockBytes,
+		BlockHits: uint64(hits), BlockMisses: uint64(misses),
 	}
 	ix.heads.measure(&m)
 	for _, t := range v.active {
@@ -37,7 +37,7 @@ func (ix *Index) Metrics() Metrics {
 
 // Bytes returns the disk usage of the ingested and merged tables.
 func (ix *Index) Bytes() int64 {
-	n := int64(ix.db.Metrics().Total().TablesSize)
+	n := ix.db.tableBytes()
 	for _, m := range ix.view.Load().merged {
 		n += m.size
 	}

@@ -1,7 +1,6 @@
 package index
 
 import (
-	"context"
 	"errors"
 	"io/fs"
 	"syscall"
@@ -73,7 +72,7 @@ func (ix *Index) open() error {
 
 // findSegments loads the summary of every ingested segment.
 func (st *store) findSegments() ([]*segment, error) {
-	it, err := st.db.NewIterWithContext(context.Background(), nil)
+	it, err := st.db.newIterator()
 	if err != nil {
 		return nil, err
 	}

@@ -16,11 +16,9 @@ import (
 // the flag that records corruption. It does not know which tables are visible to readers. Except for openDB and
 // closeDB, its methods need no lock.
 type store struct {
-	o     Options
-	fs    vfs.FS
-	db    *pebble.DB
-	cache *pebble.Cache
-	lock  *pebble.Lock
+	o  Options
+	fs vfs.FS
+	db database
 
 	cursors chan *cursor  // idle cursors
 	version atomic.Uint64 // increases when the ingested tables change; older cursors are discarded
@@ -30,53 +28,21 @@ type store struct {
 // FS returns the index's file system.
 func (st *store) FS() vfs.FS { return st.fs }
 
-// openDB acquires the lock first, so that a directory in use is never mistaken for a corrupt one.
-func (st *store) openDB() error {
+// openDB opens the database, and creates its directory if necessary.
+func (st *store) openDB() (err error) {
 	if !st.o.ReadOnly {
 		if err := st.fs.MkdirAll(st.o.Dir, 0o755); err != nil {
 			return err
 		}
 	}
-	lock, err := pebble.LockDirectory(st.o.Dir, st.fs)
-	if err != nil {
-		return fmt.Errorf("%w: %w", errInUse, err)
-	}
-	cache := pebble.NewCache(st.o.BlockCacheBytes)
-	o := st.pebbleOptions(cache)
-	o.Lock = lock
-	var db *pebble.DB
-	err = st.guardManifestWrite(func() (err error) {
-		db, err = pebble.Open(st.o.Dir, o)
-		return err
-	})
-	if err != nil {
-		cache.Unref()
-		return errors.Join(err, lock.Close())
-	}
-	st.db, st.cache, st.lock = db, cache, lock
-	return nil
+	st.db, err = openPebble(st)
+	return err
 }
 
 // closeDB closes the idle cursors and the database, and releases the block cache and the directory lock.
 func (st *store) closeDB() error {
 	st.closeCursors()
-	err := st.guardManifestWrite(st.db.Close)
-	st.cache.Unref()
-	return errors.Join(err, st.lock.Close())
-}
-
-// pebbleOptions configures Pebble for ingestion only: no write-ahead log and no compactions.
-func (st *store) pebbleOptions(cache *pebble.Cache) *pebble.Options {
-	o := &pebble.Options{
-		FS: st.fs, Cache: cache, FormatMajorVersion: format, DisableWAL: true, ReadOnly: st.o.ReadOnly,
-		MemTableSize: memoryTable, MaxOpenFiles: openTables,
-		DisableAutomaticCompactions: true,
-		DisableTableStats:           true, // only compactions need them, and they open every table at startup
-		Logger:                      pebbleLog{st},
-		EventListener:               &pebble.EventListener{DataCorruption: func(i pebble.DataCorruptionInfo) { st.markCorrupt(i.Details) }},
-	}
-	o.Experimental.CompactionScheduler = noCompactions{}
-	return o
+	return st.db.close()
 }
 
 // tableOptions returns the options for all tables. Fixed options keep the output deterministic.

@@ -6,7 +6,6 @@ import (
 	"hash/crc32"
 	"io/fs"
 
-	"github.com/cockroachdb/pebble/v2"
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
@@ -23,27 +22,14 @@ const (
 // tableID identifies an ingested table. Pebble never reuses a file number.
 type tableID struct{ number, size uint64 }
 
-// idOf returns the identity of a table that Pebble lists.
-func idOf(t *pebble.SSTableInfo) tableID { return tableID{uint64(t.FileNum), t.Size} }
-
 // ingestedTables calls f for every table in Pebble, in segment order.
 func (st *store) ingestedTables(f func(id tableID, segment uint64) error) error {
-	levels, err := st.db.SSTables()
-	if err != nil {
-		return err
-	}
-	for _, level := range levels {
-		for i := range level {
-			key := level[i].Smallest.UserKey
-			if len(key) != keyPrefixLen || key[8] != kindSummary {
-				return errMalformed
-			}
-			if err := f(idOf(&level[i]), keySegment(key)); err != nil {
-				return err
-			}
+	return st.db.tables(func(id tableID, key []byte) error {
+		if len(key) != keyPrefixLen || key[8] != kindSummary {
+			return errMalformed
 		}
-	}
-	return nil
+		return f(id, keySegment(key))
+	})
 }
 
 // saveSummaries writes the summary file if there have been at least after changes since the last write. A failure only

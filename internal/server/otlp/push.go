@@ -31,8 +31,9 @@ type Options struct {
 
 // Pusher exports traces and metrics until Close is called.
 type Pusher struct {
-	traces  *trace.TracerProvider
-	metrics *metric.MeterProvider
+	traces *trace.TracerProvider
+	// metrics is an interface because the provider's generic types would be compiled again in every importer.
+	metrics interface{ Shutdown(context.Context) error }
 }
 
 // Start starts the exporters that the settings enable, without waiting for the collector. An exporter that fails to
