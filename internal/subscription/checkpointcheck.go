@@ -43,7 +43,7 @@ func (w *worker) verifyCheckpoint(ctx context.Context) time.Time {
 			got <- valid
 		}
 	}
-	if valid := c.load == ioDone && !c.known.Lost && c.ahead == nil; !valid || c.Busy() || len(c.window.items) > 0 || c.health.stopped != "" {
+	if idle, valid := c.Idle(); !valid || !idle {
 		w.check.at = now
 		answer(valid)
 		return time.Time{}
@@ -52,7 +52,7 @@ func (w *worker) verifyCheckpoint(ctx context.Context) time.Time {
 		return next
 	}
 	w.check.running = true
-	known := c.known
+	known := c.Row()
 	w.spawn(func() {
 		limited, cancel := context.WithTimeout(ctx, verifyTimeout)
 		defer cancel()

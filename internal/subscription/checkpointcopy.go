@@ -34,7 +34,7 @@ func (w *worker) startWithoutRow(ctx context.Context) (at Cursor, err error) {
 	}
 	const missing = "the sink has no checkpoint for this subscription, which was at %s; the database may have been replaced or restored"
 	switch {
-	case w.core.set.hasStatements() && copied.Reached > 0:
+	case w.set.hasStatements() && copied.Reached > 0:
 		at.Reached, at.Applied = copied.Reached, w.assumeApplied(copied.Reached)
 		return at, &Failure{Fault: FaultStop, Message: fmt.Sprintf(missing, fmt.Sprintf("offset %d or later", at.Reached))}
 	case found && w.src.Copied && !w.src.Refill: // a deleted SQLite file is recreated
@@ -47,7 +47,7 @@ func (w *worker) startWithoutRow(ctx context.Context) (at Cursor, err error) {
 // copyDue reports whether the copy is out of date. No copy is written before the sink has a checkpoint, because the
 // checkpoint would then appear to be lost.
 func (w *worker) copyDue() bool {
-	return w.src.Copied && w.copies.counts != w.core.counts && len(w.core.known.Cursor) > 0
+	return w.src.Copied && w.copies.counts != w.core.Counts() && len(w.core.Row().Cursor) > 0
 }
 
 // copyCursor writes the copy some time after a delivery, and never while the lane is idle. It returns the time at which
@@ -60,8 +60,8 @@ func (w *worker) copyCursor(ctx context.Context) time.Time {
 	if next := c.at.Add(writeAfter); next.After(time.Now()) {
 		return next
 	}
-	c.writing, c.counts = true, w.core.counts
-	at := w.core.cursor.clone()
+	c.writing, c.counts = true, w.core.Counts()
+	at := w.core.Checkpoint()
 	w.spawn(func() {
 		err := w.writeCopy(ctx, at)
 		w.post(func() {
@@ -81,7 +81,7 @@ func (w *worker) finalCopy(ctx context.Context) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, shutdownWait)
 	defer cancel()
-	if err := w.writeCopy(ctx, w.core.cursor.clone()); err != nil {
+	if err := w.writeCopy(ctx, w.core.Checkpoint()); err != nil {
 		w.logger.Info("failed to write Gesta's copy of the sink's checkpoint at shutdown; the copy is slightly out of date", "error", err)
 	}
 }

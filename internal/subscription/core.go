@@ -176,6 +176,38 @@ func (c *Core) From() (at position.Position, epoch uint64, ok bool) {
 	return c.cursor.Position, c.epoch, c.load == ioDone
 }
 
+// Epoch returns the current epoch.
+func (c *Core) Epoch() uint64 { return c.epoch }
+
+// Checkpoint returns a copy of the checkpoint, including changes that have not been stored yet.
+func (c *Core) Checkpoint() Cursor { return c.cursor.clone() }
+
+// Row returns a TxSink's row as of the last transaction.
+func (c *Core) Row() Row { return c.known }
+
+// Idle reports whether the lane is running, with an empty window and nothing in flight. valid is false unless the
+// checkpoint is loaded, and is neither lost nor ahead of the log.
+func (c *Core) Idle() (idle, valid bool) {
+	return !c.Busy() && len(c.window.items) == 0 && c.health.stopped == "", c.load == ioDone && !c.known.Lost && c.ahead == nil
+}
+
+// Counts returns the lane's counters.
+func (c *Core) Counts() Counts { return c.counts }
+
+// Buffered returns the size of the window in bytes.
+func (c *Core) Buffered() int { return c.window.bytes }
+
+// BufferedSince returns when the window's first event was read. ok is false unless the lane is running and has one.
+func (c *Core) BufferedSince() (since time.Time, ok bool) {
+	if len(c.window.items) == 0 || c.load != ioDone || c.health.stopped != "" {
+		return since, false
+	}
+	return c.window.items[0].event.readAt, true
+}
+
+// SetOutOfMemory records whether the node's memory budget keeps the window from growing.
+func (c *Core) SetOutOfMemory(out bool) { c.window.outOfMemory = out }
+
 // Wants reports whether the window has room for more events. It is false while the lane is stopped.
 func (c *Core) Wants() bool {
 	return c.load == ioDone && c.health.stopped == "" && c.window.bytes < c.set.WindowBytes && len(c.window.items) < c.set.Window

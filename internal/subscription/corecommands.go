@@ -44,6 +44,54 @@ func (c *Core) Restart(now time.Time, at position.Position) {
 	c.writes.must = true
 }
 
+// Move is an operator's request to restart a lane.
+type Move struct {
+	To position.Position
+	// Accepted is the value of Cursor.Accepted at that position.
+	Accepted uint64
+	// NoRewind, if not nil, is the reason why the sink cannot receive events again.
+	NoRewind error
+	// Emptied and Dry are the arguments of Rewind.
+	Emptied, Dry bool
+}
+
+// Move validates an operator's restart and performs it.
+func (c *Core) Move(now time.Time, m Move) error {
+	if m.NoRewind != nil && c.ahead == nil && m.To.Offset < c.cursor.Reached {
+		return m.NoRewind
+	}
+	err := c.Rewind(now, c.limitRestart(m.To), m.Emptied, m.Dry)
+	if err == nil && !m.Dry {
+		c.cursor.Accepted = m.Accepted
+	}
+	return err
+}
+
+// Flush requests a checkpoint write, unless the lane must be resumed first. It never fails.
+func (c *Core) Flush() error {
+	c.writes.must = c.writes.must || !c.needsResume()
+	return nil
+}
+
+// FlushRebuild requests a checkpoint write for a rebuild. The checkpoint is marked as Synced if it has reached offset
+// end, and then also as Supersedes if supersedes is set.
+func (c *Core) FlushRebuild(end uint64, supersedes bool) error {
+	if c.health.stopped != "" {
+		return errNeedsResume
+	}
+	c.writes.must, c.cursor.Synced = true, c.cursor.Position.Offset >= end
+	c.cursor.Supersedes = c.cursor.Synced && supersedes
+	return nil
+}
+
+// Apply runs an operator command on a core that delivers nothing, and reports whether the command requires the
+// checkpoint to be stored.
+func (c *Core) Apply(command func(*Core) error) (store bool, err error) {
+	c.writes.must = false
+	err = command(c)
+	return c.writes.must, err
+}
+
 // Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero. The
 // zero key also ends the wait for a stalled split transaction.
 func (c *Core) Replay(now time.Time, p HoldKey) error {

@@ -38,7 +38,7 @@ type reportedCounts struct {
 // count adds the worker's activity since the last call to the totals, and logs its first filter error.
 func (w *worker) count() {
 	failed := w.src.filterErrors()
-	now := reportedCounts{w.core.counts, failed.Count}
+	now := reportedCounts{w.core.Counts(), failed.Count}
 	t, before := w.src.totals, w.counted
 	if t == nil || now == before {
 		return

@@ -48,11 +48,14 @@ func (c *Core) explainHold(p HoldKey, e *Event, f *Failure) {
 	c.retries.keepMessage(p.event(h.Revision), f.Message)
 }
 
+// HoldMessages returns a copy of the sink's messages about held events.
+func (c *Core) HoldMessages() map[HoldKey]string { return maps.Clone(c.retries.messages) }
+
 // holdMessages returns the sink's messages about the lane's held events.
 func (r *laneRunner) holdMessages() map[HoldKey]string {
 	w, _ := r.state()
 	got := make(chan map[HoldKey]string, 1)
-	if w == nil || !w.post(func() { got <- maps.Clone(w.core.retries.messages) }) {
+	if w == nil || !w.post(func() { got <- w.core.HoldMessages() }) {
 		return nil
 	}
 	return <-got

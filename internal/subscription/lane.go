@@ -99,8 +99,6 @@ func (r *laneRunner) flushCheckpoint(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, 2*statusWait)
 	defer cancel()
 	w.status(ctx, math.MaxUint64) // makes the reader report its position
-	_ = w.execute(ctx, func(c *Core) error {
-		c.writes.must = c.writes.must || !c.needsResume()
-		return nil
-	}) // on failure, some events may be delivered again
+	// On failure, some events may be delivered again.
+	_ = w.execute(ctx, (*Core).Flush)
 }

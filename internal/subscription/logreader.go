@@ -170,7 +170,7 @@ func (f *logReader) forward(ctx context.Context, b *event.Batch, left [][]byte, 
 	if err == nil && f.units != nil {
 		events, err = f.units.assemble(ctx, b, events, f.at, upTo, live && len(left) == 0)
 	} else if f.w.src.Spec.Commits {
-		markCommits(b, events, &f.w.core.set)
+		markCommits(b, events, &f.w.set)
 	}
 	if err != nil {
 		f.w.account.add(-size)
@@ -192,7 +192,7 @@ func (f *logReader) postEvents(events []Event, size int, live bool) {
 	}
 	taken := f.w.post(func() {
 		f.w.onRead(f.epoch, events, upTo, live, awaited)
-		f.w.account.count(f.w.core.window.bytes)
+		f.w.account.count(f.w.core.Buffered())
 		f.w.account.add(-size)
 	})
 	if !taken {

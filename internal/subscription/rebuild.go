@@ -292,14 +292,7 @@ func (m *Subscriptions) trySwitchTable(ctx context.Context, r *laneRunner, w *wo
 	asked, cancel := context.WithTimeout(ctx, flushTimeout)
 	defer cancel()
 	stuck := m.liveAwaitsRebuild(name, r.lane)
-	err := w.execute(asked, func(c *Core) error {
-		if c.health.stopped != "" {
-			return errNeedsResume
-		}
-		c.writes.must, c.cursor.Synced = true, c.cursor.Position.Offset >= end
-		c.cursor.Supersedes = c.cursor.Synced && stuck
-		return nil
-	})
+	err := w.execute(asked, func(c *Core) error { return c.FlushRebuild(end, stuck) })
 	if err != nil || r.lane.Number > 0 {
 		return nil // the lane's status reports any error
 	}

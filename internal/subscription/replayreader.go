@@ -27,7 +27,7 @@ func (w *worker) replay(ctx context.Context, ask StreamRead, units *unitReader, 
 		return
 	}
 	w.post(func() {
-		if trimmed != nil && ask.Epoch == w.core.epoch {
+		if trimmed != nil && ask.Epoch == w.core.Epoch() {
 			w.core.Stop(trimmed)
 		}
 		if err != nil {
@@ -84,7 +84,7 @@ func (w *worker) readStream(ctx context.Context, ask StreamRead, units *unitRead
 		if err == nil && units != nil {
 			err = units.describe(ctx, &b, some)
 		} else if err == nil && spec.Commits {
-			err = markReplayed(&b, some, &w.core.set)
+			err = markReplayed(&b, some, &w.set)
 		}
 		if err != nil {
 			return nil, false, err

@@ -60,7 +60,7 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 		w, order = idle, func(do func(*Core) error) error {
 			err := idle.runOnce(ctx, do)
 			if err == nil {
-				r.idleLag.set(idle.core.cursor.clone(), true)
+				r.idleLag.set(idle.core.Checkpoint(), true)
 			}
 			return err
 		}
@@ -87,16 +87,8 @@ func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOp
 		}
 	}
 	if !to.Dry || r.sub.hasStatements() || noRewind != nil || w.awaitsRebuild.Load() {
-		err = order(func(c *Core) error {
-			if noRewind != nil && c.ahead == nil && at.Offset < c.cursor.Reached {
-				return noRewind
-			}
-			err := c.Rewind(time.Now(), c.limitRestart(at), to.Emptied && r.sub.paused, to.Dry)
-			if err == nil && !to.Dry {
-				c.cursor.Accepted = accepted
-			}
-			return err
-		})
+		move := Move{To: at, Accepted: accepted, NoRewind: noRewind, Emptied: to.Emptied && r.sub.paused, Dry: to.Dry}
+		err = order(func(c *Core) error { return c.Move(time.Now(), move) })
 	}
 	return newest - min(at.Offset, newest), err
 }
@@ -114,11 +106,10 @@ func (w *worker) runOnce(ctx context.Context, do func(*Core) error) error {
 	}
 	w.core.Loaded(time.Now(), at, row)
 	w.core.Forked(time.Now(), fork)
-	w.core.writes.must = false // only the command decides whether anything is stored
-	if err := do(w.core); err != nil || !w.core.writes.must {
+	if store, err := w.core.Apply(do); err != nil || !store {
 		return err
 	}
-	if next := w.core.cursor; w.src.TxSink == nil {
+	if next := w.core.Checkpoint(); w.src.TxSink == nil {
 		err = w.logCursor.write(ctx, next)
 	} else if err = w.src.TxSink.Commit(ctx, w.src.Lane, row, next.Encode(), nil); err == nil && w.src.Copied {
 		err = w.writeCopy(ctx, next)

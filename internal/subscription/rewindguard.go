@@ -145,7 +145,7 @@ func appliedEarlier(origin Origin, checkpoints [][]byte, reads func(topic string
 // the position of a new lane. It then sets at.Reached.
 func (w *worker) checkPredecessors(ctx context.Context, at *Cursor) error {
 	lister, can := w.src.TxSink.(CheckpointLister)
-	if !can || !w.core.set.hasStatements() {
+	if !can || !w.set.hasStatements() {
 		return nil
 	}
 	all, err := lister.ListCheckpoints(ctx, w.src.Lane.Shard)
@@ -158,7 +158,7 @@ func (w *worker) checkPredecessors(ctx context.Context, at *Cursor) error {
 			others = append(others, encoded)
 		}
 	}
-	reached := appliedEarlier(w.core.set.Origin, others, w.src.reads)
+	reached := appliedEarlier(w.set.Origin, others, w.src.reads)
 	if reached <= at.Position.Offset {
 		return nil
 	}
@@ -166,20 +166,20 @@ func (w *worker) checkPredecessors(ctx context.Context, at *Cursor) error {
 	return &Failure{Fault: FaultStop, Message: fmt.Sprintf("an earlier definition has already applied events of these topics up to offset %d", reached)}
 }
 
-// updateOrigin schedules a checkpoint write if the loaded checkpoint names another origin, or none.
-func (w *worker) updateOrigin() {
-	c := w.core
+// UpdateOrigin schedules a checkpoint write if the loaded checkpoint names another origin, or none. In the latter case,
+// assume returns the record of the events up to an offset.
+func (c *Core) UpdateOrigin(assume func(offset uint64) Applied) {
 	if !c.set.hasStatements() || c.cursor.Reached == 0 || c.needsResume() || c.cursor.Applied.Origin == c.set.Origin {
 		return
 	}
 	if c.writes.must = true; c.cursor.Applied.Origin == (Origin{}) {
-		c.cursor.Applied = w.assumeApplied(c.cursor.Reached)
+		c.cursor.Applied = assume(c.cursor.Reached)
 	}
 }
 
 // assumeApplied returns the record of a lane that may have applied the events of all its topics up to an offset.
 func (w *worker) assumeApplied(offset uint64) Applied {
-	a := Applied{Origin: w.core.set.Origin, Topics: map[string]uint64{}}
+	a := Applied{Origin: w.set.Origin, Topics: map[string]uint64{}}
 	for topic, shards := range w.src.topics() {
 		if w.src.reads(topic) && slices.Contains(shards, w.src.Lane.Shard) {
 			a.record(topic, offset)
@@ -191,9 +191,14 @@ func (w *worker) assumeApplied(offset uint64) Applied {
 // rememberReached keeps Cursor.Reached beyond the worker's lifetime. It is newer than the log's copy, and a SQLite sink
 // has no such copy.
 func (w *worker) rememberReached() {
-	if c := w.core; w.src.reached != nil && c.load == ioDone && !c.known.Lost {
-		w.src.reached.Store(c.cursor.Reached)
+	if reached, known := w.core.Reached(); w.src.reached != nil && known {
+		w.src.reached.Store(reached)
 	}
+}
+
+// Reached returns Cursor.Reached. known is false while the checkpoint is not loaded or is lost.
+func (c *Core) Reached() (offset uint64, known bool) {
+	return c.cursor.Reached, c.load == ioDone && !c.known.Lost
 }
 
 // Rewind is like Restart. Unless the sink's tables have been emptied, it refuses to apply custom statements twice, and to

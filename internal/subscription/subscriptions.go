@@ -268,7 +268,7 @@ func (m *Subscriptions) runWorker(ctx context.Context, r *laneRunner, logger *sl
 		defer m.startReplacing(ctx, r, w)()
 	}
 	w.run(ctx)
-	r.idleLag.set(w.core.cursor.clone(), w.core.loads > 0)
+	r.idleLag.set(w.core.Checkpoint(), w.core.Loads() > 0)
 	return nil
 }
 

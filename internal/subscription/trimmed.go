@@ -17,10 +17,11 @@ const trimCheckInterval = time.Minute
 // not deliver them, and later events may have been deleted too. It returns the time at which to call it again.
 func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 	c := w.core
-	if w.checkingTrim || len(c.window.items) == 0 || c.load != ioDone || c.health.stopped != "" {
+	since, buffered := c.BufferedSince()
+	if w.checkingTrim || !buffered {
 		return time.Time{}
 	}
-	now, since := time.Now(), c.window.items[0].event.readAt
+	now := time.Now()
 	if w.trimCheckedAt.After(since) {
 		since = w.trimCheckedAt
 	}
@@ -28,11 +29,12 @@ func (w *worker) checkTrimmed(ctx context.Context) time.Time {
 		return next
 	}
 	w.trimCheckedAt, w.checkingTrim = now, true
-	at, spec, epoch := c.cursor.Position, w.src.accepting(c.cursor.Accepted), c.epoch
+	at, epoch, _ := c.From()
+	spec := w.src.accepting(c.Checkpoint().Accepted)
 	w.spawn(func() {
 		err := checkRetained(ctx, w.log, &spec, at)
 		w.post(func() {
-			if w.checkingTrim = false; errs.CodeOf(err) == errs.Trimmed && c.epoch == epoch && c.cursor.Position == at {
+			if w.checkingTrim = false; errs.CodeOf(err) == errs.Trimmed && c.Epoch() == epoch && c.Checkpoint().Position == at {
 				c.stopUnreadable(trimmedFailure(at.Offset, err, w.isRebuildable()))
 			}
 		})

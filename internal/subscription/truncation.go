@@ -45,7 +45,7 @@ func (w *worker) checkTruncation(ctx context.Context, batch []Event) error {
 	if err != nil || n == 0 {
 		return err
 	}
-	name, at := w.core.set.Name, HoldKey{Topic: string(v.Topic), Key: string(v.Key), Alone: v.Revision}
+	name, at := w.set.Name, HoldKey{Topic: string(v.Topic), Key: string(v.Key), Alone: v.Revision}
 	return &Failure{Fault: FaultStop, event: at, Message: fmt.Sprintf("cannot follow a TRUNCATE in %s: the target table has "+
 		"rows (at least %d) without events in the log, and the source writes no deletions for those; delete the truncated rows "+
 		"from the target and run `gesta subscriptions resume %s`, or keep them with %s; a sink with `mirror: true` does not "+

@@ -42,7 +42,7 @@ func newUnitReader(w *worker) *unitReader {
 	w.tables.Store(tables)
 	return &unitReader{
 		assembler: assembler{maxEvents: maxJoinedEvents, maxBytes: maxJoinedBytes},
-		tables:    tables, mirror: w.core.set.Mirror, topics: w.src.topics,
+		tables:    tables, mirror: w.set.Mirror, topics: w.src.topics,
 	}
 }
 

@@ -58,6 +58,13 @@ type awaitedTransaction struct {
 	release    func()    // makes the log reader pass on the parts that it has
 }
 
+// Await records the split transaction that the log reader of an epoch withholds. t is nil if there is none.
+func (c *Core) Await(epoch uint64, t *awaitedTransaction) {
+	if epoch == c.epoch {
+		c.window.awaited = t
+	}
+}
+
 // stalledTransaction returns the split transaction that blocks an otherwise idle lane because its source has not
 // continued it for a while, or nil.
 func (c *Core) stalledTransaction(now time.Time) *awaitedTransaction {

@@ -55,6 +55,7 @@ type Source struct {
 type worker struct {
 	src       Source
 	log       Log
+	set       Settings
 	core      *Core
 	logCursor logCursor
 	throttle  Throttle
@@ -126,7 +127,7 @@ func newWorker(src Source, set Settings, log Log, throttle Throttle, logger *slo
 		s.log = log
 	}
 	return &worker{
-		src: src, log: log, core: NewCore(set), logCursor: logCursor{log: log, key: cursorKey(src.Lane)}, throttle: throttle, logger: logger,
+		src: src, log: log, set: set, core: NewCore(set), logCursor: logCursor{log: log, key: cursorKey(src.Lane)}, throttle: throttle, logger: logger,
 		in: make(chan func()), results: resultQueue{ready: make(chan struct{}, 1)}, done: make(chan struct{}), stopReading: func() {}, cancelGroup: func() {},
 	}
 }
@@ -137,7 +138,7 @@ func newWorker(src Source, set Settings, log Log, throttle Throttle, logger *slo
 func (w *worker) run(ctx context.Context) {
 	w.supervised = ctx
 	hard, cancel := context.WithCancel(context.WithoutCancel(ctx))
-	w.account.begin(w.src.memory, w.core.set.WindowBytes)
+	w.account.begin(w.src.memory, w.set.WindowBytes)
 	defer func() {
 		cancel()
 		w.cancelGroupDeliveries()
@@ -181,8 +182,8 @@ func (w *worker) step(ctx context.Context) time.Time {
 	w.checkPostponed()
 	w.rememberReached()
 	for {
-		w.account.count(w.core.window.bytes)
-		w.core.window.outOfMemory = w.account.free() <= 0
+		w.account.count(w.core.Buffered())
+		w.core.SetOutOfMemory(w.account.free() <= 0)
 		k := w.core.Next(time.Now())
 		w.read(ctx)
 		if k.Load {
@@ -245,7 +246,7 @@ func (w *worker) load(ctx context.Context) {
 		if w.core.Forked(time.Now(), fork); row.Lost {
 			w.core.stopLost(asFailure(err))
 		}
-		w.updateOrigin()
+		w.core.UpdateOrigin(w.assumeApplied)
 	})
 }
 
@@ -299,7 +300,7 @@ func (w *worker) loadCursor(ctx context.Context) (at Cursor, row Row, err error)
 // must also be considered in offerToGroup.
 func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	defer d.cancel()
-	if !w.core.set.Mirror { // the queued appends are usually the changes that a mirror has to keep up with
+	if !w.set.Mirror { // the queued appends are usually the changes that a mirror has to keep up with
 		if err := w.throttle.Acquire(ctx, w.src.Lane.Shard); err != nil {
 			return err
 		}
@@ -309,7 +310,7 @@ func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 	if err != nil {
 		return err
 	}
-	if w.core.set.Refusals {
+	if w.set.Refusals {
 		events = withoutRefused(events)
 	}
 	if err := checkMigrated(events); err != nil {
@@ -340,7 +341,7 @@ func (w *worker) deliver(ctx context.Context, d *Delivery) error {
 }
 
 // isRebuildable reports whether a rebuild may be a remedy for the lane's sink.
-func (w *worker) isRebuildable() bool { return w.src.TxSink != nil && !w.core.set.Mirror }
+func (w *worker) isRebuildable() bool { return w.src.TxSink != nil && !w.set.Mirror }
 
 // write writes a checkpoint to the log and passes the result to the core. It runs outside the worker's loop.
 func (w *worker) write(ctx context.Context, k *Write) {
@@ -350,20 +351,20 @@ func (w *worker) write(ctx context.Context, k *Write) {
 
 // read starts a new log reader when the epoch changes, and signals it when the window has room.
 func (w *worker) read(ctx context.Context) {
-	w.account.count(w.core.window.bytes)
+	w.account.count(w.core.Buffered())
 	at, epoch, ok := w.core.From()
 	if ok && epoch != w.epoch {
 		w.stopReading()
 		w.cancelGroupDeliveries()
 		w.groupCtx, w.cancelGroup = context.WithCancel(ctx)
 		ctx, cancel := context.WithCancel(ctx)
-		f := &logReader{w: w, epoch: epoch, at: at, accepted: w.core.cursor.Accepted, room: make(chan struct{}, 1)}
+		f := &logReader{w: w, epoch: epoch, at: at, accepted: w.core.Checkpoint().Accepted, room: make(chan struct{}, 1)}
 		w.epoch, w.stopReading, w.reader = epoch, cancel, f
-		if w.core.set.Units {
+		if w.set.Units {
 			f.units = newUnitReader(w)
 		}
 		w.spawn(func() { f.run(ctx) })
-		if w.core.set.Mirror {
+		if w.set.Mirror {
 			w.spawn(func() { f.watchDefinitions(ctx) })
 		}
 	}
@@ -375,9 +376,7 @@ func (w *worker) read(ctx context.Context) {
 // onRead passes the log reader's events to the core. live is set if they reach the end of the log, in which case the
 // lane's position is current and pending status requests are answered. awaited describes what the reader withholds.
 func (w *worker) onRead(epoch uint64, events []Event, upTo position.Position, live bool, awaited *awaitedTransaction) {
-	if epoch == w.core.epoch {
-		w.core.window.awaited = awaited
-	}
+	w.core.Await(epoch, awaited)
 	if w.core.Read(time.Now(), epoch, events, upTo); live {
 		w.answerStatus()
 	}
