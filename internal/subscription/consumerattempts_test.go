@@ -69,19 +69,19 @@ func (c *simConsumers) finish(a *attempts, t *attempt) {
 // TestRestartReclaimsEvents checks that a rewind reclaims a consumer's event, so that it is never in flight twice.
 func TestRestartReclaimsEvents(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, h := newMemLog(), &hub{attempts: newAttempts("0-x-")}
+		log, group := newMemLog(), newTestGroup(t)
 		log.append("orders", "a", "Paid", 1)
-		w, stop := start(t, ordersOf(Source{Sink: &groupSink{hub: h}}), log)
+		w, stop := start(t, group.source(log), log)
 		defer stop()
 		synctest.Wait()
-		before := h.lease("c", 5, time.Minute)
+		before := group.take(5, time.Minute)
 		err := w.execute(t.Context(), func(c *Core) error { c.Restart(time.Now(), position.Position{}); return nil })
 		if err != nil {
 			t.Fatal(err)
 		}
 		synctest.Wait()
-		after := h.lease("c", 5, time.Minute)
-		if len(before) != 1 || len(after) != 1 || h.settle(before[0].name, nil) || !h.settle(after[0].name, nil) {
+		after := group.take(5, time.Minute)
+		if len(before) != 1 || len(after) != 1 || group.respond(before[0], nil) || !group.respond(after[0], nil) {
 			t.Errorf("%d events in flight before the restart, %d after", len(before), len(after))
 		}
 	})
@@ -214,7 +214,39 @@ func TestParkInStrictOrder(t *testing.T) {
 	}
 }
 
-// TestDeletedWithConsumers checks that deleting a subscription frees its state and notifies its consumers.
+// TestDeletedGroupIsDropped checks that the hub of a deleted subscription is dropped, and that a late request does not
+// recreate it.
+func TestDeletedGroupIsDropped(t *testing.T) {
+	g := newGroups(nil)
+	g.setDeclared(map[string]bool{"mails_1": true})
+	if _, err := g.extend(t.Context(), "mails_1", []string{"0-x-1"}, time.Minute); err != nil || len(g.hubs) != 1 {
+		t.Fatalf("%d hubs, error %v", len(g.hubs), err)
+	}
+	g.setDeclared(nil)
+	if _, err := g.extend(t.Context(), "mails_1", []string{"0-x-1"}, time.Minute); errs.CodeOf(err) != errs.NotFound || len(g.hubs) != 0 {
+		t.Errorf("%d hubs are left, error %v", len(g.hubs), err)
+	}
+}
+
+// TestDeletedSubscriptionIsPruned checks that deleting a subscription frees its counters and its consumer group.
+func TestDeletedSubscriptionIsPruned(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		d := &fakeResources{}
+		d.set(hook("mails", 1, false, `{"topic":"orders"}`))
+		m := lead(t, d, newMemLog(), nil)
+		for _, want := range []errs.Code{"", errs.NotFound} {
+			<-time.After(time.Minute)
+			synctest.Wait()
+			_, err := m.groups.extend(t.Context(), "mails_1", []string{"0-x-1"}, time.Minute)
+			if errs.CodeOf(err) != want || (len(m.totals) == 0) != (want != "") {
+				t.Errorf("%d totals and error %v, want code %q", len(m.totals), err, want)
+			}
+			d.set()
+		}
+	})
+}
+
+// TestDeletedWithConsumers checks that deleting a subscription notifies its consumers.
 func TestDeletedWithConsumers(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		store, topics := newMemStore(), &fakeTopics{}
@@ -227,19 +259,11 @@ func TestDeletedWithConsumers(t *testing.T) {
 		ended := make(chan error)
 		go func() { ended <- s.ServeConsumer(frames) }()
 		synctest.Wait()
-		if len(s.local.groups.hubs) != 1 {
-			t.Fatalf("%d hubs", len(s.local.groups.hubs))
-		}
 		if err := store.Withdraw(t.Context(), "subscription", "mails", nil); err != nil {
 			t.Fatal(err)
 		}
 		if err := <-ended; errs.CodeOf(err) != errs.NotFound {
 			t.Errorf("the consumer got %v", err)
-		}
-		<-time.After(time.Minute)
-		synctest.Wait()
-		if hubs, totals := len(s.local.groups.hubs), len(s.local.totals); hubs+totals != 0 {
-			t.Errorf("%d hubs and %d totals are left", hubs, totals)
 		}
 	})
 }

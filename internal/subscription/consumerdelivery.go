@@ -20,11 +20,11 @@ func (w *worker) offerToGroup(ctx context.Context, all []*Delivery) (others []*D
 			others = append(others, d)
 			continue
 		}
-		t := &attempt{event: e, lane: sink, ended: func(err error) { w.results.add(deliveryResult{id: d.ID, err: err}) }}
+		t := &attempt{event: e, ended: func(err error) { w.results.add(deliveryResult{id: d.ID, err: err}) }}
 		d.cancel = func() { sink.cancel(t) }
 		offers = append(offers, t)
 	}
-	sink.put(ctx, offers...)
+	sink.offer(ctx, offers...)
 	return others
 }
 

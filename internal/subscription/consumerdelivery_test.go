@@ -16,9 +16,9 @@ import (
 // offerOne offers an event of a lane, and returns the attempt and the results that are reported for it.
 func offerOne(ctx context.Context, lane *groupSink, offset uint64) (*attempt, *[]error) {
 	var results []error
-	t := &attempt{event: &Event{}, lane: lane, ended: func(err error) { results = append(results, err) }}
+	t := &attempt{event: &Event{}, ended: func(err error) { results = append(results, err) }}
 	t.event.View.Offset = offset
-	lane.put(ctx, t)
+	lane.offer(ctx, t)
 	return t, &results
 }
 
@@ -95,6 +95,41 @@ func TestWithdrawingIsolatedEventWakesConsumer(t *testing.T) {
 	})
 }
 
+// testGroup is a consumer group whose consumers are driven by the test.
+type testGroup struct {
+	*consumerGroups
+	t *testing.T
+}
+
+const testGroupID = "group_1"
+
+func newTestGroup(t *testing.T) testGroup {
+	g := testGroup{newGroups(nil), t}
+	g.setDeclared(map[string]bool{testGroupID: true})
+	return g
+}
+
+// source returns the Source of a lane that delivers the orders in log to the group.
+func (g testGroup) source(log Log) Source {
+	return ordersOf(Source{Sink: g.newSink(testGroupID, existsIn(log))})
+}
+
+// take leases up to limit events without waiting.
+func (g testGroup) take(limit int, lease time.Duration) []*gestav1.Delivery {
+	ctx, cancel := context.WithCancel(g.t.Context())
+	defer cancel()
+	return g.newConsumer(ctx, testGroupID, lease).take(limit)
+}
+
+// respond acknowledges a delivery, or fails it if f is not nil. It reports whether the attempt was still in flight.
+func (g testGroup) respond(d *gestav1.Delivery, f *Failure) bool {
+	late, err := g.settle(g.t.Context(), testGroupID, []verdict{{Attempt: d.GetAttempt(), Failure: f}})
+	if err != nil {
+		g.t.Fatal(err)
+	}
+	return len(late) == 0
+}
+
 type busyThrottle struct{ noThrottle }
 
 func (busyThrottle) Busy(uint32) bool { return true }
@@ -111,11 +146,11 @@ func TestOfferToGroupLeavesDeliveriesThatMayBlock(t *testing.T) {
 		"failed migration": {Event{readAt: now.Add(time.Hour), migrateErr: errors.New("test")}, noThrottle{}, 0},
 		"possibly deleted": {Event{readAt: now.Add(-time.Hour)}, noThrottle{}, 0},
 	} {
-		h := &hub{attempts: newAttempts("0-x-")}
-		w := &worker{src: Source{Sink: &groupSink{hub: h}}, throttle: c.throttle}
+		group := newTestGroup(t)
+		w := &worker{src: Source{Sink: group.newSink(testGroupID, nil)}, throttle: c.throttle}
 		left := w.offerToGroup(t.Context(), []*Delivery{{Events: []Event{c.event}}})
-		if len(h.due) != c.offered || len(left) != 1-c.offered {
-			t.Errorf("%s: %d deliveries were offered and %d left, want %d offered", name, len(h.due), len(left), c.offered)
+		if offered := len(group.take(9, time.Minute)); offered != c.offered || len(left) != 1-c.offered {
+			t.Errorf("%s: %d deliveries were offered and %d left, want %d offered", name, offered, len(left), c.offered)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package subscription
 
 import (
+	"context"
 	"crypto/rand"
 	"fmt"
 	"maps"
@@ -16,6 +17,17 @@ type consumerGroups struct {
 	mu       sync.Mutex
 	hubs     map[string]*hub // by subscription ID
 	declared map[string]bool // IDs of the existing subscriptions
+}
+
+// newGroups returns the consumer groups of a node. peers is nil on a single node.
+func newGroups(peers Nodes) *consumerGroups {
+	return &consumerGroups{peers: peers, hubs: map[string]*hub{}}
+}
+
+// newSink returns the sink for one lane of the subscription with the given ID. exists, if not nil, reports whether an
+// event that a consumer is about to receive is still in the log.
+func (g *consumerGroups) newSink(id string, exists func(context.Context, *Event) (bool, error)) *groupSink {
+	return &groupSink{hub: g.hubOf(id), exists: exists}
 }
 
 // self returns this node's ID, which is 0 on a single node.

@@ -3,6 +3,7 @@ package subscription
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 )
@@ -69,14 +70,6 @@ func workerStopped() error {
 	return &Failure{Fault: FaultTransient, Message: "the worker stopped before a consumer received the event"}
 }
 
-// cancel ends an attempt with context.Canceled, unless it has already ended.
-func (h *hub) cancel(t *attempt) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	defer h.wakeIfChanged()
-	h.withdraw(t, context.Canceled)
-}
-
 // wake wakes the consumers that are waiting for events. The caller must hold h.mu.
 func (h *hub) wake() {
 	if h.offered != nil {
@@ -106,6 +99,30 @@ func (h *hub) lease(consumer string, limit int, lease time.Duration) []*attempt 
 		h.scheduleExpiry(now, now.Add(lease))
 	}
 	return taken
+}
+
+// giveRemaining is like lease, but drops events that were deleted while they were queued.
+func (h *hub) giveRemaining(ctx context.Context, consumer string, limit int, lease time.Duration) []*attempt {
+	for {
+		given := h.lease(consumer, limit, lease)
+		var names []string
+		var verdicts []error
+		taken := slices.DeleteFunc(slices.Clone(given), func(t *attempt) bool {
+			if t.lane == nil || t.lane.exists == nil {
+				return false
+			}
+			exists, err := t.lane.exists(ctx, t.event)
+			if exists {
+				return false
+			}
+			names, verdicts = append(names, t.name), append(verdicts, err)
+			return true
+		})
+		h.each(names, func(i int) bool { return h.settle(names[i], verdicts[i]) })
+		if len(taken) > 0 || len(given) == 0 || ctx.Err() != nil {
+			return taken
+		}
+	}
 }
 
 // scheduleExpiry makes the timer fire in time for a lease that expires at end.
@@ -180,16 +197,16 @@ func (h *hub) disconnect(consumer string, lost bool) {
 
 // groupSink is the Sink through which one lane delivers to a consumer group.
 type groupSink struct {
-	*hub
-	log      Log  // the log that the events come from
-	stopping bool // End has been called; guarded by hub.mu
+	hub      *hub
+	exists   func(context.Context, *Event) (bool, error) // may be nil
+	stopping bool                                        // End has been called; guarded by hub.mu
 }
 
 // Deliver offers the delivery's only event to the consumers and waits for the result.
 func (s *groupSink) Deliver(ctx context.Context, events []Event) error {
 	got := make(chan error, 1)
-	t := &attempt{event: &events[0], lane: s, ended: func(err error) { got <- err }}
-	s.put(ctx, t)
+	t := &attempt{event: &events[0], ended: func(err error) { got <- err }}
+	s.offer(ctx, t)
 	select {
 	case err := <-got:
 		return err
@@ -199,18 +216,35 @@ func (s *groupSink) Deliver(ctx context.Context, events []Event) error {
 	}
 }
 
+// offer offers attempts to the consumers without waiting for their results. It fails them if ctx is done or the lane is
+// stopping.
+func (s *groupSink) offer(ctx context.Context, all ...*attempt) {
+	for _, t := range all {
+		t.lane = s
+	}
+	s.hub.put(ctx, all...)
+}
+
+// cancel ends an attempt with context.Canceled, unless it has already ended.
+func (s *groupSink) cancel(t *attempt) {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	defer s.hub.wakeIfChanged()
+	s.hub.withdraw(t, context.Canceled)
+}
+
 // slowAckThreshold is how long an event may remain unacknowledged before the status reports it.
 const slowAckThreshold = time.Minute
 
 // stallReason explains why the lane's events are not being acknowledged. It returns "" if the lane is not stalled.
 func (s *groupSink) stallReason(now time.Time) string {
-	if !s.hasConsumers(now) {
+	if !s.hub.hasConsumers(now) {
 		return "no consumer is connected"
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
 	out, first := 0, now
-	for _, t := range s.inFlight {
+	for _, t := range s.hub.inFlight {
 		if t.lane == s {
 			out++
 			first = earliest(first, t.since)
@@ -224,22 +258,22 @@ func (s *groupSink) stallReason(now time.Time) string {
 
 // End withdraws the events that no consumer has taken. The worker calls it before it stops.
 func (s *groupSink) End() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	defer s.wakeIfChanged()
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	defer s.hub.wakeIfChanged()
 	s.stopping = true
-	s.withdrawQueued(s, workerStopped())
+	s.hub.withdrawQueued(s, workerStopped())
 }
 
 // cancelAll ends all of the lane's attempts with context.Canceled.
 func (s *groupSink) cancelAll() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	defer s.wakeIfChanged()
-	s.withdrawQueued(s, context.Canceled)
-	for _, t := range s.inFlight {
+	s.hub.mu.Lock()
+	defer s.hub.mu.Unlock()
+	defer s.hub.wakeIfChanged()
+	s.hub.withdrawQueued(s, context.Canceled)
+	for _, t := range s.hub.inFlight {
 		if t.lane == s {
-			s.end(t, context.Canceled)
+			s.hub.end(t, context.Canceled)
 		}
 	}
 }

@@ -58,24 +58,30 @@ func (s *Server) ServeConsumer(frames Frames) error {
 	if first.Max == nil {
 		return errs.New(errs.Invalid, "field max (the maximum number of unacknowledged events) is required").With("field", "max")
 	}
+	name := first.GetName()
+	return s.local.groups.serve(frames, first, id, func() error {
+		now, _, err := s.consumerGroup(name)
+		if err == nil && now != id {
+			err = errNotDeclared(name) // deleted and recreated under the same name
+		}
+		return err
+	})
+}
+
+// serve serves a streaming consumer of the subscription with the given ID until it disconnects or the node stops. first
+// is its first request. checkExists returns an error once the subscription has been deleted.
+func (g *consumerGroups) serve(frames Frames, first *gestav1.ConsumeRequest, id string, checkExists func() error) error {
 	ctx, cancel := context.WithCancel(frames.Context())
 	defer cancel()
-	name := first.GetName()
 	c := &streamConsumer{
-		checkExists: func() error {
-			now, _, err := s.consumerGroup(name)
-			if err == nil && now != id {
-				err = errNotDeclared(name) // deleted and recreated under the same name
-			}
-			return err
-		},
-		consumer: s.local.groups.newConsumer(ctx, id, streamLease), frames: frames, inFlight: map[string]bool{},
+		consumer: g.newConsumer(ctx, id, streamLease), frames: frames, inFlight: map[string]bool{}, checkExists: checkExists,
 		requests: make(chan *gestav1.ConsumeRequest, requestsAhead), recvDone: make(chan struct{}),
 	}
 	c.opaque = true
 	go c.receive(ctx)
 	first.Name = ""
-	if err = c.accept(first); err == nil {
+	err := c.accept(first)
+	if err == nil {
 		err = c.run()
 	}
 	c.leave(err != nil)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/gesta-db/gesta/api/eventwire"
@@ -104,6 +103,17 @@ func dropDeleted(ctx context.Context, log Log, events []Event, table bool) ([]Ev
 		some = append(some, *e)
 	}
 	return some, nil
+}
+
+// existsIn returns a function that applies dropDeleted to one event of a consumer group.
+func existsIn(log Log) func(context.Context, *Event) (bool, error) {
+	return func(ctx context.Context, e *Event) (bool, error) {
+		if !e.needsRecheck(time.Now(), lastRemoval(log)) {
+			return true, nil
+		}
+		some, err := dropDeleted(ctx, log, []Event{*e}, false)
+		return len(some) > 0, err
+	}
 }
 
 // topicDeletionReporter is implemented by the readers of a local replica.
@@ -211,30 +221,6 @@ func firstOffset(ctx context.Context, log Log, spec event.ReadSpec) (uint64, err
 			var v eventwire.View
 			err := eventwire.ViewRecorded(b.Events[0], &v)
 			return v.Offset, err
-		}
-	}
-}
-
-// giveRemaining is like lease, but drops events that were deleted while they were queued.
-func (h *hub) giveRemaining(ctx context.Context, consumer string, limit int, lease time.Duration) []*attempt {
-	for {
-		given, now := h.lease(consumer, limit, lease), time.Now()
-		var names []string
-		var verdicts []error
-		taken := slices.DeleteFunc(slices.Clone(given), func(t *attempt) bool {
-			if t.lane == nil || t.lane.log == nil || !t.event.needsRecheck(now, lastRemoval(t.lane.log)) {
-				return false
-			}
-			some, err := dropDeleted(ctx, t.lane.log, []Event{*t.event}, false)
-			if err == nil && len(some) > 0 {
-				return false
-			}
-			names, verdicts = append(names, t.name), append(verdicts, err)
-			return true
-		})
-		h.each(names, func(i int) bool { return h.settle(names[i], verdicts[i]) })
-		if len(taken) > 0 || len(given) == 0 || ctx.Err() != nil {
-			return taken
 		}
 	}
 }

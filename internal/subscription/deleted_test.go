@@ -81,7 +81,7 @@ func TestRemovedWhileWaiting(t *testing.T) {
 			got = append(got, string(e.View.Key))
 			return nil
 		})
-		h := &hub{attempts: newAttempts("")}
+		group := newTestGroup(t)
 		for _, key := range []string{"a", "b", "c"} {
 			log.append("orders", key, "Paid", 1)
 		}
@@ -89,7 +89,7 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		defer stop()
 		one := testSettings
 		one.Batch, one.Shared = 1, true
-		_, end := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h}}), one, log)
+		_, end := startBy(t, group.source(log), one, log)
 		defer end()
 		<-time.After(time.Minute)
 		log.remove(2)
@@ -102,8 +102,8 @@ func TestRemovedWhileWaiting(t *testing.T) {
 		var taken []string
 		for range 4 {
 			synctest.Wait()
-			for _, a := range h.giveRemaining(t.Context(), "program", 1, time.Minute) {
-				taken = append(taken, string(a.event.View.Key))
+			for _, a := range group.take(1, time.Minute) {
+				taken = append(taken, a.GetEvent().GetKey())
 			}
 		}
 		if slices.Sort(taken); !slices.Equal(taken, []string{"a", "c"}) {
@@ -258,16 +258,16 @@ func TestErasedJustAfterRead(t *testing.T) {
 // that events read after the erasure are not rechecked, however long they wait.
 func TestErasedJustAfterOffer(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
-		log, h, set := &reportingLog{memLog: newMemLog()}, &hub{attempts: newAttempts("")}, testSettings
+		log, group, set := &reportingLog{memLog: newMemLog()}, newTestGroup(t), testSettings
 		set.Batch, set.Shared = 1, true
 		log.append("orders", "a", "Paid", 1)
-		_, stop := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h}}), set, log)
+		_, stop := startBy(t, group.source(log), set, log)
 		defer stop()
 		consume := func() int {
 			synctest.Wait()
-			taken := h.giveRemaining(t.Context(), "c", 10, time.Minute)
+			taken := group.take(10, time.Minute)
 			for _, a := range taken {
-				h.each([]string{a.name}, func(int) bool { return h.settle(a.name, nil) })
+				group.respond(a, nil)
 			}
 			return len(taken)
 		}

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -17,7 +18,7 @@ import (
 type manualGroup struct {
 	t      *testing.T
 	log    *memLog
-	hub    *hub
+	group  testGroup
 	worker *worker
 }
 
@@ -25,29 +26,29 @@ func withManualGroup(t *testing.T, policy Policy, test func(g *manualGroup)) {
 	testkit.Bubble(t, func(t *testing.T) {
 		set := testSettings
 		set.Batch, set.Shared, set.OnError, set.Attempts, set.AtLeast, set.Every = 1, true, policy, 1, 0, 100*time.Millisecond
-		log, h := newMemLog(), &hub{attempts: newAttempts("0-x-")}
-		w, stop := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h}}), set, log)
+		log, group := newMemLog(), newTestGroup(t)
+		w, stop := startBy(t, group.source(log), set, log)
 		defer stop()
-		test(&manualGroup{t, log, h, w})
+		test(&manualGroup{t, log, group, w})
 	})
 }
 
 // take leases the next event, which must be want ("key/revision").
-func (g *manualGroup) take(want string) *attempt {
+func (g *manualGroup) take(want string) *gestav1.Delivery {
 	g.t.Helper()
 	synctest.Wait()
-	taken := g.hub.giveRemaining(g.t.Context(), "c", 1, time.Hour)
+	taken := g.group.take(1, time.Hour)
 	if len(taken) == 0 {
 		g.t.Fatalf("no event is available, want %s", want)
 	}
-	if v := &taken[0].event.View; fmt.Sprintf("%s/%d", v.Key, v.Revision) != want {
-		g.t.Fatalf("received %s/%d, want %s", v.Key, v.Revision, want)
+	if v := taken[0].GetEvent(); fmt.Sprintf("%s/%d", v.GetKey(), v.GetRevision()) != want {
+		g.t.Fatalf("received %s/%d, want %s", v.GetKey(), v.GetRevision(), want)
 	}
 	return taken[0]
 }
 
-func (g *manualGroup) respond(a *attempt, verdict error) {
-	g.hub.each([]string{a.name}, func(int) bool { return g.hub.settle(a.name, verdict) })
+func (g *manualGroup) respond(a *gestav1.Delivery, f *Failure) {
+	g.group.respond(a, f)
 	synctest.Wait()
 }
 
@@ -55,7 +56,7 @@ func (g *manualGroup) respond(a *attempt, verdict error) {
 func (g *manualGroup) wantIdle(holds int) {
 	g.t.Helper()
 	<-time.After(time.Minute)
-	if left, held := g.hub.lease("c", 9, time.Hour), g.worker.status(g.t.Context(), 0).Held; len(left) > 0 || len(held) != holds {
+	if left, held := g.group.take(9, time.Hour), g.worker.status(g.t.Context(), 0).Held; len(left) > 0 || len(held) != holds {
 		g.t.Errorf("%d events are available, and the holds are %+v; want none and %d holds", len(left), held, holds)
 	}
 }
@@ -72,7 +73,7 @@ func TestSkipCancelsRetry(t *testing.T) {
 					g.log.append("orders", "a", "Paid", 2)
 					g.respond(g.take("a/1"), rejected)
 					<-time.After(time.Minute)
-					var retry *attempt
+					var retry *gestav1.Delivery
 					if leased {
 						retry = g.take("a/1")
 					}

@@ -98,10 +98,7 @@ type Subscriptions struct {
 // NewSubscriptions returns a Subscriptions with no lanes. Lead runs the lanes of a shard that this node leads, and
 // Follow runs those that write to this node's SQLite files.
 func NewSubscriptions(o Options) *Subscriptions {
-	return &Subscriptions{
-		o: o, memory: newMemory(o.Memory), totals: map[string]*totals{},
-		groups: &consumerGroups{peers: o.Nodes, hubs: map[string]*hub{}},
-	}
+	return &Subscriptions{o: o, memory: newMemory(o.Memory), totals: map[string]*totals{}, groups: newGroups(o.Nodes)}
 }
 
 // Lead runs the lanes of a shard on its leader until ctx is done.
@@ -282,7 +279,7 @@ func (m *Subscriptions) source(s *subscription, lane Lane, log Log) (src Source,
 		return src, s.settings(), err
 	}
 	if s.spec.To.Kind() == "" {
-		src.Sink = &groupSink{hub: m.groups.hubOf(s.id)}
+		src.Sink = m.groups.newSink(s.id, existsIn(log))
 		return src, s.settings(), nil
 	}
 	receiver, err := m.open(s)

@@ -19,8 +19,8 @@ func TestTrimmedWhileBuffered(t *testing.T) {
 		for range 3 {
 			log.append("orders", "a", "Paid", 1)
 		}
-		h := &hub{attempts: newAttempts("")}
-		w, stop := startBy(t, ordersOf(Source{Sink: &groupSink{hub: h}}), one, log)
+		group := newTestGroup(t)
+		w, stop := startBy(t, group.source(log), one, log)
 		defer stop()
 		<-time.After(time.Hour)
 		if s := w.status(t.Context(), 3); s.State == Stopped {

@@ -123,9 +123,6 @@ func newWorker(src Source, set Settings, log Log, throttle Throttle, logger *slo
 	if src.memory == nil {
 		src.memory = newMemory(0)
 	}
-	if s, shared := src.Sink.(*groupSink); shared {
-		s.log = log
-	}
 	return &worker{
 		src: src, log: log, set: set, core: NewCore(set), logCursor: logCursor{log: log, key: cursorKey(src.Lane)}, throttle: throttle, logger: logger,
 		in: make(chan func()), results: resultQueue{ready: make(chan struct{}, 1)}, done: make(chan struct{}), stopReading: func() {}, cancelGroup: func() {},
