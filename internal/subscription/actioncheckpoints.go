@@ -19,8 +19,7 @@ func (s *Server) ActionCheckpoints(ctx context.Context, shard uint32, log Log) (
 		if !ok {
 			continue
 		}
-		stored := logCursor{log: log, key: cursorKey(Lane{Subscription: declared[i].ID, Shard: shard})}
-		c, _, err := stored.load(ctx)
+		c, err := LoadCheckpoint(ctx, log, Lane{Subscription: declared[i].ID, Shard: shard})
 		if err != nil {
 			return nil, err
 		}

@@ -10,12 +10,11 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-const (
-	// maxInFlight is the maximum number of unacknowledged events per consumer.
-	maxInFlight = 1000
-	// maxPullWait is the maximum time that Pull waits for events.
-	maxPullWait = time.Minute
-)
+// maxInFlight is the maximum number of unacknowledged events per consumer.
+const maxInFlight = 1000
+
+// maxPullWait is the maximum time that Pull waits for events.
+const maxPullWait = time.Minute
 
 // consumerGroup returns the ID and the acknowledgment timeout of the named consumer group.
 func (s *Server) consumerGroup(name string) (id string, ackTimeout time.Duration, err error) {
@@ -53,7 +52,7 @@ func (s *Server) Pull(ctx context.Context, q *gestav1.PullRequest) (*gestav1.Pul
 	}
 	waiting, cancel := context.WithCancel(ctx)
 	defer cancel()
-	c := s.local.groups.newConsumer(waiting, id, lease)
+	c := s.local.Groups().newConsumer(waiting, id, lease)
 	late := time.NewTimer(wait)
 	defer late.Stop()
 	for {
@@ -83,7 +82,7 @@ func (s *Server) Settle(ctx context.Context, q *gestav1.SettleRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
-	late, err := s.local.groups.settle(ctx, id, verdicts)
+	late, err := s.local.Groups().settle(ctx, id, verdicts)
 	return &gestav1.SettleResponse{Late: late}, err
 }
 
@@ -93,7 +92,7 @@ func (s *Server) Extend(ctx context.Context, q *gestav1.ExtendRequest) (*gestav1
 	if err != nil {
 		return nil, err
 	}
-	late, err := s.local.groups.extend(ctx, id, q.GetAttempts(), lease)
+	late, err := s.local.Groups().extend(ctx, id, q.GetAttempts(), lease)
 	return &gestav1.ExtendResponse{Late: late}, err
 }
 

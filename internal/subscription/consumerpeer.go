@@ -57,10 +57,12 @@ func (g *consumerGroups) callNode(ctx context.Context, node uint64, q *consumerR
 	return methodConsumers.Send(ctx, peer.To(g.peers, node), *q)
 }
 
-// handleConsumers serves a consumerRequest from another node.
-func (g *consumerGroups) handleConsumers(ctx context.Context, q consumerRequest) (*gestav1.ConsumeResponse, error) {
-	q.opaque = true
-	return g.serveConsumerRequest(ctx, &q)
+// ServePeers registers the handler for the requests of other nodes' consumers.
+func (g *consumerGroups) ServePeers(mux *peer.Mux) {
+	methodConsumers.Handle(mux, func(ctx context.Context, q consumerRequest) (*gestav1.ConsumeResponse, error) {
+		q.opaque = true
+		return g.serveConsumerRequest(ctx, &q)
+	})
 }
 
 // serveConsumerRequest executes a consumer's request on this node's hub for the subscription.

@@ -59,7 +59,7 @@ func (s *Server) ServeConsumer(frames Frames) error {
 		return errs.New(errs.Invalid, "field max (the maximum number of unacknowledged events) is required").With("field", "max")
 	}
 	name := first.GetName()
-	return s.local.groups.serve(frames, first, id, func() error {
+	return s.local.Groups().serve(frames, first, id, func() error {
 		now, _, err := s.consumerGroup(name)
 		if err == nil && now != id {
 			err = errNotDeclared(name) // deleted and recreated under the same name

@@ -16,7 +16,7 @@ func TestHoldMessages(t *testing.T) {
 	testkit.Bubble(t, func(t *testing.T) {
 		log, sink := newMemLog(), &pickySink{refuses: "*", with: &Failure{Fault: FaultPark, Code: "422", Message: "no customer Ada"}}
 		leader := inLanes(t, log, sink, `,"on_error":"park_event"`)
-		follower := NewServer(NewSubscriptions(leader.local.o), leader.store, func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
+		follower := NewServer(NewSubscriptions(webhookOptions(leader.store, log, sink)), leader.store, func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
 			var mux peer.Mux
 			leader.ServePeers(&mux)
 			answer, err := mux.Serve(ctx, method, body)

@@ -45,6 +45,13 @@ const (
 // cursorKey returns the key of the stream that stores a lane's checkpoint in its shard.
 func cursorKey(l Lane) string { return fmt.Sprintf("%s/%d", l.Subscription, l.Number) }
 
+// LoadCheckpoint reads a lane's checkpoint from the log. It returns the zero value if there is none.
+func LoadCheckpoint(ctx context.Context, log Log, l Lane) (Cursor, error) {
+	stored := logCursor{log: log, key: cursorKey(l)}
+	at, _, err := stored.load(ctx)
+	return at, err
+}
+
 // load reads the checkpoint. found is false if there is none yet.
 func (k *logCursor) load(ctx context.Context) (at Cursor, found bool, err error) {
 	spec := event.LoadSpec{Topic: []byte(event.Cursors), Key: []byte(k.key), Bytes: loadBytes, Barrier: !k.noBarrier,

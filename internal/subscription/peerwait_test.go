@@ -27,7 +27,7 @@ func TestWaitOnFollower(t *testing.T) {
 			}
 			return []peer.Result[peer.Raw]{{Response: answer, Err: err}}
 		}
-		options := leader.local.o
+		options := webhookOptions(leader.store, log, nil)
 		options.Topics = func() (map[string][]uint32, <-chan struct{}) { return map[string][]uint32{"orders": {1}}, nil }
 		follower := NewServer(NewSubscriptions(options), leader.store, callLeader)
 		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)

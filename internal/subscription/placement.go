@@ -65,3 +65,53 @@ func lanesOf(all []subscription, topics topicShards, shards map[uint32]Log) map[
 	}
 	return want
 }
+
+// ShardsRead returns the sorted shards that hold a subscription's topics.
+func (m *Subscriptions) ShardsRead(s *resource.Subscription) []uint32 {
+	topics, _ := m.topics()
+	return topics.shardsOf(s)
+}
+
+// LaneCount returns the number of lanes per shard of the declared subscription with the given name, if there is one.
+func (m *Subscriptions) LaneCount(declared []resource.Resource, name string) (lanes int, found bool) {
+	for _, s := range m.subscriptions(declared) {
+		if s.name == name {
+			return s.lanes(), true
+		}
+	}
+	return 0, false
+}
+
+// Unreported returns a status for each lane that a declared subscription should have but that no node has reported,
+// and for each subscription without topics. An empty name selects all subscriptions.
+func (m *Subscriptions) Unreported(declared []resource.Resource, name string, reported func(name string, shard, lane uint32) bool) (all []Status) {
+	topics, _ := m.topics()
+	for _, sub := range m.subscriptions(declared) {
+		if name != "" && name != sub.name {
+			continue
+		}
+		on := topics.shardsOf(sub.spec)
+		if len(on) == 0 && topics != nil {
+			all = append(all, missingLane(&sub, Running, "none of its topics exists yet"))
+		}
+		for _, shard := range on {
+			for number := range sub.lanes() {
+				if !reported(sub.name, shard, uint32(number)) {
+					of := sub.forLane(number)
+					l := missingLane(&of, Starting, "status unavailable: the shard has no leader, or a node is unreachable")
+					l.Shard, l.Lane = shard, number
+					all = append(all, l)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// missingLane returns the status of a lane that no node has reported. A paused subscription overrides state.
+func missingLane(s *subscription, state, reason string) Status {
+	if s.paused {
+		state = Paused
+	}
+	return Status{Subscription: s.name, State: state, Reason: reason, PolicyHeld: s.policySuspended}
+}

@@ -13,6 +13,7 @@ var methodRestartTimes = peer.NewMethod[peer.Empty, RestartTimes]("subscriptions
 // RestartTimes holds the time of the latest restart of any lane, by subscription name and shard.
 type RestartTimes map[string]map[uint32]time.Time
 
+// add records a restart, unless a later one is known.
 func (r RestartTimes) add(name string, shard uint32, at time.Time) {
 	if !at.After(r[name][shard]) {
 		return
@@ -40,7 +41,9 @@ func (s *Server) RestartTimes(ctx context.Context) RestartTimes {
 func (m *Subscriptions) restartTimes(ctx context.Context) RestartTimes {
 	all := RestartTimes{}
 	for _, s := range m.statuses(ctx, m.localLanes("", nil)) {
-		all.add(s.Subscription, s.Shard, fromUnixMilli(s.restart))
+		if s.restart != 0 {
+			all.add(s.Subscription, s.Shard, time.UnixMilli(s.restart))
+		}
 	}
 	return all
 }

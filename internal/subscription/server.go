@@ -93,9 +93,8 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 	methodSkip.Handle(mux, withCoverage(s, s.skip))
 	methodWait.Handle(mux, withCoverage(s, s.wait))
 	methodWaitApplied.Handle(mux, s.handleWaitApplied)
-	methodCheckpoint.Handle(mux, s.local.handleCheckpoint)
 	methodRestartTimes.Handle(mux, func(ctx context.Context, _ peer.Empty) (RestartTimes, error) { return s.local.restartTimes(ctx), nil })
-	methodConsumers.Handle(mux, s.local.groups.handleConsumers)
+	s.local.ServePeers(mux)
 }
 
 // RestartSubscription restarts a subscription on all nodes. It performs a dry run first, so that nothing changes if any

@@ -170,7 +170,6 @@ func checkCoverage(q namedRequest, read, covered []uint32) error {
 
 // shardsRead returns the shards that hold the subscription's topics, or nil if the subscription does not exist.
 func (s *Server) shardsRead(name string) []uint32 {
-	topics, _ := s.local.topics()
 	r, declared := s.store.Resource(resource.KindSubscription, name)
 	if !declared {
 		return nil
@@ -179,7 +178,7 @@ func (s *Server) shardsRead(name string) []uint32 {
 	if err != nil {
 		return nil
 	}
-	return topics.shardsOf(spec)
+	return s.local.ShardsRead(spec)
 }
 
 // errNoTopics is the result of a broadcast for a subscription that exists but has no lanes on any node.

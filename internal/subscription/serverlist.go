@@ -78,34 +78,12 @@ func (s *Server) addMissing(name string, list *gestav1.ListSubscriptionsResponse
 		exists[place{l.GetSubscription(), l.GetShard(), l.GetLane()}] = true
 	}
 	declared, _, _ := s.store.Declared(resource.KindSubscription)
-	topics, _ := s.local.topics()
-	for _, sub := range s.local.subscriptions(declared) {
-		if name != "" && name != sub.name {
-			continue
-		}
-		on := topics.shardsOf(sub.spec)
-		if len(on) == 0 && topics != nil {
-			list.Lanes = append(list.Lanes, missingLane(&sub, Running, "none of its topics exists yet"))
-		}
-		for _, shard := range on {
-			for lane := range uint32(sub.lanes()) {
-				if !exists[place{sub.name, shard, lane}] {
-					of := sub.forLane(int(lane))
-					l := missingLane(&of, Starting, "status unavailable: the shard has no leader, or a node is unreachable")
-					l.Shard, l.Lane = shard, lane
-					list.Lanes = append(list.Lanes, l)
-				}
-			}
-		}
+	reported := func(name string, shard, number uint32) bool { return exists[place{name, shard, number}] }
+	for _, l := range s.local.Unreported(declared, name, reported) {
+		list.Lanes = append(list.Lanes, &gestav1.SubscriptionLane{
+			Subscription: l.Subscription, Shard: l.Shard, Lane: uint32(l.Lane), State: l.State, Reason: l.Reason, PolicyHeld: l.PolicyHeld,
+		})
 	}
-}
-
-// missingLane returns the status entry for a lane that no node has reported. A paused subscription overrides state.
-func missingLane(s *subscription, state, reason string) *gestav1.SubscriptionLane {
-	if s.paused {
-		state = Paused
-	}
-	return &gestav1.SubscriptionLane{Subscription: s.name, State: state, Reason: reason, PolicyHeld: s.policySuspended}
 }
 
 // laneMessage converts a lane's status to its API message.

@@ -63,16 +63,14 @@ func (s *Server) lanesOf(ctx context.Context, name string, lane *uint32) (int, e
 		return 0, err
 	}
 	declared, _, _ := s.store.Declared(resource.KindSubscription)
-	for _, sub := range s.local.subscriptions(declared) {
-		if sub.name != name {
-			continue
-		}
-		if all := sub.lanes(); int64(*lane) < int64(all) {
-			return all, nil
-		}
-		return 0, errs.New(errs.Invalid, "subscription %s has no lane %d; the highest lane is %d", name, *lane, sub.lanes()-1).With("field", "lane")
+	all, found := s.local.LaneCount(declared, name)
+	if !found {
+		return 0, errs.New(errs.Invalid, "a lane was specified without a subscription; specify the subscription's name too").With("field", "name")
 	}
-	return 0, errs.New(errs.Invalid, "a lane was specified without a subscription; specify the subscription's name too").With("field", "name")
+	if int64(*lane) >= int64(all) {
+		return 0, errs.New(errs.Invalid, "subscription %s has no lane %d; the highest lane is %d", name, *lane, all-1).With("field", "lane")
+	}
+	return all, nil
 }
 
 // hasLane returns an error if lane is not nil and the subscription has no such lane.

@@ -17,6 +17,18 @@ import (
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
+// webhookOptions returns the options of a node whose webhooks deliver to sink.
+func webhookOptions(store Store, log Log, sink Sink) Options {
+	open := func(*resource.Subscription) (Receiver, error) { return Receiver{Sink: sink}, nil }
+	return Options{
+		Declared: store.Declared, Logger: slog.New(slog.DiscardHandler), Factories: map[string]Factory{"http": open},
+		Shard: func(uint32) (uint64, bool) {
+			_, end, _ := log.Head(context.Background(), nil, nil)
+			return end.Offset, false
+		},
+	}
+}
+
 // inLanes serves a subscription with strict order and four lanes. more holds additional JSON fields.
 func inLanes(t *testing.T, log Log, sink Sink, more string) *Server {
 	store := newMemStore()
@@ -25,14 +37,7 @@ func inLanes(t *testing.T, log Log, sink Sink, more string) *Server {
 	if _, _, err := store.Declare(t.Context(), resource.Application{Items: []resource.Item{item}}); err != nil {
 		t.Fatal(err)
 	}
-	open := func(*resource.Subscription) (Receiver, error) { return Receiver{Sink: sink}, nil }
-	m := NewSubscriptions(Options{
-		Declared: store.Declared, Logger: slog.New(slog.DiscardHandler), Factories: map[string]Factory{"http": open},
-		Shard: func(uint32) (uint64, bool) {
-			_, end, _ := log.Head(context.Background(), nil, nil)
-			return end.Offset, false
-		},
-	})
+	m := NewSubscriptions(webhookOptions(store, log, sink))
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
 	go func() { defer close(done); m.Lead(ctx, 1, log) }()

@@ -13,6 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
 	"github.com/gesta-db/gesta/internal/base/supervisor"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 )
@@ -99,6 +100,15 @@ type Subscriptions struct {
 // Follow runs those that write to this node's SQLite files.
 func NewSubscriptions(o Options) *Subscriptions {
 	return &Subscriptions{o: o, memory: newMemory(o.Memory), totals: map[string]*totals{}, groups: newGroups(o.Nodes)}
+}
+
+// Groups returns the node's consumer groups.
+func (m *Subscriptions) Groups() *consumerGroups { return m.groups }
+
+// ServePeers registers the handlers for the requests of other nodes' lanes and consumers.
+func (m *Subscriptions) ServePeers(mux *peer.Mux) {
+	methodCheckpoint.Handle(mux, m.handleCheckpoint)
+	m.groups.ServePeers(mux)
 }
 
 // Lead runs the lanes of a shard on its leader until ctx is done.
