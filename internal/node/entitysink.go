@@ -11,6 +11,7 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/commands"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
 // Callers for the server's own requests, which access control never denies.
@@ -44,7 +45,7 @@ func (n *Node) isStateOutdated(kind string, s *event.State) bool {
 
 // openEntitySink opens the sink that delivers a subscription's events to entities as commands. Such a
 // subscription always runs on the leader of the shard that it reads.
-func (n *Node) openEntitySink(id string, s *resource.Subscription, log subscription.Log) (subscription.Sink, error) {
+func (n *Node) openEntitySink(id string, s *resource.Subscription, log runner.Log) (subscription.Sink, error) {
 	lead, _ := log.(router.Lead)
 	if s.Topic == event.Outbox {
 		return n.outbox.Sink(lead.Shard), nil

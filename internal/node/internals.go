@@ -7,7 +7,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
 // Internals exposes the components of a started node to the tests in test/integration, which run nodes in process and
@@ -18,7 +18,7 @@ type Internals struct {
 	Router        *router.Router
 	Authn         *authn.Server
 	Authorizer    *authz.Enforcer
-	Subscriptions *subscription.Subscriptions
+	Subscriptions *runner.Subscriptions
 	Sources       *source.Sources
 	AdminToken    string   // the token in the data directory's admin token file
 	Listeners     []string // the names of the built-in listeners

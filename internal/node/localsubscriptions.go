@@ -9,13 +9,13 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
-	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
 // followSubscriptions runs the subscriptions whose SQLite files are stored on this node, until ctx is done.
 func (n *Node) followSubscriptions(ctx context.Context) {
-	n.subscriptions.Follow(ctx, func() map[uint32]subscription.Log {
-		all := map[uint32]subscription.Log{}
+	n.subscriptions.Follow(ctx, func() map[uint32]runner.Log {
+		all := map[uint32]runner.Log{}
 		for _, number := range n.engine.router.Shards() {
 			if s, err := n.engine.router.Shard(number); err == nil {
 				all[number] = followedShard{s, n.engine.schemas.Data}

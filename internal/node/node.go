@@ -30,7 +30,8 @@ import (
 	"github.com/gesta-db/gesta/internal/server/otlp"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
+	"github.com/gesta-db/gesta/internal/subscription/subscriptionadmin"
 )
 
 // Node is a running server.
@@ -60,7 +61,7 @@ type Node struct {
 	listeners     listeners
 	clients       *connLimiter // shared by all client-facing listeners
 	grpc          *grpcserver.Server
-	subscriptions *subscription.Subscriptions
+	subscriptions *runner.Subscriptions
 	outbox        *outbox.Outbox
 	timers        *timers.Workers
 	sources       *source.Sources
@@ -70,7 +71,7 @@ type Node struct {
 	backups       *backup.Server      // set before requests are served
 	erasures      *retention.Erasures // set before requests are served
 	sinkResidue   SinkResidue
-	consumers     *subscription.Server // set before requests are served
+	consumers     *subscriptionadmin.Server // set before requests are served
 
 	stopBackground context.CancelFunc
 	stopWebhooks   context.CancelFunc // set once the node is serving

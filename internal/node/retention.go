@@ -14,7 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/derived"
-	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
 // startRetention starts enforcing retention policies on the shards that this node leads.
@@ -129,7 +129,7 @@ func carryCursor(ctx context.Context, log retention.Log, key string) error {
 	if strings.HasSuffix(key, source.CursorSuffix) {
 		return source.RewriteCheckpoint(ctx, log, key)
 	}
-	return subscription.Carry(ctx, log, key)
+	return runner.Carry(ctx, log, key)
 }
 
 // sourceHold is how long retention waits for a derived topic to read an event.

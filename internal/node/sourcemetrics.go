@@ -3,7 +3,7 @@ package node
 import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/source"
-	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
 // maxLabeledSources limits how many sources, in name order, get their own label value.
@@ -47,7 +47,7 @@ func (s *sourceSum) add(part *gestav1.SourceStatus) {
 // sumSources aggregates per-shard statuses by source. parts must be sorted by source name. The first element of the
 // result covers all sources beyond maxLabeledSources.
 func sumSources(parts []*gestav1.SourceStatus) []*sourceSum {
-	all := []*sourceSum{{name: subscription.Others, states: map[string]int{}}}
+	all := []*sourceSum{{name: runner.Others, states: map[string]int{}}}
 	for _, part := range parts {
 		sum := all[len(all)-1]
 		switch {

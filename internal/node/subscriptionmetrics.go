@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
 const (
@@ -43,7 +44,7 @@ var subscriptionDocs = []metricDoc{
 var subscriptionStates = []string{subscription.Running, subscription.Starting, subscription.Retrying, subscription.Stopped, subscription.Paused, subscription.Ahead}
 
 // subscriptionValues returns a subscription's metric values in the order of subscriptionDocs.
-func subscriptionValues(s *subscription.Summary, now time.Time) []float64 {
+func subscriptionValues(s *runner.Summary, now time.Time) []float64 {
 	values := []float64{float64(s.Lag), age(s.Oldest, now), age(s.Undelivered, now), float64(s.Parked)}
 	for _, n := range []uint64{s.Delivered, s.Attempts, s.Failures, s.Skipped, s.FilterErrors} {
 		values = append(values, float64(n))
@@ -58,7 +59,7 @@ func age(t, now time.Time) float64 {
 	return max(now.Sub(t).Seconds(), 0)
 }
 
-func (m *metrics) subscriptionMetrics(summaries func(ctx context.Context, limit int) []*subscription.Summary) {
+func (m *metrics) subscriptionMetrics(summaries func(ctx context.Context, limit int) []*runner.Summary) {
 	m.group(subscriptionDocs, func(emit func(int, float64, ...string)) {
 		ctx, cancel := context.WithTimeout(context.Background(), summaryTimeout)
 		defer cancel()

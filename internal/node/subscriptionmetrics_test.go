@@ -8,13 +8,14 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
 // TestSubscriptionMetrics checks that /metrics exports every subscription state, and ages instead of timestamps.
 func TestSubscriptionMetrics(t *testing.T) {
 	m := newMetrics()
-	m.subscriptionMetrics(func(context.Context, int) []*subscription.Summary {
-		return []*subscription.Summary{{Subscription: subscription.Others}, {
+	m.subscriptionMetrics(func(context.Context, int) []*runner.Summary {
+		return []*runner.Summary{{Subscription: runner.Others}, {
 			Subscription: "mails", States: map[string]int{subscription.Stopped: 1, subscription.Running: 2}, Lag: 7, Parked: 3,
 			Undelivered: time.Now().Add(-time.Hour), Delivered: 10, Attempts: 5, Failures: 4, Skipped: 2, FilterErrors: 6,
 		}}

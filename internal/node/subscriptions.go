@@ -10,13 +10,15 @@ import (
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
+	"github.com/gesta-db/gesta/internal/subscription/subscriptionadmin"
 )
 
 // Subscriptions learn of erasures through these optional interfaces.
 var (
-	_ router.RemovalSource         = (*shard.Shard)(nil)
-	_ subscription.RemovalReporter = router.Lead{}
-	_ subscription.RemovalReporter = followedShard{}
+	_ router.RemovalSource   = (*shard.Shard)(nil)
+	_ runner.RemovalReporter = router.Lead{}
+	_ runner.RemovalReporter = followedShard{}
 )
 
 // WithSinks sets the available sink connectors, keyed by their names in a subscription's `to` field.
@@ -55,18 +57,18 @@ const busyBytes = 1 << 20
 func (n *Node) startSubscriptions(o *options) {
 	language := sync.OnceValue(filter.New)
 	n.outbox = n.newOutbox()
-	n.subscriptions = subscription.NewSubscriptions(subscription.Options{
+	n.subscriptions = runner.NewSubscriptions(runner.Options{
 		Mine: n.ownsFiles, Leads: n.leadsShard, Secrets: o.secrets,
 		Declared: n.engine.host.Meta().Declared, Topics: n.subscribedTopics, Factories: o.sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
-		Compile: func(text string) (subscription.Condition, error) { return language().Compile(text) },
+		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, Reading: n.reading,
 		WaitOtherWorkers: func(ctx context.Context) { n.sources.Taken(ctx) },
 		State:            n.stateAfter, Commands: n.openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.currentIdentity().ClusterID) },
 	})
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.sinkUsageMetrics(o.sinkUsage)
-	server := subscription.NewServer(n.subscriptions, n.engine.host.Meta(), n.engine.callOthers)
+	server := subscriptionadmin.NewServer(n.subscriptions, n.engine.host.Meta(), n.engine.callOthers)
 	n.consumers, n.sinkResidue = server, o.sinkResidue
 	n.verifier = n.newVerifier(o)
 	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), subscriptionsAPI{server, n.verifier})

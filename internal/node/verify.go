@@ -10,11 +10,12 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/subscriptionadmin"
 )
 
 // subscriptionsAPI implements the Subscriptions service.
 type subscriptionsAPI struct {
-	*subscription.Server
+	*subscriptionadmin.Server
 	verifier *verify.Server
 }
 

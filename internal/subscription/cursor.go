@@ -3,7 +3,6 @@ package subscription
 import (
 	"fmt"
 	"maps"
-	"time"
 
 	"github.com/gesta-db/gesta/api/position"
 )
@@ -38,6 +37,13 @@ type Cursor struct {
 	Holds      map[HoldKey]Hold
 }
 
+// Clone returns a copy whose holds can be modified independently.
+func (c *Cursor) Clone() Cursor {
+	d := *c
+	d.Holds = maps.Clone(c.Holds)
+	return d
+}
+
 // HoldKey identifies the target of a Hold: a stream, or a single event of a stream.
 type HoldKey struct {
 	Topic string `json:"topic"`
@@ -49,6 +55,19 @@ type HoldKey struct {
 
 // Stream returns the key of the whole stream.
 func (p HoldKey) Stream() HoldKey { return HoldKey{Topic: p.Topic, Key: p.Key} }
+
+// Event returns the key of the stream's event at a revision.
+func (p HoldKey) Event(revision uint64) HoldKey {
+	return HoldKey{Topic: p.Topic, Key: p.Key, Alone: revision}
+}
+
+// String returns the stream's name, followed by the revision if the key identifies a single event.
+func (p HoldKey) String() string {
+	if p.Alone != 0 {
+		return fmt.Sprintf("%s/%s at revision %d", p.Topic, p.Key, p.Alone)
+	}
+	return p.Topic + "/" + p.Key
+}
 
 // Hold records that a stream or an event is blocked, and why. It holds a reference, not a copy: the events are read
 // from the log again for each retry. A hold without a retry time is parked until an operator replays or skips it.
@@ -84,64 +103,39 @@ type Hold struct {
 // Parked reports whether the hold waits for an operator instead of a retry.
 func (h Hold) Parked() bool { return h.Next == 0 }
 
-const (
-	// maxHolds and maxHoldBytes limit the holds of a checkpoint. Beyond them, the sink is considered to be failing,
-	// rather than individual events.
-	maxHolds     = 1000
-	maxHoldBytes = 256 << 10
-	// maxReason is the maximum length of a stored failure reason, in bytes.
-	maxReason = 200
-)
+// Deferred reports whether the hold belongs to a stream that is behind, but is not blocked by a known bad event.
+func (h Hold) Deferred() bool { return h.Newest != 0 }
 
-// size estimates the number of bytes that a hold adds to the encoded checkpoint.
-func (p HoldKey) size(h Hold) int {
-	return len(p.Topic) + len(p.Key) + len(h.Reason) + len(h.Sealed) + len(h.Source) + 100
+// EarlierRestart is the restart number of the events up to a fork. They keep it, and therefore their idempotency keys,
+// because the sink may have received them before the fork.
+type EarlierRestart struct {
+	UpTo    uint64 `json:"up_to"`
+	Restart int64  `json:"restart"`
 }
 
-// clone returns a copy whose holds can be modified independently.
-func (c *Cursor) clone() Cursor {
-	d := *c
-	d.Holds = maps.Clone(c.Holds)
-	return d
+// Origin identifies a subscription with custom statements. Unlike the subscription's ID, it is the same after the
+// subscription has been recreated.
+type Origin struct {
+	Cluster string `json:"cluster,omitempty"`
+	Name    string `json:"name,omitempty"`
+	// Digest is a hash of the statements and the filters.
+	Digest string `json:"digest,omitempty"`
 }
 
-// String returns the stream's name, followed by the revision if the key identifies a single event.
-func (p HoldKey) String() string {
-	if p.Alone != 0 {
-		return fmt.Sprintf("%s/%s at revision %d", p.Topic, p.Key, p.Alone)
+// Applied records the events for which a lane has run custom statements.
+type Applied struct {
+	Origin
+	// Topics maps up to maxAppliedTopics topics to the offset of their newest applied event. The map is shared between
+	// copies of a checkpoint, and is never modified.
+	Topics map[string]uint64 `json:"topics,omitempty"`
+}
+
+// maxAppliedTopics limits the size of a checkpoint. One topic in common is enough to detect a repetition.
+const maxAppliedTopics = 200
+
+// Record notes an applied event. The caller must own a.Topics.
+func (a *Applied) Record(topic string, offset uint64) {
+	if newest, known := a.Topics[topic]; known || len(a.Topics) < maxAppliedTopics {
+		a.Topics[topic] = max(newest, offset)
 	}
-	return p.Topic + "/" + p.Key
-}
-
-// failingHolds returns the holds whose event has failed. It omits deferred streams, and streams that are catching up
-// after their failed event was skipped or delivered.
-func (c *Cursor) failingHolds() (failing []HoldKey) {
-	for p, h := range c.Holds {
-		if !h.deferred() && (h.Parked() || h.Tries > 0 || h.Reason != "") {
-			failing = append(failing, p)
-		}
-	}
-	return failing
-}
-
-// canHold reports whether the checkpoint has room for another hold.
-func (c *Cursor) canHold(p HoldKey) bool {
-	bytes := p.size(Hold{}) + maxReason
-	for q, h := range c.Holds {
-		bytes += q.size(h)
-	}
-	return len(c.Holds) < maxHolds && bytes <= maxHoldBytes
-}
-
-// nextRestart returns the value of Restart after a restart or a history change: the current time in Unix milliseconds,
-// but always above the previous value, because sinks compare it to discard stale deliveries.
-func (c *Cursor) nextRestart(now time.Time) int64 { return max(now.UnixMilli(), c.Restart+1) }
-
-// reachedAfter returns the offset of the newest delivered event, assuming that d succeeds.
-func (c *Cursor) reachedAfter(d *Delivery) uint64 {
-	newest := c.Reached
-	for _, it := range d.items {
-		newest = max(newest, it.offset())
-	}
-	return newest
 }

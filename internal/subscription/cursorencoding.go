@@ -49,7 +49,7 @@ func (c *Cursor) Changes(since *Cursor) []byte {
 			ch.Freed = append(ch.Freed, p)
 		}
 	}
-	slices.SortFunc(ch.Freed, compareHoldKeys)
+	slices.SortFunc(ch.Freed, CompareHoldKeys)
 	return c.encode(ch, since.Holds)
 }
 
@@ -63,7 +63,7 @@ func (c *Cursor) encode(ch storedCheckpoint, known map[HoldKey]Hold) []byte {
 			ch.Held = append(ch.Held, storedHold{p, h})
 		}
 	}
-	slices.SortFunc(ch.Held, func(a, b storedHold) int { return compareHoldKeys(a.HoldKey, b.HoldKey) })
+	slices.SortFunc(ch.Held, func(a, b storedHold) int { return CompareHoldKeys(a.HoldKey, b.HoldKey) })
 	b, err := json.Marshal(ch)
 	if err != nil {
 		panic("cannot encode checkpoint: " + err.Error())
@@ -71,8 +71,8 @@ func (c *Cursor) encode(ch storedCheckpoint, known map[HoldKey]Hold) []byte {
 	return b
 }
 
-// compareHoldKeys orders hold keys by topic, stream key and revision.
-func compareHoldKeys(a, b HoldKey) int {
+// CompareHoldKeys orders hold keys by topic, stream key and revision.
+func CompareHoldKeys(a, b HoldKey) int {
 	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Key, b.Key), cmp.Compare(a.Alone, b.Alone))
 }
 

@@ -1,13 +1,16 @@
-// Package subscription delivers events from the log to sinks and consumer groups.
+// Package subscription defines the contract between subscriptions and their sinks: the events that are delivered, the
+// sink interfaces, failures and the checkpoint. It has no access to the log.
 //
 // A subscription is divided into lanes, which deliver independently. Each lane has one worker, which runs on the
-// shard's leader for one Raft term. The worker's Core is a deterministic state machine whose inputs are the time, log
-// reads, sink responses and the results of checkpoint writes, so it can be tested in simulation. A thin runtime reads
-// the log, calls the sink and writes the checkpoint. The sinks are implemented in the packages under sink and in
-// package commands.
+// shard's leader for one Raft term. The subpackages implement this:
 //
-// Start with sink.go for the sink interfaces, core.go for the state machine, worker.go for the runtime and
-// subscriptions.go for starting and stopping lanes. DESIGN.md describes the algorithms.
+//   - lane is the deterministic state machine of one lane.
+//   - runner starts and stops lanes, and performs their I/O.
+//   - consumer connects lanes with the clients of consumer groups.
+//   - subscriptionadmin serves the API, across all nodes.
+//   - commands and the packages under sink are the sinks.
+//
+// Start with sink.go. DESIGN.md describes the algorithms.
 //
 // # Terms
 //

@@ -2,13 +2,61 @@ package subscription
 
 import (
 	"errors"
-	"slices"
 	"strings"
+	"time"
 
-	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
 )
+
+// Fault classifies a failure by its cause.
+type Fault uint8
+
+// The fault classes. A sink must derive them from error codes, never from message text.
+const (
+	// FaultUnclear means that either the event or the sink is the cause. Another stream's result decides.
+	FaultUnclear Fault = iota
+	// FaultEvent means that the sink rejected this event but would accept others.
+	FaultEvent
+	// FaultSink means that the sink currently accepts no events. Nothing is parked.
+	FaultSink
+	// FaultSize means that a smaller batch may succeed. For a single event, it is equivalent to FaultEvent.
+	FaultSize
+	// FaultTransient means that a retry should succeed, as after a deadlock or a lost prepared statement. It does not
+	// count as an attempt.
+	FaultTransient
+	// FaultPark means that the sink has examined the event and retrying cannot help. The stream is parked immediately.
+	FaultPark
+	// FaultStop means that an operator must act as the message describes. The subscription stops until it is resumed.
+	FaultStop
+)
+
+// Failure describes why a sink did not accept events. Its field names are part of the peer protocol.
+type Failure struct {
+	Fault Fault
+	// Code is the sink's error code, such as an HTTP status or a SQLSTATE. Code, Table and Column are safe to store.
+	Code, Table, Column string
+	// Message is the sink's own error message. It may quote user data, so it is shown while the worker runs but is never
+	// stored.
+	Message string `json:"Words"` // peers know it by this name
+	// Lost means that the connection to the sink or consumer was lost and nothing else is known. The first such failure
+	// is retried immediately. With FaultTransient, all of them are.
+	Lost bool
+	// Partial qualifies FaultSink: the outage may affect only some streams, so the others are still tried.
+	Partial bool `json:",omitempty"`
+	// Reason, if set, is stored instead of the code.
+	Reason string
+	// RetryAfter is the delay that the sink requested, or 0. With FaultEvent, it applies only to the event.
+	RetryAfter time.Duration
+
+	// The lane sets the remaining fields, and they are not sent to peers.
+	Quotes   *sensitive.Subject `json:"-"` // the events that Message may quote, or nil
+	Event    HoldKey            `json:"-"` // the event of the batch that an operator can skip, if it is known
+	panicked error              // the recovered panic that caused the failure, if any
+}
+
+// CodeNoAnswer is the Code of a failure in which the sink or consumer did not respond.
+const CodeNoAnswer = "no answer"
 
 // Errors that TxSink.Commit may return in addition to a *Failure.
 var (
@@ -20,7 +68,39 @@ var (
 
 // EventFailure returns the failure of an event that cannot be converted for its sink because of err.
 func EventFailure(err error) *Failure {
-	return (&Failure{Fault: FaultEvent, Message: err.Error()}).causedBy(err)
+	return (&Failure{Fault: FaultEvent, Message: err.Error()}).CausedBy(err)
+}
+
+// EntityFailure classifies the error of a call to an entity.
+func EntityFailure(err error) *Failure {
+	e := errs.As(err)
+	f := &Failure{Code: string(e.Code), Message: e.Message}
+	switch e.Code {
+	case errs.Rejected:
+		f.Fault, f.Code = FaultEvent, e.Details["rejection_code"]
+	case errs.Gone, errs.Trimmed:
+		f.Fault = FaultEvent
+	case errs.UnknownOutcome:
+		f.Fault = FaultTransient
+	case errs.NoSpace:
+		f.Fault = FaultSink
+	case errs.Busy, errs.NoLeader:
+		f.Fault, f.Partial = FaultSink, true
+	case errs.Unavailable:
+		if e.Details["reason"] == "no_handler" {
+			f.Fault, f.Partial, f.Reason = FaultSink, true, "no handler"
+		}
+	}
+	return f.CausedBy(err)
+}
+
+// AsFailure returns the *Failure in err's chain, or a FaultUnclear failure with err's message.
+func AsFailure(err error) *Failure {
+	var f *Failure
+	if errors.As(err, &f) {
+		return f
+	}
+	return &Failure{Message: err.Error()}
 }
 
 // Classified reports whether a sink must return err unchanged, because the worker already knows how to handle it.
@@ -30,8 +110,8 @@ func Classified(err error) bool {
 		errs.AsPanic(err) != nil
 }
 
-// causedBy keeps err in f's chain if it is a recovered panic, so that it stops the lane regardless of f.Fault.
-func (f *Failure) causedBy(err error) *Failure {
+// CausedBy keeps err in f's chain if it is a recovered panic, so that it stops the lane regardless of f.Fault.
+func (f *Failure) CausedBy(err error) *Failure {
 	if errs.AsPanic(err) != nil {
 		f.panicked = err
 	}
@@ -51,57 +131,19 @@ func (f *Failure) Error() string {
 	case f.Code+f.Table+f.Column == "":
 		text = f.Message
 	}
-	if f.quotes == nil {
+	if f.Quotes == nil {
 		return text
 	}
-	return sensitive.Mark(*f.quotes, f.summary(), text)
+	return sensitive.Mark(*f.Quotes, f.Summary(), text)
 }
 
-// summary describes the failure without the sink's message.
-func (f *Failure) summary() string {
+// Summary describes the failure without the sink's message.
+func (f *Failure) Summary() string {
 	if f.Reason+f.Code+f.Table+f.Column == "" {
 		return "delivery failed"
 	}
 	return f.StoredReason()
 }
-
-// parkedByConsumer is the stored reason of an event that a consumer has parked.
-const parkedByConsumer = "parked by a consumer"
-
-// of returns the failure of delivery d, with the events that its message may quote.
-func (f *Failure) of(d *Delivery) *Failure {
-	// Gesta's own messages and connection errors have no code, table or column.
-	outage := f.Fault == FaultSink || f.Fault == FaultTransient || f.Fault == FaultSize
-	if len(d.items) == 0 || f.Lost || outage && f.Code+f.Table+f.Column == "" || f.Fault == FaultStop && f.Code == "" {
-		return f
-	}
-	about := subjectOf(&d.items[0].event.View)
-	if len(d.items) > 1 || d.items[0].event.isDefinition() {
-		about = sensitive.Subject{Read: d.at}
-		for _, it := range d.items {
-			topic := string(it.event.View.Topic)
-			if it.event.isDefinition() {
-				topic = it.event.Table.Topic
-			}
-			if !slices.Contains(about.Topics, topic) {
-				about.Topics = append(about.Topics, topic)
-			}
-		}
-	}
-	marked := *f
-	if marked.quotes = &about; f.Fault == FaultPark && f.Reason != "" {
-		marked.Reason, marked.Message = parkedByConsumer, f.Reason
-	}
-	return &marked
-}
-
-// subjectOf returns the subject of a message about one event.
-func subjectOf(v *eventwire.View) sensitive.Subject {
-	return sensitive.Event(string(v.Topic), string(v.Key), v.Revision)
-}
-
-// codeNoAnswer is the Code of a failure in which the sink or consumer did not respond.
-const codeNoAnswer = "no answer"
 
 // StoredReason returns the part of the failure that is safe to store: Reason, or else the code, table and column.
 func (f *Failure) StoredReason() string {
@@ -110,7 +152,7 @@ func (f *Failure) StoredReason() string {
 	}
 	var parts []string
 	for _, part := range []struct{ name, value string }{{"code", f.Code}, {"table", f.Table}, {"column", f.Column}} {
-		if part.name == "code" && part.value == codeNoAnswer {
+		if part.name == "code" && part.value == CodeNoAnswer {
 			parts = append(parts, "no response")
 		} else if part.value != "" {
 			parts = append(parts, part.name+" "+part.value)

@@ -1,104 +1,49 @@
 package subscription
 
 import (
-	"context"
-	"fmt"
-	"math"
-	"sync/atomic"
-
-	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/base/supervisor"
+	"time"
+	"unicode/utf16"
 )
 
-// laneKey identifies a lane by subscription ID, shard and number.
-type laneKey struct {
-	id    string
-	shard uint32
-	lane  int
+// Lane identifies the checkpoint that a worker advances.
+type Lane struct {
+	// Subscription is the ID under which the checkpoint is stored. It is generated when the subscription is created and
+	// is never reused.
+	Subscription string
+	Shard        uint32
+	Number       int // 0 if the subscription has a single lane
+	// Name is the subscription's name when the lane started. It does not identify the checkpoint.
+	Name string
 }
 
-// laneRunner is a lane on this node, for one version of its subscription and one pause state. It is safe for concurrent
-// use: its fields are immutable or synchronize themselves.
-type laneRunner struct {
-	*supervisor.Task[worker]
-	sub    subscription // sub.name is the name at the time of creation; see name
-	lane   Lane
-	log    Log
-	remote bool // the shard may be led by another node
+// The states of a lane.
+const (
+	Running  = "running"
+	Retrying = "retrying" // delivery is failing and being retried
+	Stopped  = "stopped"  // until an operator resumes the lane
+	Paused   = "paused"
+	Starting = "starting"
+	Ahead    = "ahead" // stopped, because the sink has events that a recovery or restore removed from the log
+)
 
-	currentName atomic.Pointer[string]
-	head        atomic.Uint64 // last known end of the shard
-	idleLag     idleLag
-	unreadLag   idleLag // the events beyond the window of a stopped worker
-}
+// ParkedByOperator is the stored reason of an event that an operator has parked.
+const ParkedByOperator = "parked by an operator"
 
-// key returns the lane's key in Subscriptions.lanes.
-func (r *laneRunner) key() laneKey { return laneKey{r.lane.Subscription, r.lane.Shard, r.lane.Number} }
-
-// name returns the subscription's current name. Renaming a subscription does not restart its lanes.
-func (r *laneRunner) name() string { return *r.currentName.Load() }
-
-// definition returns the lane's subscription, with its current name.
-func (r *laneRunner) definition() subscription {
-	s := r.sub
-	s.name = r.name()
-	return s
-}
-
-// adopt takes over the name of the subscription's next definition, and reports whether the lane can continue to run
-// under that definition. A lane that awaits a rebuild reloads its checkpoint after any change of the resources, because
-// the end of a rebuild is such a change.
-func (r *laneRunner) adopt(next subscription) bool {
-	r.currentName.Store(&next.name)
-	if w, _ := r.Worker(); w != nil && w.awaitsRebuild.Load() && next.planned != r.sub.planned {
-		return false
+// LaneOf returns the lane of a stream key. It uses Java's String.hashCode, so that streams are partitioned as in Akka
+// and Chief of State.
+func LaneOf(key []byte, lanes int) int {
+	hash := int32(0)
+	for _, unit := range utf16.Encode([]rune(string(key))) {
+		hash = 31*hash + int32(unit)
 	}
-	return next.canKeepWorker(&r.sub)
+	lane := int(hash) % lanes
+	return max(lane, -lane)
 }
 
-// state returns the lane's worker, if it has one, and the reason why it is not delivering, if one is known. Both are
-// empty while the lane is starting.
-func (r *laneRunner) state() (w *worker, why string) {
-	w, err := r.Worker()
-	switch {
-	case r.sub.paused:
-		return nil, Paused
-	case errs.AsPanic(err) != nil:
-		return nil, fmt.Sprintf("stopped by an internal error (%s); no event was parked or skipped, and the stack is in the "+
-			"node's log. Report the bug, then retry with `gesta subscriptions resume %s`", err, r.name())
-	case err != nil:
-		return w, err.Error()
+// Earliest returns the earlier of two times. The zero time means never.
+func Earliest(a, b time.Time) time.Time {
+	if a.IsZero() || !b.IsZero() && b.Before(a) {
+		return b
 	}
-	return w, ""
-}
-
-// execute runs an operator command on the lane's worker and waits until its effect is stored in the checkpoint.
-func (r *laneRunner) execute(ctx context.Context, do func(*Core) error) error {
-	w, why := r.state()
-	if w == nil {
-		return r.errNoWorker(why)
-	}
-	return w.execute(ctx, do)
-}
-
-// errNoWorker returns the error for a command that needs a worker, given the reason that state returned.
-func (r *laneRunner) errNoWorker(why string) error {
-	if why == "" {
-		return supervisor.ErrWorkerStopped
-	}
-	return errs.New(errs.Unavailable, "subscription %s is not running on shard %d (%s); fix the cause, then retry", r.name(), r.lane.Shard, why)
-}
-
-// flushCheckpoint writes the lane's checkpoint if that is possible quickly. A new definition must not see events that
-// the old one filtered out, and a paused lane has no worker that remembers its progress.
-func (r *laneRunner) flushCheckpoint(ctx context.Context) {
-	w, _ := r.state()
-	if w == nil {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, 2*statusWait)
-	defer cancel()
-	w.status(ctx, math.MaxUint64) // makes the reader report its position
-	// On failure, some events may be delivered again.
-	_ = w.execute(ctx, (*Core).Flush)
+	return a
 }

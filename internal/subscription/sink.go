@@ -2,57 +2,11 @@ package subscription
 
 import (
 	"context"
-	"time"
+	"iter"
 
-	"github.com/gesta-db/gesta/api/eventwire"
-	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/resource"
 )
-
-// Event is an event that is being delivered.
-type Event struct {
-	// Recorded is the encoded gesta.v1.RecordedEvent, as stored in the log. View provides access to its fields.
-	Recorded []byte
-	View     eventwire.View
-	// Subscription is the permanent ID of the delivering subscription.
-	Subscription string
-	// Cluster is the bootstrap ID of the cluster that recorded the event.
-	Cluster string
-	// State is the entity's state after the event, if the subscription requests it. It is nil after a deletion.
-	State *event.State
-	// Restart is the time of the last restart, or of the last history change that precedes the event in the log, in Unix
-	// milliseconds. A sink can discard stale deliveries by tracking the highest pair of restart and revision.
-	Restart int64
-	// Epoch is like Restart, but includes the history changes that follow the event.
-	Epoch int64
-	// Rewound is like Restart, but a history change does not affect it. It is set only for commands to entities, which
-	// are executed again after a restart, but not after a restore.
-	Rewound int64
-	// Repeated is set if the event was already delivered before a rewind.
-	Repeated bool
-	// Late is set if the event was parked individually, so that later events of its stream may have preceded it.
-	Late bool
-	// Failures is how often the event has already failed on its own.
-	Failures int
-	// Table is the definition in force for a row event of a captured table, or nil. It is set only for SQL sinks. In an
-	// event of type tabledef.EventType, which only a mirror receives, it is the new definition.
-	Table *tabledef.Table
-	// Commit identifies the commit that contains the event. It is set only for SQL sinks and webhooks, and is equal for
-	// two events exactly if they were committed together. A definition has a value of its own. If the events come from a
-	// node whose version does not report commits, consecutive commits can have the same value.
-	Commit uint64
-	// EndsCommit is set only for webhooks. It marks the lane's last event of a commit in strict order, and otherwise
-	// each stream's last event of a commit.
-	EndsCommit bool
-
-	stored     []byte    // the event as stored, if it may have been migrated
-	migrateErr error     // set if the event could not be migrated
-	readAt     time.Time // when the event was read from the log
-	removal    uint64    // the log's last removal before the event was read; see lastRemoval
-	joined     bool      // the event belongs to the same unit as the preceding one
-	initial    bool      // the event is a definition that a mirror receives before the events after its checkpoint
-}
 
 // Sink is an at-least-once destination. It does not store the checkpoint, so it may receive an event more than once.
 type Sink interface {
@@ -61,17 +15,6 @@ type Sink interface {
 	Deliver(ctx context.Context, events []Event) error
 	// Close releases connections. It is called once, when no call is in flight.
 	Close()
-}
-
-// Lane identifies the checkpoint that a worker advances.
-type Lane struct {
-	// Subscription is the ID under which the checkpoint is stored. It is generated when the subscription is created and
-	// is never reused.
-	Subscription string
-	Shard        uint32
-	Number       int // 0 if the subscription has a single lane
-	// Name is the subscription's name when the lane started. It does not identify the checkpoint.
-	Name string
 }
 
 // Row is a lane's checkpoint as stored in a TxSink.
@@ -120,49 +63,47 @@ type Mirror interface {
 	Postponed(lane Lane) []PostponedChange
 }
 
-// Fault classifies a failure by its cause.
-type Fault uint8
-
-// The fault classes. A sink must derive them from error codes, never from message text.
-const (
-	// FaultUnclear means that either the event or the sink is the cause. Another stream's result decides.
-	FaultUnclear Fault = iota
-	// FaultEvent means that the sink rejected this event but would accept others.
-	FaultEvent
-	// FaultSink means that the sink currently accepts no events. Nothing is parked.
-	FaultSink
-	// FaultSize means that a smaller batch may succeed. For a single event, it is equivalent to FaultEvent.
-	FaultSize
-	// FaultTransient means that a retry should succeed, as after a deadlock or a lost prepared statement. It does not
-	// count as an attempt.
-	FaultTransient
-	// FaultPark means that the sink has examined the event and retrying cannot help. The stream is parked immediately.
-	FaultPark
-	// FaultStop means that an operator must act as the message describes. The subscription stops until it is resumed.
-	FaultStop
-)
-
-// Failure describes why a sink did not accept events. Its field names are part of the peer protocol.
-type Failure struct {
-	Fault Fault
-	// Code is the sink's error code, such as an HTTP status or a SQLSTATE. Code, Table and Column are safe to store.
-	Code, Table, Column string
-	// Message is the sink's own error message. It may quote user data, so it is shown while the worker runs but is never
-	// stored.
-	Message string `json:"Words"` // peers know it by this name
-	// Lost means that the connection to the sink or consumer was lost and nothing else is known. The first such failure
-	// is retried immediately. With FaultTransient, all of them are.
-	Lost bool
-	// Partial qualifies FaultSink: the outage may affect only some streams, so the others are still tried.
-	Partial bool `json:",omitempty"`
-	// Reason, if set, is stored instead of the code.
-	Reason string
-	// RetryAfter is the delay that the sink requested, or 0. With FaultEvent, it applies only to the event.
-	RetryAfter time.Duration
-
-	// quotes is set if Message may quote events.
-	quotes *sensitive.Subject
-
-	panicked error   // the recovered panic that caused the failure, if any
-	event    HoldKey // the event of the batch that an operator can skip, if it is known
+// Verifier is a TxSink that can check a checkpoint without writing.
+type Verifier interface {
+	// Verify returns ErrMoved if a Commit without events would.
+	Verify(ctx context.Context, lane Lane, known Row) error
 }
+
+// PostponedChange is a mirror's schema change that has failed without blocking any rows, such as a new constraint.
+type PostponedChange struct {
+	Table string
+	Cause error
+}
+
+// CheckpointLister is a TxSink that can list the checkpoints of all subscriptions that write to its database.
+type CheckpointLister interface {
+	// ListCheckpoints returns the encoded checkpoints of a shard.
+	ListCheckpoints(ctx context.Context, shard uint32) (map[Lane][]byte, error)
+}
+
+// RowMatcher is a TxSink that can match the rows of its table with events.
+type RowMatcher interface {
+	// UnmatchedRows returns a lower bound for the number of rows whose key is not that of any of the events. It reads a
+	// snapshot of the table before it starts the iteration, and stops iterating once all rows are matched.
+	UnmatchedRows(ctx context.Context, events iter.Seq2[[]Event, error]) (int, error)
+}
+
+// Receiver holds an opened sink. Exactly one of its fields is set.
+type Receiver struct {
+	Sink   Sink
+	TxSink TxSink
+}
+
+// Close closes whichever sink is set.
+func (r Receiver) Close() {
+	if r.Sink != nil {
+		r.Sink.Close()
+	}
+	if r.TxSink != nil {
+		r.TxSink.Close()
+	}
+}
+
+// Factory opens the sink of a subscription. It must not wait for an external system. An error means that the definition
+// is invalid or that a secret is missing.
+type Factory func(s *resource.Subscription) (Receiver, error)

@@ -19,7 +19,7 @@ var connectorDirs = []string{"connector", "mirror", "source", "subscription"}
 // the consumer and peer protocols.
 var unguardedPrefixes = []string{
 	"connector/kafka/kafkatest/", "mirror/verify/", "subscription/sink/sqlsink/sqlsinktest/",
-	"subscription/consumer", "subscription/hub.go", "subscription/server.go",
+	"subscription/consumer/", "subscription/subscriptionadmin/server.go",
 }
 
 func TestConnectorGoroutinesAreGuarded(t *testing.T) {

@@ -127,15 +127,25 @@ var plan = map[string]rule{
 	"internal/auth/oidc":  {layer: layerServices, imports: []string{"internal/auth/authz", "internal/filter", "internal/resource"}},
 	"internal/auth/authn": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/event", "internal/resource"}},
 
-	// subscription delivers events. Sinks build on it and have no access to the log.
-	"internal/subscription": {layer: layerServices, imports: []string{"internal/action", "internal/resource", "internal/event"}},
+	// subscription defines the contract of sinks, which have no access to the log.
+	"internal/subscription": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
+	// lane is the deterministic state machine of delivery.
+	"internal/subscription/lane": {layer: layerServices, imports: []string{"internal/subscription", "internal/action", "internal/resource", "internal/event"}},
+	// consumer implements consumer groups, independently of lanes and the log.
+	"internal/subscription/consumer": {layer: layerServices, imports: []string{"internal/subscription"}},
+	// runner runs the lanes of a node.
+	"internal/subscription/runner": {layer: layerServices, imports: []string{"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/resource", "internal/event"}},
+	// subscriptionadmin serves the Subscriptions service.
+	"internal/subscription/subscriptionadmin": {layer: layerServices, imports: []string{"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/subscription/runner", "internal/action", "internal/resource", "internal/event"}},
+	// test fixtures
+	"internal/subscription/subscriptiontest": {layer: layerServices, imports: []string{"internal/subscription", "internal/resource", "internal/event"}},
 	// inbox records the outcomes of commands that are delivered to entities.
 	"internal/action/inbox": {layer: layerServices, imports: []string{"internal/event"}},
 	// timers fires the timers of entities.
 	"internal/action/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event"}},
 	// actionadmin serves the admin API for timers and actions.
 	"internal/action/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/server/admin", "internal/auth/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
-		"internal/action/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/action/timers"}},
+		"internal/action/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/subscription/subscriptionadmin", "internal/action/timers"}},
 	// outbox delivers the actions of entities.
 	"internal/action/outbox": {layer: layerServices, imports: []string{"internal/action", "internal/entity", "internal/event", "internal/action/inbox", "internal/subscription"}},
 	// The built-in sink that delivers events to entities as commands. The node registers it.
@@ -234,7 +244,7 @@ var plan = map[string]rule{
 	"internal/cluster/discovery/kubernetes": {layer: layerServers},
 
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
-	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
+	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/action", "internal/action/actionadmin", "internal/apply", "internal/action/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects"}},
 	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.

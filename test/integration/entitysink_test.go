@@ -11,7 +11,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
-	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/test/servers"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -110,7 +110,7 @@ func TestEventsCommandEntities(t *testing.T) {
 	}
 	const want = `{"N":12046,"Events":23}`
 	testkit.Eventually(t, "the counter is "+want, func() bool { return state() == want })
-	var held []subscription.Held
+	var held []lane.Held
 	testkit.Eventually(t, "the rejected event is parked", func() bool {
 		lanes, err := n.Internals().Subscriptions.Lanes(t.Context(), "sums")
 		if err != nil || len(lanes) != 1 {

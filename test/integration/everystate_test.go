@@ -23,6 +23,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
 	httpsink "github.com/gesta-db/gesta/internal/subscription/sink/http"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
 	"github.com/gesta-db/gesta/test/servers"
@@ -158,7 +159,7 @@ func moveAll(t *testing.T, c *client.Client, kind, key string, want map[string]s
 	}
 }
 
-func parked(t *testing.T, n *node.Node) (held []subscription.Held) {
+func parked(t *testing.T, n *node.Node) (held []lane.Held) {
 	t.Helper()
 	lanes, err := n.Internals().Subscriptions.Lanes(t.Context(), "stocks")
 	if err != nil {

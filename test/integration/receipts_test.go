@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -116,7 +117,7 @@ func testCommandsAreDecidedOnce(t *testing.T) {
 	pay("payment-b", 1)
 	expect("redelivery by a new leader", 51, 1)
 
-	from := subscription.RestartOptions{From: event.Point{Kind: event.Start}}
+	from := runner.RestartOptions{From: event.Point{Kind: event.Start}}
 	if _, err := c.nodes["n2"].Internals().Subscriptions.Restart(testContext(t), "pay", nil, from); err != nil {
 		t.Fatal(err)
 	}

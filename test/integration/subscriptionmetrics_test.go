@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -15,7 +16,7 @@ func TestLagOfPaused(t *testing.T) {
 	applySubscription(t, n, "order-table", `{"topic":"orders","to":{"postgres":{"url":"postgres://x/y","table":"orders"}}}`)
 	put(t, dial(t, n), "orders", "a")
 	testkit.Eventually(t, "the table has the event", func() bool { return table.has(1) })
-	state := func() subscription.Status {
+	state := func() lane.Status {
 		lanes, err := n.Internals().Subscriptions.Lanes(t.Context(), "")
 		if err != nil || len(lanes) != 1 {
 			t.Fatalf("%+v %v", lanes, err)

@@ -27,7 +27,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/server/admin"
-	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/subscriptionadmin"
 )
 
 // Options configures a Server.
@@ -36,7 +36,7 @@ type Options struct {
 	Meta          *meta.Meta
 	Gateway       *gateway.Gateway
 	Outbox        *outbox.Outbox
-	Subscriptions *subscription.Server
+	Subscriptions *subscriptionadmin.Server
 	Limits        *limits.Limits
 	// Now returns the node's real time, and TimerNow the time by which timers fire, which the test clock shifts.
 	Now, TimerNow func() time.Time

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
 )
 
 // TestSimulation runs the real lane core and sink against a model of the target's shard, whose deduplication window is
@@ -55,7 +56,7 @@ type world struct {
 
 	// The source shard. The offset of an event is its index plus 1.
 	sink          *Sink // copied for each worker
-	set           subscription.Settings
+	set           lane.Settings
 	events        []subscription.Event
 	checkpoint    subscription.Cursor
 	history, term uint64
@@ -79,7 +80,7 @@ type storedReceipt struct {
 }
 
 type worker struct {
-	core  *subscription.Core
+	core  *lane.Core
 	sink  *Sink
 	epoch uint64 // the last epoch for which the log was read
 	ended bool
@@ -98,12 +99,12 @@ func newWorld(t *testing.T, seed uint64, sink *Sink, counts map[string]int) *wor
 		sink: sink, history: 1, term: 10,
 		receipts: map[string]storedReceipt{}, effects: map[uint64]int{}, decided: map[uint64]bool{}, done: map[uint64]bool{},
 	}
-	w.set = subscription.Settings{
+	w.set = lane.Settings{
 		Commands: true, Concurrency: 2, Batch: 1, BatchBytes: 1 << 20, Window: 100, WindowBytes: 1 << 20,
 		Attempts: 1 + w.rand.IntN(2), Every: 100 * time.Millisecond,
-		OnError: []subscription.Policy{subscription.ParkStream, subscription.ParkEvent, subscription.SkipEvent}[w.rand.IntN(3)],
+		OnError: []lane.Policy{lane.ParkStream, lane.ParkEvent, lane.SkipEvent}[w.rand.IntN(3)],
 	}
-	w.set.Strict = w.set.OnError != subscription.ParkStream && w.chance(30)
+	w.set.Strict = w.set.OnError != lane.ParkStream && w.chance(30)
 	revisions := map[string]uint64{}
 	for offset := uint64(1); offset <= 6; offset++ {
 		key := strconv.Itoa(w.rand.IntN(2))
@@ -163,7 +164,7 @@ func (w *world) run() {
 	}
 	for i := range w.events {
 		offset := uint64(i + 1)
-		if !w.decided[offset] || w.set.OnError != subscription.SkipEvent && !w.done[offset] {
+		if !w.decided[offset] || w.set.OnError != lane.SkipEvent && !w.done[offset] {
 			w.fail("event %d was lost", offset)
 		}
 	}
@@ -179,9 +180,9 @@ func (w *world) replay() {
 func (w *world) elect() {
 	w.term++
 	sink := *w.sink
-	sink.parks = w.set.OnError == subscription.ParkEvent
+	sink.parks = w.set.OnError == lane.ParkEvent
 	sink.options = Options{Execute: w.execute, Receipts: w, Term: w.term}
-	w.workers = append(w.workers, &worker{core: subscription.NewCore(w.set), sink: &sink})
+	w.workers = append(w.workers, &worker{core: lane.NewCore(w.set), sink: &sink})
 }
 
 // end stops workers. The writes that they have sent may still arrive.
@@ -232,7 +233,7 @@ func (w *world) start(k *worker) {
 	if work.Load {
 		later(func() {
 			k.core.Loaded(w.now, w.stored(&w.checkpoint), subscription.Row{})
-			k.core.Forked(w.now, subscription.Fork{History: w.history, Offset: uint64(len(w.events)), Known: true})
+			k.core.Forked(w.now, lane.Fork{History: w.history, Offset: uint64(len(w.events)), Known: true})
 		})
 	}
 	if write := work.Write; write != nil {
@@ -272,7 +273,7 @@ func (w *world) stored(c *subscription.Cursor) (back subscription.Cursor) {
 }
 
 // deliver runs a delivery as a coroutine, which pauses before and after each access to the target shard.
-func (w *world) deliver(k *worker, d *subscription.Delivery) {
+func (w *world) deliver(k *worker, d *lane.Delivery) {
 	var pause func()
 	e := &d.Events[0]
 	resume, stop := iter.Pull(func(yield func(struct{}) bool) {

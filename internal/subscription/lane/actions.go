@@ -1,0 +1,33 @@
+package lane
+
+import (
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/action"
+)
+
+// actionsAtHoldLimit reports whether the lane delivers actions and cannot hold another pair until an operator resolves
+// the parked ones.
+func (c *Core) actionsAtHoldLimit() bool {
+	if _, ok := action.KindOf(c.set.Name); !ok || len(c.cursor.Holds) < MaxHolds {
+		return false
+	}
+	for _, h := range c.cursor.Holds {
+		if h.Parked() {
+			return true
+		}
+	}
+	return false
+}
+
+// limitRestart returns the position from which a subscription restarts if the given one is requested. A subscription
+// that delivers actions never moves past an undelivered one, which would leave it without an outcome.
+func (c *Core) limitRestart(at position.Position) position.Position {
+	if _, ok := action.KindOf(c.set.Name); !ok {
+		return at
+	}
+	at.Offset = min(at.Offset, c.cursor.Position.Offset)
+	for _, h := range c.cursor.Holds {
+		at.Offset = min(at.Offset, max(h.Offset, 1)-1)
+	}
+	return at
+}

@@ -1,0 +1,222 @@
+package lane
+
+import (
+	"maps"
+	"time"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Ready reports whether the core can accept an operator command: the checkpoint is loaded, and no transaction that
+// would move it is in flight.
+func (c *Core) Ready() bool {
+	return c.load == ioDone && !(c.set.Exact && len(c.deliveries.inFlight) > 0)
+}
+
+// Settled reports whether the effects of all operator commands have been stored in the checkpoint.
+func (c *Core) Settled() bool {
+	return c.load == ioDone && len(c.deliveries.skipping) == 0 && c.writes.settled()
+}
+
+// Loads returns how often the checkpoint has been loaded. A command that is not settled before the next load may be
+// lost.
+func (c *Core) Loads() int { return c.loads }
+
+// Restart moves the lane to another position and drops its holds, except the refusals up to that position. Events that
+// were delivered before are redelivered and marked as repeated.
+func (c *Core) Restart(now time.Time, at position.Position) {
+	c.now = now
+	next := subscription.Cursor{Position: at, Restart: nextRestart(&c.cursor, c.now), Repeated: max(c.cursor.Repeated, c.cursor.Position.Offset, c.sent),
+		Reached: c.cursor.Reached, Applied: c.cursor.Applied}
+	if !c.set.Exact {
+		next.Reached = at.Offset
+	}
+	if c.set.Commands {
+		next.Rewound = next.Restart
+	}
+	next.Holds = maps.Clone(c.cursor.Holds)
+	maps.DeleteFunc(next.Holds, func(_ subscription.HoldKey, h subscription.Hold) bool { return !h.Refused || h.Offset > at.Offset })
+	c.reset(next)
+	c.ahead = nil
+	c.health.resume()
+	c.health.revision = 0
+	c.writes.must = true
+}
+
+// Move is an operator's request to restart a lane.
+type Move struct {
+	To position.Position
+	// Accepted is the value of Cursor.Accepted at that position.
+	Accepted uint64
+	// NoRewind, if not nil, is the reason why the sink cannot receive events again.
+	NoRewind error
+	// Emptied and Dry are the arguments of Rewind.
+	Emptied, Dry bool
+}
+
+// Move validates an operator's restart and performs it.
+func (c *Core) Move(now time.Time, m Move) error {
+	if m.NoRewind != nil && c.ahead == nil && m.To.Offset < c.cursor.Reached {
+		return m.NoRewind
+	}
+	err := c.Rewind(now, c.limitRestart(m.To), m.Emptied, m.Dry)
+	if err == nil && !m.Dry {
+		c.cursor.Accepted = m.Accepted
+	}
+	return err
+}
+
+// Flush requests a checkpoint write, unless the lane must be resumed first. It never fails.
+func (c *Core) Flush() error {
+	c.writes.must = c.writes.must || !c.needsResume()
+	return nil
+}
+
+// FlushRebuild requests a checkpoint write for a rebuild. The checkpoint is marked as Synced if it has reached offset
+// end, and then also as Supersedes if supersedes is set.
+func (c *Core) FlushRebuild(end uint64, supersedes bool) error {
+	if c.health.stopped != "" {
+		return errNeedsResume
+	}
+	c.writes.must, c.cursor.Synced = true, c.cursor.Position.Offset >= end
+	c.cursor.Supersedes = c.cursor.Synced && supersedes
+	return nil
+}
+
+// Apply runs an operator command on a core that delivers nothing, and reports whether the command requires the
+// checkpoint to be stored.
+func (c *Core) Apply(command func(*Core) error) (store bool, err error) {
+	c.writes.must = false
+	err = command(c)
+	return c.writes.must, err
+}
+
+// Replay immediately retries the events blocked at the given key, or all blocked events if the key is zero. The
+// zero key also ends the wait for a stalled split transaction.
+func (c *Core) Replay(now time.Time, p subscription.HoldKey) error {
+	if c.now = now; c.needsResume() {
+		return errNeedsResume
+	}
+	found, refused := false, false
+	for q, h := range c.cursor.Holds {
+		if p != (subscription.HoldKey{}) && p != q && p != q.Stream() {
+			continue
+		}
+		if h.Refused {
+			refused = true
+			continue
+		}
+		h.Tries, h.Since, h.Next = 0, 0, now.UnixMilli()
+		c.cursor.Holds[q], found = h, true
+	}
+	all, stalled := p == subscription.HoldKey{}, c.stalledTransaction(now)
+	switch {
+	case all && stalled != nil:
+		stalled.Release()
+	case found || all && c.health.isBlocked(now):
+	case refused:
+		return errReplayRefused
+	case !all:
+		return errs.New(errs.NotFound, "no parked event at %s; see `gesta subscriptions describe`", p)
+	}
+	c.retries.scheduleRetry(now)
+	c.health.resume()
+	c.writes.must = c.writes.must || found
+	return nil
+}
+
+// Skip skips one failing event. The revision must match, so that only the event that the operator saw is skipped.
+func (c *Core) Skip(now time.Time, p subscription.HoldKey, revision uint64) error {
+	if c.now = now; c.needsResume() {
+		return errNeedsResume
+	}
+	h, held := c.cursor.Holds[p]
+	if alone := (subscription.HoldKey{Topic: p.Topic, Key: p.Key, Alone: revision}); p.Alone == 0 && (!held || c.cursor.Holds[alone].Refused) {
+		p = alone
+		h, held = c.cursor.Holds[p]
+	}
+	if h.Deferred() { // its next event can be skipped only between two failed attempts
+		held = c.health.at == p && c.health.revision == revision && c.window.stream(p).inFlight == 0
+	}
+	switch {
+	case held && h.Revision == revision:
+		c.counts.Skipped++
+		c.skipHeld(p)
+	case held:
+		return errs.New(errs.Conflict, "cannot skip the event: stream %s is blocked at revision %d, not %d; see `gesta subscriptions describe`",
+			p.Stream(), h.Revision, revision)
+	case !c.skipWaiting(p.Stream(), revision):
+		return errs.New(errs.NotFound, "no failing event at revision %d of %s; see `gesta subscriptions describe`",
+			revision, p.Stream())
+	}
+	c.health.resume()
+	c.writes.must = true
+	return nil
+}
+
+// skipWaiting skips an event that blocks the whole lane, and reports whether it found one.
+func (c *Core) skipWaiting(p subscription.HoldKey, revision uint64) bool {
+	if c.set.Mirror {
+		return c.skipInFailingUnit(p, revision)
+	}
+	if c.health.at != p || c.health.revision != revision {
+		return false
+	}
+	for _, it := range c.window.items {
+		if it.stream.key != p || it.event.View.Revision != revision || it.state == done {
+			continue
+		}
+		if it.state != inFlight {
+			c.skipFirst(it)
+			return true
+		}
+		c.deliveries.skipInFlight(it)
+		_, alone := c.deliveries.inFlightFor(c.now, it)
+		return alone
+	}
+	return false
+}
+
+// needsResume reports whether the checkpoint row is lost, paused or ahead of the log. Each requires an explicit decision,
+// which another command must not make as a side effect.
+func (c *Core) needsResume() bool { return c.known.Lost || c.known.Paused || c.ahead != nil }
+
+// errNeedsResume rejects an operator command while needsResume is true.
+var errNeedsResume = errs.New(errs.Conflict, "the subscription is paused or ahead of the log, or its checkpoint could not be loaded; check `gesta subscriptions describe` and resume it first")
+
+// Resume continues after a stop. If a TxSink's table was lost or replaced, the checkpoint is written first to record
+// that the operator has accepted the current table. If the row was paused, it is read again, because clearing the flag
+// has changed it. Resume fails if the lane would start over and apply custom statements twice. A lane that is
+// ahead remains stopped.
+func (c *Core) Resume(now time.Time) error {
+	if err := c.checkStartOver(); err != nil || c.ahead != nil {
+		return err
+	}
+	c.now = now
+	if c.known.Paused && !c.known.Lost {
+		c.Reload()
+	}
+	c.writes.must = c.writes.must || c.known.Lost
+	c.health.resume()
+	return nil
+}
+
+// Stop halts delivery until an operator resumes the lane.
+func (c *Core) Stop(f *subscription.Failure) {
+	c.health.last = f
+	c.health.stop(f.Error())
+}
+
+// Busy reports whether a delivery or a checkpoint write is in flight.
+func (c *Core) Busy() bool { return len(c.deliveries.inFlight) > 0 || c.writes.inFlight != 0 }
+
+// Last returns the checkpoint to write at shutdown. It returns nil if the checkpoint is unchanged or a write is in
+// flight.
+func (c *Core) Last(now time.Time) *Write {
+	if c.now = now; c.set.Exact || c.load != ioDone || c.writes.inFlight != 0 || !c.writes.dirty && !c.writes.must {
+		return nil
+	}
+	return &Write{Cursor: c.cursor.Clone()}
+}

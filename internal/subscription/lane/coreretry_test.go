@@ -1,0 +1,151 @@
+package lane
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+var coreSettings = Settings{Concurrency: 4, Batch: 50, BatchBytes: 1 << 20, Attempts: 5, AtLeast: time.Minute, WindowBytes: 1 << 20, Window: 1000}
+
+// streamA is the stream whose retries the tests in this file control.
+var streamA = subscription.HoldKey{Topic: "t", Key: "a"}
+
+// eventsOf returns events of a stream whose offsets equal their revisions.
+func eventsOf(key string, revisions ...uint64) (events []subscription.Event) {
+	for _, n := range revisions {
+		events = append(events, subscription.Event{View: eventwire.View{Topic: []byte("t"), Key: []byte(key), Offset: n, Revision: n}})
+	}
+	return events
+}
+
+// loadedCore returns a core that has loaded a checkpoint, and that delivers one event per call.
+func loadedCore(now time.Time, set Settings, at subscription.Cursor) *Core {
+	set.Batch = 1
+	c := NewCore(set)
+	c.Next(now)
+	c.Loaded(now, at, subscription.Row{})
+	return c
+}
+
+// TestRecoveredStreamIsNotBlamed checks that the error policy does not apply to the event after one whose retry has
+// succeeded before its failure was attributed.
+func TestRecoveredStreamIsNotBlamed(t *testing.T) {
+	now, set := time.Now(), coreSettings
+	set.Attempts, set.AtLeast, set.OnError = 1, time.Millisecond, SkipEvent
+	c := loadedCore(now, set, subscription.Cursor{})
+	c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2, 3)...), position.Position{Offset: 3})
+	first := c.Next(now).Deliver
+	c.Delivered(now, first[0].ID, nil)
+	c.Delivered(now, first[1].ID, &subscription.Failure{Code: "500"})
+	now = now.Add(100 * time.Millisecond)
+	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), true)
+	c.Delivered(now, c.Next(now).Deliver[0].ID, nil)
+	c.Next(now.Add(WitnessWait))
+	if h := c.cursor.Holds[streamA]; c.counts.Skipped > 0 || h.Revision != 3 {
+		t.Errorf("an event that has not failed was skipped: %+v", h)
+	}
+}
+
+// TestStaleReplayReadIsIgnored checks that a replay does not deliver the events that an earlier replay has requested.
+func TestStaleReplayReadIsIgnored(t *testing.T) {
+	now := time.Now()
+	c := loadedCore(now, coreSettings, subscription.Cursor{
+		Position: position.Position{Offset: 2}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 1, Offset: 1, Tries: 1, Next: 1}},
+	})
+	stale := c.Next(now).Streams[0]
+	if err := c.Skip(now, streamA, 1); err != nil {
+		t.Fatal(err)
+	}
+	k := c.Next(now)
+	c.Written(now, k.Write, nil)
+	c.Replayed(now, stale, eventsOf("a", 1, 2), false)
+	c.Replayed(now, k.Streams[0], eventsOf("a", 2), false)
+	var got []uint64
+	for k = c.Next(now); len(k.Deliver) > 0; k = c.Next(now) {
+		got = append(got, k.Deliver[0].Events[0].View.Revision)
+		c.Delivered(now, k.Deliver[0].ID, nil)
+	}
+	if !slices.Equal(got, []uint64{2}) {
+		t.Errorf("delivered revisions %v, want only 2", got)
+	}
+}
+
+// TestSkipInDeferredStream checks that the failing event of a deferred stream can be skipped if filtered events precede
+// it.
+func TestSkipInDeferredStream(t *testing.T) {
+	now := time.Now()
+	c := loadedCore(now, coreSettings, subscription.Cursor{
+		Position: position.Position{Offset: 9}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 2, Offset: 1, Next: 1, Newest: 9}},
+	})
+	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 5, 9), false)
+	c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Fault: subscription.FaultSink})
+	if err := c.Skip(now, streamA, 5); err != nil || c.cursor.Holds[streamA].Revision != 6 {
+		t.Errorf("Skip returned %v; hold: %+v", err, c.cursor.Holds[streamA])
+	}
+}
+
+// TestSkipDuringRetry checks that a retry that fails after its event was skipped does not block the stream again.
+func TestSkipDuringRetry(t *testing.T) {
+	now := time.Now()
+	c := loadedCore(now, coreSettings, subscription.Cursor{
+		Position: position.Position{Offset: 2}, Holds: map[subscription.HoldKey]subscription.Hold{streamA: {Revision: 2, Offset: 2, Tries: 1, Next: 1}},
+	})
+	c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), false)
+	retry := c.Next(now).Deliver[0]
+	if err := c.Skip(now, streamA, 2); err != nil {
+		t.Fatal(err)
+	}
+	c.Replayed(now, c.Next(now).Streams[0], nil, false)
+	if c.Delivered(now, retry.ID, &subscription.Failure{Fault: subscription.FaultSink}); len(c.cursor.Holds) > 0 {
+		t.Errorf("the stream would be delivered again: %+v", c.cursor.Holds)
+	}
+}
+
+// TestPartialOutageSuggestsNoSkip checks that the status does not suggest skipping an event that lacks only a handler.
+func TestPartialOutageSuggestsNoSkip(t *testing.T) {
+	now := time.Now()
+	c := loadedCore(now, coreSettings, subscription.Cursor{})
+	for i, key := range []string{"a", "b"} {
+		offset := uint64(i + 1)
+		c.Read(now, c.epoch, eventsOf(key, offset), position.Position{Offset: offset})
+		c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Fault: subscription.FaultSink, Partial: true, Reason: "no handler"})
+	}
+	if s := c.Status(now); s.State != subscription.Retrying || strings.Contains(s.Reason, "skip") {
+		t.Errorf("%s: %s", s.State, s.Reason)
+	}
+}
+
+// TestRetryingEndsWithTheFailingEvent checks that a lane leaves the state retrying when its only failing event is parked
+// or skipped, although no delivery succeeds afterwards.
+func TestRetryingEndsWithTheFailingEvent(t *testing.T) {
+	for _, outcome := range []string{"parked", "skipped"} {
+		now, set := time.Now(), coreSettings
+		set.Attempts, set.AtLeast = 1, time.Millisecond
+		c := loadedCore(now, set, subscription.Cursor{})
+		c.Read(now, c.epoch, append(eventsOf("b", 1), eventsOf("a", 2)...), position.Position{Offset: 2})
+		first := c.Next(now).Deliver
+		c.Delivered(now, first[0].ID, nil)
+		c.Delivered(now, first[1].ID, &subscription.Failure{Code: "500"})
+		now = now.Add(100 * time.Millisecond) // the retry fails before the first failure is attributed
+		c.Replayed(now, c.Next(now).Streams[0], eventsOf("a", 2), true)
+		c.Delivered(now, c.Next(now).Deliver[0].ID, &subscription.Failure{Code: "500"})
+		if s := c.Status(now); s.State != subscription.Retrying {
+			t.Fatalf("state of a failing lane is %s", s.State)
+		}
+		if outcome == "parked" {
+			now = now.Add(WitnessWait)
+			c.Next(now)
+		} else if err := c.Skip(now, streamA, 2); err != nil {
+			t.Fatal(err)
+		}
+		if s := c.Status(now); s.State != subscription.Running {
+			t.Errorf("state after the event was %s is %s: %s", outcome, s.State, s.Reason)
+		}
+	}
+}

@@ -1,0 +1,112 @@
+package lane
+
+import (
+	"crypto/aes"
+	"crypto/cipher"
+	"crypto/sha256"
+	"encoding/base64"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/redact/sensitive"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// The sink's message about a failed event may quote the event, and an erasure does not rewrite checkpoints. The message
+// is therefore kept only in the worker's memory. A consumer's reason for parking an event must survive a restart, so it
+// is stored, but encrypted with a key that is derived from the event. Erasing the event destroys the key.
+
+// maxHoldMessage is the maximum length of a message, in bytes.
+const maxHoldMessage = 500
+
+// keepMessage records the sink's message about a held event, and drops those of events that are no longer held.
+func (q *retries) keepMessage(event subscription.HoldKey, message string) {
+	maps.DeleteFunc(q.messages, func(p subscription.HoldKey, _ string) bool {
+		return q.holds[p].Revision != p.Alone && q.holds[p.Stream()].Revision != p.Alone
+	})
+	if len(message) > maxHoldMessage {
+		message = message[:maxHoldMessage] + "…"
+	}
+	q.messages[event] = strings.ToValidUTF8(message, "")
+}
+
+// explainHold records the failure of an event in its hold, which must already be stored under p.
+func (c *Core) explainHold(p subscription.HoldKey, e *subscription.Event, f *subscription.Failure) {
+	h := c.cursor.Holds[p]
+	h.Reason, h.Sealed = TruncateReason(f.StoredReason()), ""
+	if f.Reason == parkedByConsumer {
+		stored := e.Stored
+		if stored == nil {
+			stored = e.View.Event
+		}
+		h.Sealed = seal(stored, TruncateReason(f.Message))
+	}
+	c.cursor.Holds[p] = h
+	c.retries.keepMessage(p.Event(h.Revision), f.Message)
+}
+
+// HoldMessages returns a copy of the sink's messages about held events.
+func (c *Core) HoldMessages() map[subscription.HoldKey]string { return maps.Clone(c.retries.messages) }
+
+// cipherOf returns the cipher whose key is derived from an encoded event.
+func cipherOf(event []byte) cipher.AEAD {
+	key := sha256.Sum256(event)
+	block, _ := aes.NewCipher(key[:]) // neither call can fail for this key size
+	gcm, _ := cipher.NewGCM(block)
+	return gcm
+}
+
+// seal encrypts text with an event as the key. The nonce is derived from both, so that the core stays deterministic.
+func seal(event []byte, text string) string {
+	gcm, sum := cipherOf(event), sha256.Sum256(slices.Concat(event, []byte{0}, []byte(text)))
+	nonce := sum[:gcm.NonceSize()]
+	return base64.RawStdEncoding.EncodeToString(gcm.Seal(slices.Clone(nonce), nonce, []byte(text), nil))
+}
+
+// Unseal is the inverse of seal. It returns "" if event is not the one that the text was sealed with.
+func Unseal(event []byte, sealed string) string {
+	gcm := cipherOf(event)
+	b, err := base64.RawStdEncoding.DecodeString(sealed)
+	if err != nil || len(b) < gcm.NonceSize() {
+		return ""
+	}
+	text, _ := gcm.Open(nil, b[:gcm.NonceSize()], b[gcm.NonceSize():], nil)
+	return string(text)
+}
+
+// parkedByConsumer is the stored reason of an event that a consumer has parked.
+const parkedByConsumer = "parked by a consumer"
+
+// failureOf returns the failure of delivery d, with the events that its message may quote.
+func failureOf(f *subscription.Failure, d *Delivery) *subscription.Failure {
+	// Gesta's own messages and connection errors have no code, table or column.
+	outage := f.Fault == subscription.FaultSink || f.Fault == subscription.FaultTransient || f.Fault == subscription.FaultSize
+	if len(d.items) == 0 || f.Lost || outage && f.Code+f.Table+f.Column == "" || f.Fault == subscription.FaultStop && f.Code == "" {
+		return f
+	}
+	about := SubjectOf(&d.items[0].event.View)
+	if len(d.items) > 1 || d.items[0].event.IsDefinition() {
+		about = sensitive.Subject{Read: d.at}
+		for _, it := range d.items {
+			topic := string(it.event.View.Topic)
+			if it.event.IsDefinition() {
+				topic = it.event.Table.Topic
+			}
+			if !slices.Contains(about.Topics, topic) {
+				about.Topics = append(about.Topics, topic)
+			}
+		}
+	}
+	marked := *f
+	if marked.Quotes = &about; f.Fault == subscription.FaultPark && f.Reason != "" {
+		marked.Reason, marked.Message = parkedByConsumer, f.Reason
+	}
+	return &marked
+}
+
+// SubjectOf returns the subject of a message about one event.
+func SubjectOf(v *eventwire.View) sensitive.Subject {
+	return sensitive.Event(string(v.Topic), string(v.Key), v.Revision)
+}

@@ -1,0 +1,49 @@
+package lane
+
+import (
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+const (
+	// MaxHolds and maxHoldBytes limit the holds of a checkpoint. Beyond them, the sink is considered to be failing,
+	// rather than individual events.
+	MaxHolds     = 1000
+	maxHoldBytes = 256 << 10
+	// maxReason is the maximum length of a stored failure reason, in bytes.
+	maxReason = 200
+)
+
+// holdSize estimates the number of bytes that a hold adds to the encoded checkpoint.
+func holdSize(p subscription.HoldKey, h subscription.Hold) int {
+	return len(p.Topic) + len(p.Key) + len(h.Reason) + len(h.Sealed) + len(h.Source) + 100
+}
+
+// failingHolds returns the holds whose event has failed. It omits deferred streams, and streams that are catching up
+// after their failed event was skipped or delivered.
+func failingHolds(c *subscription.Cursor) (failing []subscription.HoldKey) {
+	for p, h := range c.Holds {
+		if !h.Deferred() && (h.Parked() || h.Tries > 0 || h.Reason != "") {
+			failing = append(failing, p)
+		}
+	}
+	return failing
+}
+
+// canHold reports whether the checkpoint has room for another hold.
+func canHold(c *subscription.Cursor, p subscription.HoldKey) bool {
+	bytes := holdSize(p, subscription.Hold{}) + maxReason
+	for q, h := range c.Holds {
+		bytes += holdSize(q, h)
+	}
+	return len(c.Holds) < MaxHolds && bytes <= maxHoldBytes
+}
+
+// TruncateReason limits a failure reason to maxReason bytes.
+func TruncateReason(reason string) string {
+	if len(reason) > maxReason {
+		return strings.ToValidUTF8(reason[:maxReason], "")
+	}
+	return reason
+}

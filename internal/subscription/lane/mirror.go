@@ -1,0 +1,137 @@
+package lane
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// A mirror's lane delivers whole units in log order. It never splits a unit and never parks a stream, because the
+// target would then show a state that the source never had. A unit that fails blocks the lane.
+
+// ForMirror adapts the settings to a mirror. Its batches are large because they mostly matter during the initial load,
+// and the window holds the next batch while one is in flight.
+func (s *Settings) ForMirror() {
+	s.Mirror, s.Strict = true, false
+	s.Batch, s.BatchBytes = 8192, 8<<20
+	s.Window, s.WindowBytes = 2*s.Batch, 2*s.BatchBytes
+	if s.OnError != StopAll {
+		s.OnError = WaitForIt
+	}
+}
+
+// pickInOrder selects a mirror's next batch. A unit with a definition can follow only definitions of other tables.
+func (w *window) pickInOrder(size, maxBytes int) (picked []*item) {
+	var defined []*tabledef.Table
+	bytes := 0
+	conflicts := func(it *item) bool {
+		return it.state == waiting && it.event.IsDefinition() && (len(picked) > len(defined) ||
+			slices.ContainsFunc(defined, func(t *tabledef.Table) bool { return isSameTable(t, it.event.Table) }))
+	}
+	for rest := w.items; len(rest) > 0 && len(picked) < size && bytes < maxBytes; {
+		unit := leadingUnit(rest)
+		if rest = rest[len(unit):]; slices.ContainsFunc(unit, conflicts) {
+			break
+		}
+		for _, it := range unit {
+			if it.state != waiting {
+				continue
+			}
+			if picked, bytes = append(picked, it), bytes+len(it.event.Recorded); it.event.IsDefinition() {
+				defined = append(defined, it.event.Table)
+			}
+		}
+	}
+	return picked
+}
+
+// moveDefinitionsFirst moves the definitions between the parts of a split transaction to the start of a batch.
+func moveDefinitionsFirst(events []subscription.Event) {
+	n := 0
+	for i := range events {
+		if e := &events[i]; e.IsDefinition() {
+			definition := *e
+			copy(events[n+1:i+1], events[n:i])
+			events[n], n = definition, n+1
+		}
+	}
+}
+
+// failedMirror handles a failed batch of a mirror. It returns false if the failure is to be handled as for any sink.
+func (c *Core) failedMirror(d *Delivery, f *subscription.Failure) bool {
+	h, several := &c.health, d.lastUnitStart() > 0
+	if several {
+		h.revision = 0 // the failing unit is unknown, so there is nothing to skip yet
+	}
+	if f.Fault == subscription.FaultTransient || f.Fault == subscription.FaultSink || f.Fault == subscription.FaultSize && several || f.Fault == subscription.FaultStop && !several {
+		return false
+	}
+	if h.batchSize = 1; !several {
+		c.failedStrict(d, f)
+	}
+	return true
+}
+
+// failingUnit returns the remaining items of the unit that blocks a mirror's lane, or nil.
+func (c *Core) failingUnit() []*item {
+	if len(c.window.items) == 0 || !c.health.isLastFailure(c.window.items[0]) {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(leadingUnit(c.window.items)), func(it *item) bool { return it.state == done })
+}
+
+// skipFailingUnit skips the unit that blocks a mirror's lane, and reports whether there is one. If the unit has both
+// changes and definitions, only the changes are skipped, because later rows need the definitions.
+func (c *Core) skipFailingUnit() bool {
+	unit := c.failingUnit()
+	if changes := slices.DeleteFunc(slices.Clone(unit), func(it *item) bool { return it.event.IsDefinition() }); len(changes) > 0 {
+		unit = changes
+	}
+	for _, it := range unit {
+		c.skipItem(it)
+	}
+	return len(unit) > 0
+}
+
+// skipInFailingUnit skips one event of the unit that blocks a mirror's lane, and reports whether the unit has it.
+func (c *Core) skipInFailingUnit(p subscription.HoldKey, revision uint64) bool {
+	for _, it := range c.failingUnit() {
+		if it.stream.key == p && it.event.View.Revision == revision {
+			c.skipItem(it)
+			return true
+		}
+	}
+	return false
+}
+
+// mirrorRemedy returns the end of a blocked mirror's status reason, which describes how to get past the failing unit.
+func (c *Core) mirrorRemedy() string {
+	unit := c.failingUnit()
+	if len(unit) == 0 || c.health.last.Fault == subscription.FaultSink || c.health.last.Fault == subscription.FaultTransient {
+		return ""
+	}
+	first, skip := unit[0].event, fmt.Sprintf("`gesta subscriptions skip %s --lane %d`", c.set.Name, c.set.Lane)
+	if len(unit) == 1 && first.IsDefinition() {
+		return fmt.Sprintf("; the definition of table %s cannot be applied and blocks all later changes; fix the cause in the "+
+			"target database, because the table's later rows need it", first.Table.QualifiedName())
+	}
+	return fmt.Sprintf("; the source transaction that starts at revision %d of %s (events: %d) cannot be applied and blocks all later "+
+		"changes; fix the cause in the target database, skip one of its events by stream and revision, or skip all of it with %s",
+		first.View.Revision, unit[0].stream.key, len(unit), skip)
+}
+
+// Reread makes the lane read its buffered events again, because their tables have received definitions since.
+func (c *Core) Reread(epoch uint64) { c.window.outdated = c.window.outdated || epoch == c.epoch }
+
+// isPreparing reports whether a mirror has yet to receive its initial definitions.
+func (c *Core) isPreparing() bool {
+	w := &c.window
+	return c.set.Mirror && (!w.begun || len(w.items) > 0 && w.items[0].event.Initial)
+}
+
+// MirrorRepair describes the alternative to rewinding or rebuilding a mirror.
+func MirrorRepair(source string) string {
+	return "to repair the copy, take a new snapshot with " + resyncCommand(source) + ", or mirror to an empty database with a new subscription"
+}

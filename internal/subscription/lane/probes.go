@@ -1,0 +1,67 @@
+package lane
+
+import (
+	"math"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Ambiguous failures of several streams in a row look like an outage, but may also be a run of bad events. The lane
+// therefore backs off only for the streams that have failed, and keeps probing with the others. Each stream is such a
+// probe at most once, so the sink receives fewer requests than it would if it were healthy.
+
+const (
+	// The delay between probes is the duration of the outage divided by probeDivisor, within these limits.
+	minProbeDelay, maxProbeDelay = 5 * time.Millisecond, 2 * time.Second
+	probeDivisor                 = 100
+)
+
+// streamsFailed marks the sink as down after a failure that need not affect the streams that have not been tried.
+func (h *health) streamsFailed(now time.Time, f *subscription.Failure, holds map[subscription.HoldKey]subscription.Hold) {
+	repeatAt, backoffs := h.repeatAt, h.backoffs
+	if h.sinkFailed(now, f, holds); f.RetryAfter > 0 {
+		return
+	}
+	if h.repeatAt = h.until; repeatAt.After(now) { // a probe does not extend the backoff
+		h.repeatAt, h.backoffs = repeatAt, backoffs
+	}
+	h.until = now.Add(min(max(now.Sub(h.downSince)/probeDivisor, minProbeDelay), maxProbeDelay))
+}
+
+// mayRetry reports whether the next delivery may include failing streams. Their deliveries are often slow, so they get
+// at most half of the concurrency.
+func (c *Core) mayRetry() bool {
+	return !c.health.repeatAt.After(c.now) && c.deliveries.retries < max(c.health.concurrency/2, 1)
+}
+
+// nextSlot returns when another delivery may start although those in flight use up a reduced concurrency, or zero if it
+// may not. Otherwise, one request that gets no response would block the lane until it times out.
+func (c *Core) nextSlot() time.Time {
+	h, n := &c.health, len(c.deliveries.inFlight)
+	if n < h.concurrency || n >= c.set.Concurrency || h.sinkDown && h.repeatAt.IsZero() {
+		return time.Time{}
+	}
+	return c.deliveries.lastSent.Add(WidenAfter)
+}
+
+// pickUntried selects the next event of a stream that is not failing, or returns nil. Bad events tend to be adjacent, so
+// it alternates between the last such stream and positions that are spread evenly over the window. n numbers the probes.
+func (w *window) pickUntried(n int) []*item {
+	var untried []*item
+	for _, it := range w.items {
+		if s := it.stream; s.scanned != w.scan && it.due() && !s.failing {
+			s.scanned = w.scan
+			untried = append(untried, it)
+		}
+	}
+	if w.scan++; len(untried) == 0 {
+		return nil
+	}
+	i := len(untried) - 1
+	if n%2 == 1 {
+		_, fraction := math.Modf(float64(n/2) * math.Phi)
+		i = int(fraction * float64(len(untried)))
+	}
+	return []*item{untried[i]}
+}

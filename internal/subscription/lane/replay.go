@@ -1,0 +1,100 @@
+package lane
+
+import (
+	"time"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Retry and replay of a held stream are the same operation. The stream is read from the held revision up to the
+// checkpoint position, and delivered concurrently with the other streams. When it has caught up with the position, it
+// rejoins the window. This preserves its order and does not affect the position.
+
+// StreamRead requests up to one batch of a held stream's matching events, from a revision up to an offset. If the key
+// has Alone set, it requests only that event.
+type StreamRead struct {
+	HoldKey  subscription.HoldKey
+	Revision uint64
+	UpTo     uint64
+	Epoch    uint64
+
+	Replays  int               // the number of replays that share the lane's memory
+	Retained position.Position // for a deferred stream, the position after which no event may have been trimmed
+	// For a parked commit, Before is the position that precedes it, and Last is the offset of its last event. Last is 0
+	// for any other hold.
+	Before position.Position
+	Last   uint64
+
+	replay *replay // the replay that requested the read
+}
+
+// Replayed supplies the result of a StreamRead. more is true if the stream has further events up to the offset.
+func (c *Core) Replayed(now time.Time, ask StreamRead, events []subscription.Event, more bool) {
+	c.now = now
+	r := c.retries.replayOf(ask.HoldKey)
+	if ask.Epoch != c.epoch || r != ask.replay {
+		return
+	}
+	r.read, r.more = ioDone, more
+	s := c.window.stream(ask.HoldKey.Stream())
+	for i := range events {
+		r.queue = append(r.queue, &item{event: &events[i], stream: s})
+	}
+	if len(r.queue) == 0 {
+		c.continueReplay(r)
+	}
+}
+
+// ReplayFailed records that a held stream could not be read. The read is retried later.
+func (c *Core) ReplayFailed(now time.Time, ask StreamRead) {
+	if c.now = now; ask.Epoch == c.epoch && c.retries.replayOf(ask.HoldKey) == ask.replay {
+		c.retries.postpone(c.now, ask.HoldKey, time.Second)
+	}
+}
+
+// continueReplay handles a replay whose queue is empty. It requests the events that the position has passed in the
+// meantime, or releases the hold if the stream has caught up.
+func (c *Core) continueReplay(r *replay) {
+	if r.more || r.key.Alone == 0 && r.upTo < c.window.stream(r.key).passed {
+		r.read = ioNeeded
+		return
+	}
+	c.releaseHold(r.key)
+}
+
+// replayed advances a hold past a successful delivery.
+func (c *Core) replayed(d *Delivery) {
+	r, last := d.replay, d.items[len(d.items)-1]
+	r.queue = r.queue[len(d.items):]
+	advanceHold(&c.cursor, r.key, last)
+	if c.writes.changed(c.now); r.key.Alone != 0 {
+		c.releaseHold(r.key)
+		return
+	}
+	if len(r.queue) == 0 {
+		c.continueReplay(r)
+	}
+}
+
+// advanceHold moves a hold past a delivered event.
+func advanceHold(c *subscription.Cursor, p subscription.HoldKey, last *item) {
+	if p.Alone != 0 {
+		delete(c.Holds, p)
+		return
+	}
+	h := c.Holds[p]
+	v := &last.event.View
+	c.Holds[p] = subscription.Hold{Revision: v.Revision + 1, Offset: v.Offset, Recorded: v.Recorded, Next: h.Next, Newest: h.Newest}
+}
+
+// releaseHold releases a hold, so that its stream rejoins the window.
+func (c *Core) releaseHold(p subscription.HoldKey) {
+	delete(c.cursor.Holds, p)
+	c.retries.endReplay(p)
+	c.writes.changed(c.now)
+	if s := c.window.stream(p.Stream()); p.Alone == 0 {
+		s.held = false
+		c.window.forget(s)
+	}
+}

@@ -1,0 +1,128 @@
+package lane
+
+import (
+	"maps"
+	"time"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Custom statements may not be idempotent, so a lane that runs them must not start before Cursor.Reached. A lane
+// without a checkpoint takes Reached from the evidence that remains: the log's copy of a lost checkpoint, or the
+// checkpoints that earlier definitions have left in the sink. Core.checkRewind then treats it like a restart.
+
+// HasStatements reports whether the lane runs custom statements.
+func (s *Settings) HasStatements() bool { return s.Origin.Digest != "" }
+
+// succeeds reports whether o would repeat the effects of an earlier subscription by delivering the same events. A
+// rebuild has tables of its own.
+func succeeds(o subscription.Origin, earlier subscription.Origin) bool {
+	_, isRebuild := subscription.RebuildTarget(o.Name)
+	_, wasRebuild := subscription.RebuildTarget(earlier.Name)
+	return !isRebuild && !wasRebuild && o.Cluster == earlier.Cluster && (o.Name == earlier.Name || o.Digest == earlier.Digest)
+}
+
+// appliedAfter returns the value of Cursor.Applied, assuming that d succeeds.
+func (c *Core) appliedAfter(d *Delivery) subscription.Applied {
+	if !c.set.HasStatements() {
+		return c.cursor.Applied
+	}
+	next := subscription.Applied{Origin: c.set.Origin, Topics: map[string]uint64{}}
+	maps.Copy(next.Topics, c.cursor.Applied.Topics)
+	for _, it := range d.items {
+		next.Record(it.stream.key.Topic, it.offset())
+	}
+	return next
+}
+
+// checkRewind returns an error if delivering the events after an offset would apply custom statements twice.
+func (c *Core) checkRewind(offset uint64) error {
+	if !c.set.HasStatements() || offset >= c.cursor.Reached {
+		return nil
+	}
+	reached := position.Position{Shard: c.cursor.Position.Shard, History: c.cursor.Position.History, Offset: c.cursor.Reached}
+	return errs.New(errs.Invalid, "subscription %s uses custom statements, which would be applied twice; pause it, empty its "+
+		"tables, restart it with --emptied, and resume it; or, to keep the tables and continue after offset %d, run "+
+		"`gesta subscriptions restart %[1]s --shard %[3]d --lane %d --from pos:%s --yes`",
+		c.set.Name, reached.Offset, reached.Shard, c.set.Lane, reached).With("field", "emptied")
+}
+
+// checkStartOver is checkRewind for a lane that has no valid checkpoint and would resume from its starting point.
+func (c *Core) checkStartOver() error {
+	if !c.known.Lost {
+		return nil
+	}
+	return c.checkRewind(c.cursor.Position.Offset)
+}
+
+// StopLost stops a lane whose checkpoint or table is lost.
+func (c *Core) StopLost(f *subscription.Failure) {
+	if err := c.checkStartOver(); err != nil {
+		f = &subscription.Failure{Fault: subscription.FaultStop, Message: f.Message + "; " + err.Error()}
+	}
+	c.Stop(f)
+}
+
+// Recheck reloads the checkpoint of a lane that cannot be resumed, in case an operator has restored it or a rebuild
+// has replaced it. It reports whether it did so.
+func (c *Core) Recheck() bool {
+	if c.checkStartOver() == nil && !c.AwaitsRebuild() {
+		return false
+	}
+	c.Reload()
+	c.health.resume()
+	return true
+}
+
+// AppliedEarlier returns the offset of the newest event of the lane's topics that a predecessor of origin has applied,
+// according to the given checkpoints. It ignores those that it cannot decode.
+func AppliedEarlier(origin subscription.Origin, checkpoints [][]byte, reads func(topic string) bool) (reached uint64) {
+	for _, encoded := range checkpoints {
+		var at subscription.Cursor
+		if at.Fold(encoded) != nil || !succeeds(origin, at.Applied.Origin) {
+			continue
+		}
+		for topic, offset := range at.Applied.Topics {
+			if reads(topic) {
+				reached = max(reached, offset)
+			}
+		}
+	}
+	return reached
+}
+
+// UpdateOrigin schedules a checkpoint write if the loaded checkpoint names another origin, or none. In the latter case,
+// assume returns the record of the events up to an offset.
+func (c *Core) UpdateOrigin(assume func(offset uint64) subscription.Applied) {
+	if !c.set.HasStatements() || c.cursor.Reached == 0 || c.needsResume() || c.cursor.Applied.Origin == c.set.Origin {
+		return
+	}
+	if c.writes.must = true; c.cursor.Applied.Origin == (subscription.Origin{}) {
+		c.cursor.Applied = assume(c.cursor.Reached)
+	}
+}
+
+// Reached returns Cursor.Reached. known is false while the checkpoint is not loaded or is lost.
+func (c *Core) Reached() (offset uint64, known bool) {
+	return c.cursor.Reached, c.load == ioDone && !c.known.Lost
+}
+
+// Rewind is like Restart. Unless the sink's tables have been emptied, it refuses to apply custom statements twice, and to
+// leave the data of lost events in the sink.
+func (c *Core) Rewind(now time.Time, at position.Position, emptied, dry bool) error {
+	if c.ahead != nil && !emptied {
+		return c.errAhead("was not restarted, because that would leave the data of lost events in its target")
+	}
+	if err := c.checkRewind(at.Offset); err != nil && !emptied {
+		return err
+	}
+	if dry {
+		return nil
+	}
+	if c.Restart(now, at); emptied {
+		c.cursor.Reached, c.cursor.Applied = 0, subscription.Applied{}
+	}
+	return nil
+}

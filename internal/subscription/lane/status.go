@@ -1,0 +1,234 @@
+package lane
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/action"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// Status describes the current state of a lane.
+type Status struct {
+	Subscription string
+	Shard        uint32
+	Lane         int
+	State        string
+	// Reason explains why the lane is stalled, and what the operator must do, if anything.
+	Reason string
+	// Position is the offset up to which all events are complete, except those in Held. Head is the offset of the
+	// shard's newest user event.
+	Position position.Position
+	Head     uint64
+	// Reached is the offset of the newest delivered event, or 0 if there is none.
+	Reached uint64
+	// Oldest is the recorded time of the first pending event, excluding Held. It is zero if there is none.
+	Oldest time.Time
+	Counts Counts
+	// LastError is the last failure including the sink's message, which may quote user data.
+	LastError    string
+	Held         []Held
+	FilterErrors FilterErrors
+	// Rate is the number of events delivered per second.
+	Rate float64
+	// PolicyHeld is set while the error policy is suspended and failures are retried indefinitely.
+	PolicyHeld bool
+
+	// The remaining fields are not part of the API. The runner completes them if no worker has the checkpoint.
+
+	// Loaded is set if the worker has loaded its checkpoint. Otherwise, Last is its previous checkpoint, if any.
+	Loaded bool
+	Last   *subscription.Cursor
+	// Restart is the time of the last restart. A history change does not count, because it skips no event.
+	Restart int64
+	// Pending is the number of incomplete events up to the offset Scanned.
+	Pending, Scanned uint64
+	// Preparing is set while a mirror may lack the definitions up to Position.
+	Preparing bool
+	// Incomplete explains why the log may lack rows of a table that a mirror copies, if so.
+	Incomplete string
+}
+
+// Lag returns the number of events that the lane has yet to deliver. It is an upper bound if the backlog is too long to
+// scan, because all of the shard's remaining events then count.
+func (s *Status) Lag() uint64 { return s.Pending + s.Head - min(s.Scanned, s.Head) }
+
+// Undelivered returns the recorded time of the oldest undelivered event, including parked ones, or zero if there is
+// none.
+func (s *Status) Undelivered() time.Time {
+	oldest := s.Oldest
+	for _, h := range s.Held {
+		if h.Recorded != 0 {
+			oldest = subscription.Earliest(oldest, time.Unix(0, h.Recorded))
+		}
+	}
+	return oldest
+}
+
+// Held is a blocked stream or event, with its hold.
+type Held struct {
+	subscription.HoldKey
+	subscription.Hold
+}
+
+// Status returns the part of the lane's status that the core knows.
+func (c *Core) Status(now time.Time) Status {
+	s := Status{State: subscription.Running, Counts: c.counts, Rate: c.rate.valueAt(now), Loaded: c.load == ioDone, Preparing: c.isPreparing()}
+	if s.SetProgress(&c.cursor); !s.Loaded && c.loads > 0 {
+		last := c.cursor.Clone()
+		s.Last = &last
+	}
+	h := &c.health
+	if h.last != nil {
+		s.LastError = h.last.Error()
+	}
+	switch retrying := h.sinkDown || h.tries > 0 || h.stuck(now); {
+	case c.ahead != nil && s.Loaded:
+		s.State, s.Reason = subscription.Ahead, c.aheadReason()
+	case h.stopped != "" && c.set.Mirror && h.tries > 0:
+		s.State, s.Reason = subscription.Stopped, h.stopped+c.mirrorRemedy()
+	case h.stopped != "":
+		s.State, s.Reason = subscription.Stopped, h.stopped
+	case c.actionsAtHoldLimit():
+		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("%d actions are parked or failing, which is the maximum, so further failures stall the others; replay or abandon them", MaxHolds)
+	case retrying && c.set.Mirror:
+		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("delivery is stalled: %s%s", h.last, c.mirrorRemedy())
+	case retrying:
+		s.State, s.Reason = subscription.Retrying, c.health.stallReason(c.set.Name)
+	case c.load != ioDone:
+		s.State, s.Reason = subscription.Starting, s.LastError
+	case h.last != nil && h.last.Partial && c.cursor.Holds[h.at].Tries > 0:
+		s.State, s.Reason = subscription.Retrying, fmt.Sprintf("stream %s is waiting while others continue: %s", h.at, h.last)
+	case h.unproven && hasFailingHold(&c.cursor): // the event may have been parked or skipped since
+		s.State, s.Reason = subscription.Retrying, c.health.unprovenReason(c.set.Name)
+	default:
+		if stale := c.writes.stale(now); stale != "" {
+			s.State, s.Reason = subscription.Retrying, stale
+		} else if since := c.deliveries.oldestInFlight(); !since.IsZero() && now.Sub(since) >= slowResponse && !c.set.Shared { // slow consumers are normal
+			s.Reason = "waiting for the sink to respond since " + since.UTC().Format(time.RFC3339)
+		} else if t := c.stalledTransaction(now); t != nil {
+			s.Reason = t.reason(c.set.Name)
+		} else {
+			s.Reason = s.refusalReason()
+		}
+	}
+	if i := slices.IndexFunc(c.window.items, func(it *item) bool { return !it.event.Initial }); i >= 0 {
+		s.Oldest = subscription.Earliest(s.Oldest, time.Unix(0, c.window.items[i].event.View.Recorded))
+	} else if t := c.window.awaited; t != nil {
+		s.Oldest = subscription.Earliest(s.Oldest, time.Unix(0, t.Recorded))
+	}
+	s.Scanned = max(s.Scanned, c.window.read)
+	for _, it := range c.window.items {
+		if it.state != done && !it.event.Initial {
+			s.Pending++
+		}
+	}
+	if s.State == subscription.Retrying && h.last != nil && h.last.RetryAfter > 0 && h.until.After(now) {
+		s.Reason += fmt.Sprintf("; the sink requested a delay, so the next attempt is at %s (in %s); to retry now, run `gesta subscriptions replay %s`",
+			h.until.UTC().Format(time.RFC3339), h.until.Sub(now).Round(time.Second), c.set.Name)
+	}
+	return s
+}
+
+// hasFailingHold reports whether any event has failed and will be retried.
+func hasFailingHold(c *subscription.Cursor) bool {
+	for _, h := range c.Holds {
+		if h.Tries > 0 && !h.Parked() {
+			return true
+		}
+	}
+	return false
+}
+
+// SetProgress copies the position and holds from a checkpoint.
+func (s *Status) SetProgress(at *subscription.Cursor) {
+	s.Position, s.Reached, s.Restart, s.Held = at.Position, at.Reached, restartAt(at, 0), nil
+	s.Pending, s.Scanned, s.Oldest = 0, at.Position.Offset, time.Time{}
+	for _, p := range slices.SortedFunc(maps.Keys(at.Holds), subscription.CompareHoldKeys) {
+		if h := at.Holds[p]; h.Deferred() {
+			s.addDeferred(h)
+		} else {
+			s.Held = append(s.Held, Held{p, h})
+		}
+	}
+}
+
+// stallReason describes the failure that is being retried. name is the name of the subscription.
+func (h *health) stallReason(name string) string {
+	text := fmt.Sprintf("delivery is stalled: %s", h.last)
+	if h.revision > 0 && h.last.Fault != subscription.FaultSink && h.last.Fault != subscription.FaultTransient && !h.last.Partial {
+		text += fmt.Sprintf("; the last attempted event was revision %d of %s; if it is the cause, skip it with %s", h.revision, h.at, SkipCommand(name, h.at, h.revision))
+	}
+	return text
+}
+
+// unprovenReason describes a failure that cannot be attributed yet. name is the name of the subscription.
+func (h *health) unprovenReason(name string) string {
+	return fmt.Sprintf("revision %d of %s is failing and is being retried; it is not parked, because failures count toward on_error only while other streams succeed, which rules out an outage; check the sink or consumers or, if the event is the cause, skip it with %s",
+		h.revision, h.at, SkipCommand(name, h.at, h.revision))
+}
+
+// SkipCommand returns the CLI command that skips an event.
+func SkipCommand(name string, at subscription.HoldKey, revision uint64) string {
+	if _, ok := action.KindOf(name); ok {
+		return "`gesta actions abandon`"
+	}
+	return fmt.Sprintf("`gesta subscriptions skip %s %s %d`", name, usertext.ShellWord(at.Stream().String()), revision)
+}
+
+// FilterErrors summarizes the events that were not delivered because the filter expression failed on them.
+type FilterErrors struct {
+	Count uint64
+	// Types lists up to maxErrorTypes event types, in order of first occurrence.
+	Types []string
+	// Last describes the most recent event and its error.
+	Last string
+
+	Offset uint64 // of the last event, so that a restarted reader does not count events twice
+}
+
+// Handled reports whether the lane has completed all events up to an offset. It returns an error if one of them is
+// parked, because waiting would not help. A refusal or an incomplete table counts only once the lane has caught up,
+// since a later event can resolve it.
+func (s *Status) Handled(upTo uint64) (bool, error) {
+	waits := s.Preparing || s.State == subscription.Ahead || s.Position.Offset < upTo
+	var refusal error
+	for _, h := range s.Held {
+		if h.Offset > upTo {
+			continue
+		}
+		if h.Refused {
+			refusal = errs.New(errs.Rejected, "the copy lacks the change at revision %d of %s (%s); %s", h.Revision, h.Stream(), h.Reason, refusalRemedy(h.Hold))
+			continue
+		}
+		if h.Parked() {
+			return false, errs.New(errs.Rejected, "stream %s is parked at revision %d (%s): replay it, or skip the event", h.HoldKey, h.Revision, h.Reason)
+		}
+		waits = true
+	}
+	if waits {
+		return false, nil
+	}
+	if refusal == nil && s.Incomplete != "" {
+		refusal = errs.New(errs.Rejected, "%s", s.Incomplete).With("incomplete", "true")
+	}
+	return refusal == nil, refusal
+}
+
+// WaitReason explains why the lane has not reached the offset.
+func (s *Status) WaitReason(upTo uint64) string {
+	for _, h := range s.Held {
+		if h.Offset <= upTo && !h.Refused && s.State != subscription.Ahead {
+			return fmt.Sprintf("%s failed at revision %d (%s) and is being retried", h.HoldKey, h.Revision, h.Reason)
+		}
+	}
+	if s.Reason != "" {
+		return s.Reason
+	}
+	return fmt.Sprintf("it is at offset %d of %d", s.Position.Offset, upTo)
+}

@@ -1,0 +1,66 @@
+package lane
+
+import (
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+)
+
+// TestCursorNotWritten checks that failing checkpoint writes are retried and reported in the status.
+func TestCursorNotWritten(t *testing.T) {
+	c, now := NewCore(coreSettings), time.Now()
+	c.Next(now)
+	c.Loaded(now, subscription.Cursor{}, subscription.Row{})
+	c.writes.must = true
+	for range 20 {
+		if k := c.Next(now); k.Write != nil {
+			c.Written(now, k.Write, errors.New("no leader"))
+		}
+		now = now.Add(10 * time.Second)
+	}
+	if s := c.Status(now); s.State != subscription.Retrying || !strings.Contains(s.Reason, "no leader") {
+		t.Errorf("%+v", s)
+	}
+	now = now.Add(MaxWait)
+	c.Written(now, c.Next(now).Write, nil)
+	if s := c.Status(now); s.State != subscription.Running || s.Reason != "" {
+		t.Errorf("%+v", s)
+	}
+}
+
+func TestRateMeter(t *testing.T) {
+	p, now := rateMeter{}, time.Now()
+	for range 600 {
+		now = now.Add(100 * time.Millisecond)
+		p.add(now, 10)
+	}
+	if busy, later := p.valueAt(now), p.valueAt(now.Add(time.Minute)); busy < 95 || busy > 105 || later > 1 {
+		t.Errorf("%v events per second, a minute later %v", busy, later)
+	}
+}
+
+func TestReasonWithoutResponse(t *testing.T) {
+	if got := (&inDoubt{err: subscription.ErrUnknown}).failure().StoredReason(); got != "no response" {
+		t.Errorf("got reason %q", got)
+	}
+}
+
+// TestSinkRecovers checks that the status stops reporting an outage once the checkpoint has been loaded, even if no
+// event is pending.
+func TestSinkRecovers(t *testing.T) {
+	c, now := NewCore(coreSettings), time.Now()
+	c.Next(now)
+	c.LoadFailed(now, errors.New("connection refused"))
+	if s := c.Status(now); s.State != subscription.Retrying {
+		t.Errorf("%+v", s)
+	}
+	now = now.Add(time.Minute)
+	c.Next(now)
+	c.Loaded(now, subscription.Cursor{}, subscription.Row{})
+	if s := c.Status(now); s.State != subscription.Running || s.Reason != "" {
+		t.Errorf("%+v", s)
+	}
+}

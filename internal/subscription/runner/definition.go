@@ -1,0 +1,267 @@
+package runner
+
+import (
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/api/position"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
+)
+
+// definition is a subscription resource, parsed for use by workers.
+type definition struct {
+	name string
+	// id is the name under which checkpoints are stored. change is the resource version of the definition.
+	id       string
+	change   uint64
+	declared time.Time
+	// planned is the resource version at which the lane was planned. It also counts the changes of other resources.
+	planned uint64
+	spec    *resource.Subscription
+	// from holds each scope's starting position in the shards that existed then. Other shards are read from the start.
+	from []position.List
+	// scopes partition the subscription's topics. If it is nil, a single scope contains all of them.
+	scopes []resource.Scope
+	// paused stops all delivery. pausedLanes lists individually paused lanes, until forLane folds it into paused.
+	paused          bool
+	pausedLanes     []int
+	autoPaused      bool // see resource.Resource.AutoPaused
+	policySuspended bool // on_error is suspended, so failures are retried indefinitely
+	// reading is the schema view used to read events. schemaMark is a fingerprint of the schemas of the subscription's
+	// topics in that view, or 0 if their events are read as stored.
+	reading    event.Reading
+	schemaMark uint64
+	// secrets names the secrets that the sink reads when it is opened. secretVersion is their version.
+	secrets       []string
+	secretVersion uint64
+}
+
+// forLane returns a copy of the subscription with the pause state of one lane.
+func (s definition) forLane(lane int) definition {
+	s.paused = s.paused || s.spec.Disabled || slices.Contains(s.pausedLanes, lane)
+	s.pausedLanes = nil
+	return s
+}
+
+// canKeepWorker reports whether a worker that was started for s can continue to run for o.
+func (s *definition) canKeepWorker(o *definition) bool {
+	return s.change == o.change && s.schemaMark == o.schemaMark && s.paused == o.paused && s.policySuspended == o.policySuspended &&
+		s.secretVersion == o.secretVersion
+}
+
+// lanes returns the number of lanes per shard: the configured number for each scope.
+func (s *definition) lanes() int { return max(s.spec.Lanes, 1) * len(s.from) }
+
+// scope returns the index of the scope that a lane serves. A scope is a set of topics that were added to the
+// subscription together and share a starting position. Each scope has spec.Lanes consecutively numbered lanes.
+func (s *definition) scope(l subscription.Lane) int { return l.Number / max(s.spec.Lanes, 1) }
+
+// start returns the position at which a lane without a checkpoint begins.
+func (s *definition) start(l subscription.Lane) position.Position {
+	return startIn(s.from[s.scope(l)], l.Shard)
+}
+
+// topics returns a function that reports whether the lane reads a topic.
+func (s *definition) topics(l subscription.Lane) func(topic string) bool {
+	if s.scopes == nil {
+		return s.spec.Reads
+	}
+	return func(topic string) bool {
+		return s.spec.Reads(topic) && resource.ScopeOf(s.scopes, topic) == s.scope(l)
+	}
+}
+
+// parseScopes parses the starting positions of the resource's scopes.
+func (s *definition) parseScopes(r *resource.Resource) error {
+	s.scopes = r.Scopes
+	all := r.Scopes
+	if all == nil {
+		all = []resource.Scope{{From: r.From}}
+	}
+	for _, scope := range all {
+		var from position.List
+		if scope.From != "" {
+			var err error
+			if from, err = position.ParseList(scope.From); err != nil {
+				return err
+			}
+		}
+		s.from = append(s.from, from)
+	}
+	return nil
+}
+
+// hasStatements reports whether the sink runs custom SQL statements. They may not be idempotent, so a rewind could
+// apply an event twice.
+func (s *definition) hasStatements() bool {
+	t := s.spec.To.Rows()
+	return t != nil && len(t.Statements) > 0
+}
+
+// isTransactional reports whether the sink is transactional and stores the checkpoint.
+func (s *definition) isTransactional() bool {
+	return s.spec.To.Rows() != nil || s.spec.To.Kafka != nil && s.spec.To.Kafka.Exact()
+}
+
+// deliversActions reports whether this is the built-in subscription that delivers actions to a kind.
+func (s *definition) deliversActions() bool { return s.spec.Topic == event.Outbox }
+
+// refills reports whether a lost table is refilled automatically.
+func (s *definition) refills() bool {
+	t := s.spec.To.Rows()
+	return t != nil && t.OnLoss == "refill"
+}
+
+// subscriptions parses subscription resources. It logs and omits any that this version cannot read.
+func (m *Subscriptions) subscriptions(declared []resource.Resource) (all []definition) {
+	for i := range declared {
+		r := &declared[i]
+		s := definition{
+			name: r.Name, id: r.ID, change: r.Version().Change, declared: r.Version().Time, paused: r.Paused, autoPaused: r.AutoPaused,
+			pausedLanes: r.PausedLanes, policySuspended: r.RetryForever,
+		}
+		var err error
+		if s.spec, err = r.Subscription(); err == nil {
+			err = s.parseScopes(r)
+		}
+		if err != nil {
+			m.o.Logger.Error("ignoring a subscription with an unreadable definition", "subscription", r.Name, "error", err)
+			continue
+		}
+		all = append(all, s)
+	}
+	return all
+}
+
+// defaultBatch is the number of events per transaction or delivery, unless the sink specifies another.
+const defaultBatch = 1000
+
+// settings returns the delivery settings, taking a suspended error policy into account.
+func (s *definition) settings() lane.Settings {
+	set := settingsOf(s.spec)
+	set.Name, set.Origin = s.name, s.origin()
+	if s.policySuspended {
+		set.OnError = lane.WaitForIt
+	}
+	return set
+}
+
+// settingsOf returns the delivery settings that a subscription's definition specifies.
+func settingsOf(s *resource.Subscription) lane.Settings {
+	set := lane.Settings{
+		Strict: s.Order == resource.Strict, Concurrency: max(s.Concurrency, 1), Batch: defaultBatch, BatchBytes: 4 << 20,
+		Attempts: 5, AtLeast: time.Minute, WindowBytes: 4 << 20, Window: 8192,
+	}
+	if s.Retry != nil {
+		set.Attempts, set.AtLeast, set.Every = s.Retry.Attempts, time.Duration(s.Retry.AtLeast), time.Duration(s.Retry.Every)
+	}
+	if set.Every > 0 {
+		set.AtLeast = 0
+	}
+	if h := s.To.HTTP; h != nil {
+		set.Batch, set.PerCommit = max(h.Batch, 1), h.PerCommit
+	} else if set.Strict { // only a webhook receives the events of a batch in order
+		set.Batch = 1
+	}
+	if s.To.Entity != nil || s.To.Kind() == "" {
+		set.Batch, set.Shared, set.Commands = 1, s.To.Entity == nil, s.To.Entity != nil
+	}
+	set.OnError = map[string]lane.Policy{
+		resource.ParkEvent: lane.ParkEvent, resource.Skip: lane.SkipEvent, resource.Stop: lane.StopAll, resource.Wait: lane.WaitForIt,
+	}[s.OnError]
+	if t := s.To.Rows(); t != nil {
+		// A subscription that selects only the placeholders stores them on purpose.
+		set.Refusals = (t.Mirror || len(t.Upsert) > 0) && !slices.Equal(s.Types, []string{resource.TypeRefused})
+		if t.Mirror {
+			set.ForMirror()
+		}
+		switch {
+		case t.Version != "":
+			set.FromForkProblem = "its version column would make the table ignore new events that reuse a version"
+		case !t.Mirror && len(t.Upsert) == 0 && len(t.Statements) == 0:
+			set.FromForkProblem = "its table has one row per offset, and new events reuse the offsets of the lost ones"
+		}
+	}
+	return set
+}
+
+// newSource returns a Source that selects the lane's events. Its sink is not set.
+func (m *Subscriptions) newSource(s *definition, lane subscription.Lane) (src Source, err error) {
+	src = Source{Lane: lane, Start: s.start(lane), Refill: s.refills(), json: m.o.JSON, totals: m.totalsOf(s.id), memory: m.memory}
+	if m.o.Cluster != nil {
+		src.Cluster = m.o.Cluster()
+	}
+	if s.hasStatements() {
+		src.inScope = func(other subscription.Lane) bool { return s.scope(other) == s.scope(lane) }
+		src.reached = src.totals.reachedBy(lane, s.spec.To.SQLite)
+	}
+	spec := s.readScope(lane)
+	spec.Types, spec.Tags, spec.KeyPrefix = toBytes(s.spec.Types), toBytes(s.spec.Tags), []byte(s.spec.KeyPrefix)
+	spec.Commits, src.reads = s.spec.To.Rows() != nil || s.spec.To.HTTP != nil, s.topics(lane)
+	src.topics = func() topicShards {
+		all, _ := m.topics()
+		return all
+	}
+	if to := s.spec.To; to.Rows() != nil && to.Rows().Delete != "" {
+		src.copiesOnly = func(topic string) bool { return m.isOnlyInput(topic, to) }
+	}
+	one := spec.Scope == event.ScopeTopic
+	if s.spec.Lanes > 1 {
+		src.Keep = func(v *eventwire.View) bool {
+			return subscription.LaneOf(v.Key, s.spec.Lanes) == lane.Number%s.spec.Lanes
+		}
+	}
+	s.applySchemas(&src, &spec)
+	// These two sinks accept only commands and known event types. In the outbox, a tombstone releases an erased pair.
+	spec.Removals = s.spec.To.Entity == nil && s.spec.To.ChiefOfState == nil || s.deliversActions()
+	where := &condition{topics: src.reads, all: one, keep: src.Keep, migrator: src.migrator, removals: spec.Removals}
+	if s.spec.Where != "" {
+		if where.where, err = m.o.Compile(string(s.spec.Where)); err != nil {
+			return src, err
+		}
+	}
+	if !one || s.spec.Where != "" || len(spec.Types) > len(s.spec.Types) {
+		spec.Where = where
+	}
+	if s.spec.WithState {
+		src.State = m.o.State
+	}
+	if s.spec.To.ChiefOfState != nil {
+		src.State = storedSnapshot
+	}
+	src.Spec = spec
+	return src, nil
+}
+
+// applySchemas configures the read to decode and migrate events with the registered schemas.
+func (s *definition) applySchemas(src *Source, spec *event.ReadSpec) {
+	if s.schemaMark == 0 {
+		return
+	}
+	if src.json = s.reading.Data; s.spec.Schema != resource.Stored {
+		src.migrator = &migrator{s.reading, spec.Types}
+		spec.Types = s.reading.Names(spec.Topic, spec.Types)
+	}
+}
+
+// startIn returns the position of a shard in from, or the zero position if it is not listed.
+func startIn(from position.List, shard uint32) position.Position {
+	for _, p := range from {
+		if p.Shard == shard {
+			return p
+		}
+	}
+	return position.Position{}
+}
+
+// toBytes converts strings to byte slices.
+func toBytes(all []string) (out [][]byte) {
+	for _, t := range all {
+		out = append(out, []byte(t))
+	}
+	return out
+}

@@ -1,0 +1,184 @@
+package runner
+
+import (
+	"context"
+	"errors"
+	"io"
+	"math"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/gesta-db/gesta/api/eventwire"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
+)
+
+// idleLag holds a lane's progress while no worker has its checkpoint, because the lane is paused or its sink is
+// unavailable. It lets the status report a growing lag for such a lane too.
+type idleLag struct {
+	mu     sync.Mutex
+	known  bool // cursor is valid
+	cursor subscription.Cursor
+	reads  *event.ReadSpec // resumes after the last event that was scanned
+	keep   func(*eventwire.View) bool
+	oldest time.Time // recorded time of the first pending event, or zero if none has been found
+	// pending is the number of pending events up to the offset scanned.
+	pending, scanned uint64
+}
+
+// maxCounted is the number of pending events at which an idleLag stops scanning the log.
+const maxCounted = 8192
+
+// peeker is a TxSink whose checkpoint can be read without creating anything. It is needed for sinks that follow a shard
+// from another node, since those have no copy in the log.
+type peeker interface {
+	Peek(ctx context.Context, lane subscription.Lane) (subscription.Row, error)
+}
+
+// set records the last worker's checkpoint, if it had one.
+func (r *idleLag) set(at subscription.Cursor, known bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.reset(at, known)
+}
+
+// reset is set for a caller that holds mu.
+func (r *idleLag) reset(at subscription.Cursor, known bool) {
+	r.cursor, r.known = at, known
+	r.reads, r.oldest, r.pending, r.scanned = nil, time.Time{}, 0, 0
+}
+
+// get returns the checkpoint that was last recorded or read, if there is one.
+func (r *idleLag) get() (at subscription.Cursor, known bool) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.cursor, r.known
+}
+
+// idleStatus fills in the progress of a lane whose checkpoint no worker has loaded.
+func (m *Subscriptions) idleStatus(ctx context.Context, r *laneRunner, s *lane.Status) error {
+	at := &r.idleLag
+	at.mu.Lock()
+	defer at.mu.Unlock()
+	if !at.known {
+		c, _, err := m.storedCursor(ctx, r)
+		if err != nil {
+			return err
+		}
+		at.known, at.cursor = true, c
+	}
+	s.SetProgress(&at.cursor)
+	return m.addPending(ctx, r, at, s)
+}
+
+// countUnread adds the events that a stopped worker has not read to its status.
+func (m *Subscriptions) countUnread(ctx context.Context, r *laneRunner, s *lane.Status) error {
+	at, from := &r.unreadLag, s.Position
+	at.mu.Lock()
+	defer at.mu.Unlock()
+	if from.Offset = s.Scanned; at.cursor.Position != from {
+		at.reset(subscription.Cursor{Position: from}, true)
+	}
+	return m.addPending(ctx, r, at, s)
+}
+
+// addPending adds the pending events after at's checkpoint to a status.
+func (m *Subscriptions) addPending(ctx context.Context, r *laneRunner, at *idleLag, s *lane.Status) (err error) {
+	if at.pending < maxCounted {
+		err = m.findPending(ctx, r, at)
+	}
+	s.Oldest, s.Pending, s.Scanned = subscription.Earliest(s.Oldest, at.oldest), s.Pending+at.pending, max(s.Scanned, at.scanned)
+	return err
+}
+
+// storedCursor reads a lane's checkpoint without side effects. If there is none, it returns the starting position.
+func (m *Subscriptions) storedCursor(ctx context.Context, r *laneRunner) (at subscription.Cursor, found bool, err error) {
+	defer errs.Recover(&err)
+	at = subscription.Cursor{Position: r.sub.start(r.lane)}
+	if !r.remote {
+		k := logCursor{log: r.log, key: cursorKey(r.lane)}
+		if c, found, err := k.load(ctx); found || err != nil {
+			return c, found, err
+		}
+		return at, false, nil
+	}
+	open := m.o.Factories[r.sub.spec.To.Kind()]
+	if open == nil {
+		return at, false, nil
+	}
+	receiver, err := open(r.sub.spec)
+	if err != nil {
+		return at, false, err
+	}
+	defer receiver.Close()
+	if p, can := receiver.TxSink.(peeker); can {
+		row, err := p.Peek(ctx, r.lane)
+		if err != nil || len(row.Cursor) == 0 {
+			return at, false, err
+		}
+		err = at.Fold(row.Cursor)
+		return at, true, err
+	}
+	return at, false, nil
+}
+
+// findPending searches for the events after at's checkpoint that the lane would deliver. It resumes where the previous
+// search ended.
+func (m *Subscriptions) findPending(ctx context.Context, r *laneRunner, at *idleLag) error {
+	if at.reads == nil {
+		src, err := m.newSource(&r.sub, r.lane)
+		if err != nil {
+			return err
+		}
+		at.reads, at.keep = &src.Spec, src.Keep
+		at.reads.Stale, at.reads.ReportEnd = true, true
+		at.reads.Needs.Accepted = math.MaxUint64 // count the events that remain
+		if p := at.cursor.Position; p.Offset > 0 {
+			at.reads.From = event.Point{Kind: event.AtPosition, Position: p}
+		}
+	}
+	reader, err := r.log.Read(ctx, *at.reads)
+	if err != nil {
+		return err
+	}
+	defer reader.Close()
+	for at.pending < maxCounted {
+		b, err := reader.Next(ctx)
+		if errors.Is(err, io.EOF) || ctx.Err() != nil {
+			return nil // the next status request continues the search
+		}
+		if err == nil {
+			err = at.scan(b.Events)
+		}
+		if err != nil {
+			return err
+		}
+		at.scanned = b.Position.Offset
+		if at.reads.From = (event.Point{Kind: event.AtPosition, Position: b.Position}); b.Live {
+			return nil
+		}
+	}
+	return nil
+}
+
+// scan counts the pending events and records the time of the first. It ignores events that are blocked or already
+// complete.
+func (r *idleLag) scan(recorded [][]byte) error {
+	for _, e := range recorded {
+		var v eventwire.View
+		if err := eventwire.ViewRecorded(e, &v); err != nil {
+			return err
+		}
+		h, held := r.cursor.Holds[subscription.HoldKey{Topic: string(v.Topic), Key: string(v.Key)}]
+		if held && !h.Deferred() || slices.Contains(r.cursor.Ahead, v.Offset) || r.keep != nil && !r.keep(&v) {
+			continue
+		}
+		if r.pending++; r.oldest.IsZero() {
+			r.oldest = time.Unix(0, v.Recorded)
+		}
+	}
+	return nil
+}

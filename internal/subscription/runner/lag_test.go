@@ -1,0 +1,44 @@
+package runner
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+// TestLagExcludesOtherTopics checks the lag of a retrying and of a stopped lane.
+func TestLagExcludesOtherTopics(t *testing.T) {
+	for state, fault := range map[string]subscription.Fault{subscription.Retrying: subscription.FaultSink, subscription.Stopped: subscription.FaultStop} {
+		testkit.Bubble(t, func(t *testing.T) {
+			d, log := &fakeResources{}, subscriptiontest.NewMemLog()
+			d.set(hook("mails", 1, false, subscriptiontest.Mails))
+			m := lead(t, d, log, &subscriptiontest.PickySink{Refuses: "*", With: &subscription.Failure{Fault: fault}})
+			for want := range uint64(4) {
+				log.Add("orders", "a", "Paid", 1)
+				log.Add("clicks", "a", "Clicked", 50)
+				<-time.After(time.Minute)
+				if s := one(t, m); s.State != state || s.Lag() != want+1 {
+					t.Errorf("lag is %d, want %d: %+v", s.Lag(), want+1, s)
+				}
+			}
+		})
+	}
+}
+
+// TestRetryAfterIsShown checks that the status shows the end of a delay that the sink has requested.
+func TestRetryAfterIsShown(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		d, log := &fakeResources{}, subscriptiontest.NewMemLog()
+		d.set(hook("mails", 1, false, subscriptiontest.Mails))
+		m := lead(t, d, log, &subscriptiontest.PickySink{Refuses: "*", With: &subscription.Failure{Fault: subscription.FaultSink, Code: "429", RetryAfter: 30 * time.Minute}})
+		log.Add("orders", "a", "Paid", 1)
+		<-time.After(10 * time.Minute)
+		if s := one(t, m); !strings.Contains(s.Reason, "2000-01-01T00:30:00Z (in 20m0s)") {
+			t.Error(s.Reason)
+		}
+	})
+}

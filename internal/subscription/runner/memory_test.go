@@ -1,0 +1,59 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+// TestSharedMemoryBudget checks that lanes with unavailable sinks stay within the node's memory budget and do not block
+// a healthy lane.
+func TestSharedMemoryBudget(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		const lanes, total = 50, 2 << 20
+		d, log, well := &fakeResources{}, subscriptiontest.NewMemLog(), &subscriptiontest.PickySink{}
+		all := []resource.Resource{hook("well", 1, false, subscriptiontest.Mails)}
+		for i := range lanes {
+			all = append(all, hook(fmt.Sprint("away-", i), 1, false, strings.Replace(subscriptiontest.Mails, "mail.", "away.", 1)))
+		}
+		d.set(all...)
+		m := NewSubscriptions(Options{
+			Declared: d.list, Logger: slog.New(slog.DiscardHandler), Memory: total,
+			Factories: map[string]subscription.Factory{"http": func(s *resource.Subscription) (subscription.Receiver, error) {
+				if strings.Contains(s.To.HTTP.URL.Value, "away") {
+					return subscription.Receiver{Sink: &subscriptiontest.PickySink{Refuses: "*", With: &subscription.Failure{Fault: subscription.FaultSink}}}, nil
+				}
+				return subscription.Receiver{Sink: well}, nil
+			}},
+			Shard: func(uint32) (uint64, bool) { return 0, false },
+		})
+		ctx, cancel := context.WithCancel(t.Context())
+		defer cancel()
+		go m.Lead(ctx, 1, log)
+		for range 10 {
+			log.Add("orders", strings.Repeat("k", 1000), "Paid", 200)
+			<-time.After(time.Minute)
+			// each lane may exceed it by an event, and some by a batch
+			if held := m.memory.held.Load(); held > total+total/4 {
+				t.Fatalf("%d lanes hold %d bytes; the budget is %d", lanes, held, total)
+			}
+		}
+		if well.Total() != 2000 {
+			t.Errorf("the healthy sink got %d events", well.Total())
+		}
+		cancel()
+		synctest.Wait()
+		if held, lanes := m.memory.held.Load(), m.memory.lanes.Load(); held != 0 || lanes != 0 {
+			t.Errorf("after shutdown, %d lanes hold %d bytes", lanes, held)
+		}
+	})
+}

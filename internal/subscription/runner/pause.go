@@ -1,0 +1,135 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/base/supervisor"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
+)
+
+// pauseTimeout limits the time for writing the pause flag to sinks.
+const pauseTimeout = 10 * time.Second
+
+// Pause sets the pause flag in transactional sinks, which fences any worker that has not yet seen the pause. Other
+// lanes stop as soon as the pause is stored in the resource. A nil lane selects all lanes.
+func (m *Subscriptions) Pause(ctx context.Context, name string, lane *uint32) error {
+	err := m.setPaused(ctx, name, lane, true)
+	ctx, cancel := context.WithTimeout(ctx, StatusWait)
+	defer cancel()
+	for m.pausePending(name, lane) && retry.Sleep(ctx, MinPollInterval) == nil { // the caller may restart the subscription immediately
+	}
+	return err
+}
+
+// pausePending reports whether any selected lane has not yet applied a pause.
+func (m *Subscriptions) pausePending(name string, lane *uint32) bool {
+	return slices.ContainsFunc(inLane(m.localLanes(name, nil), lane), func(r *laneRunner) bool { return !r.sub.paused })
+}
+
+// Resume reverses Pause, and also continues a subscription that stopped after an error. A subscription that an operator
+// paused starts as soon as the pause is removed from the resource.
+func (m *Subscriptions) Resume(ctx context.Context, name string, lane *uint32) error {
+	lanes := m.localLanes(name, nil)
+	if len(lanes) == 0 {
+		return errNoLanes(name)
+	}
+	failed := m.setPaused(ctx, name, lane, false)
+	if failed != nil && name != "" {
+		return failed
+	}
+	var refused error // reported last, so that the other lanes are still resumed
+	for _, r := range inLane(lanes, lane) {
+		if failed != nil && r.sub.isTransactional() {
+			continue
+		}
+		// A lane that was removed meanwhile needs nothing, because its next worker loads the checkpoint afresh.
+		err := m.lanes.Do(ctx, r.key(), func(r *laneRunner) error { return r.clearStop(ctx) })
+		if errs.CodeOf(err) == errs.Invalid {
+			refused = err
+		} else if err != nil && !errors.Is(err, supervisor.ErrRemoved) {
+			return err
+		}
+	}
+	return cmp.Or(failed, refused)
+}
+
+// ResumeFromFork continues the subscription's lanes that are ahead from the fork. Call Resume first.
+func (m *Subscriptions) ResumeFromFork(ctx context.Context, name string, number *uint32) error {
+	return m.applyToAny(ctx, name, number, func(r *laneRunner) error { return r.execute(ctx, (*lane.Core).ResumeFromFork) })
+}
+
+// clearStop continues a lane that was stopped by a panic, by a delivery error, or by the pause flag in its sink. Even a
+// new worker may have read that flag before it was cleared.
+func (r *laneRunner) clearStop(ctx context.Context) error {
+	w, _ := r.state()
+	if r.Resume(); w == nil {
+		return nil
+	}
+	err := w.execute(ctx, func(c *lane.Core) error {
+		if c.Recheck() {
+			return errCheckpointMoved
+		}
+		return c.Resume(time.Now())
+	})
+	if errors.Is(err, errCheckpointMoved) { // the worker reloaded the row, which may have cleared the stop
+		err = w.execute(ctx, func(c *lane.Core) error { return c.Resume(time.Now()) })
+	}
+	return err
+}
+
+// setPaused updates the pause flag in the checkpoint rows of as many lanes as possible, and returns the first error.
+func (m *Subscriptions) setPaused(ctx context.Context, name string, lane *uint32, paused bool) (failed error) {
+	ctx, cancel := context.WithTimeout(ctx, pauseTimeout)
+	defer cancel()
+	for _, r := range inLane(m.localLanes(name, nil), lane) {
+		if !r.sub.isTransactional() {
+			continue
+		}
+		err := m.withTxSink(r, func(ledger subscription.TxSink) error { return ledger.Pause(ctx, r.lane, paused) })
+		if err != nil && failed == nil {
+			what := "resumed"
+			if paused {
+				what = "paused"
+			}
+			failed = errs.New(errs.Unavailable, "subscription %s is %s in Gesta, but its sink did not respond (%w); "+
+				"repeat the command when the sink is available", r.name(), what, err)
+		}
+	}
+	return failed
+}
+
+// withTxSink opens the lane's TxSink outside of its worker and calls f with it. A panic stops the lane.
+func (m *Subscriptions) withTxSink(r *laneRunner, f func(subscription.TxSink) error) error {
+	return r.Guard(func() error {
+		w, leave, err := m.idleWorker(r)
+		if err != nil {
+			return err
+		}
+		defer leave()
+		return f(w.src.TxSink)
+	})
+}
+
+// idleWorker returns a worker that is not running, for reading or changing a lane's checkpoint.
+func (m *Subscriptions) idleWorker(r *laneRunner) (w *worker, leave func(), err error) {
+	of := r.definition()
+	src, err := m.newSource(&of, r.lane)
+	if err != nil {
+		return nil, nil, err
+	}
+	var to subscription.Receiver
+	if of.isTransactional() {
+		if to, err = m.open(&of); err != nil {
+			return nil, nil, err
+		}
+		src.TxSink, src.Copied = to.TxSink, !r.remote
+	}
+	return newWorker(src, of.settings(), r.log, m, m.o.Logger), to.Close, nil
+}

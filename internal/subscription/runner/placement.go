@@ -1,0 +1,132 @@
+package runner
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
+)
+
+// A subscription has lanes only on the shards that hold its topics.
+
+// topicShards maps each topic to its shards. A nil map means that every topic is on every shard.
+type topicShards map[string][]uint32
+
+// topics returns the shards of each topic, and a channel that is closed when that changes.
+func (m *Subscriptions) topics() (topicShards, <-chan struct{}) {
+	if m.o.Topics == nil {
+		return nil, nil
+	}
+	return m.o.Topics()
+}
+
+// shardsOf returns the sorted shards that hold the subscription's topics.
+func (p topicShards) shardsOf(s *resource.Subscription) []uint32 {
+	on := map[uint32]bool{}
+	add := func(topic string) {
+		for _, shard := range p[topic] {
+			on[shard] = true
+		}
+	}
+	patterns := slices.DeleteFunc(slices.Clone(s.Patterns()), func(pattern string) bool {
+		name := !strings.Contains(pattern, "*")
+		if name {
+			add(pattern)
+		}
+		return name
+	})
+	if len(patterns) > 0 {
+		for topic := range p {
+			if s.Reads(topic) {
+				add(topic)
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(on))
+}
+
+// lanesOf returns the lanes that the subscriptions need on the given shards.
+func lanesOf(all []definition, topics topicShards, shards map[uint32]Log) map[laneKey]definition {
+	want := map[laneKey]definition{}
+	for _, s := range all {
+		on := slices.Collect(maps.Keys(shards))
+		if topics != nil {
+			on = topics.shardsOf(s.spec)
+		}
+		for _, shard := range on {
+			if _, here := shards[shard]; !here {
+				continue
+			}
+			for lane := range s.lanes() {
+				want[laneKey{s.id, shard, lane}] = s.forLane(lane)
+			}
+		}
+	}
+	return want
+}
+
+// ShardsRead returns the sorted shards that hold a subscription's topics.
+func (m *Subscriptions) ShardsRead(s *resource.Subscription) []uint32 {
+	topics, _ := m.topics()
+	return topics.shardsOf(s)
+}
+
+// LaneCount returns the number of lanes per shard of the declared subscription with the given name, if there is one.
+func (m *Subscriptions) LaneCount(declared []resource.Resource, name string) (lanes int, found bool) {
+	for _, s := range m.subscriptions(declared) {
+		if s.name == name {
+			return s.lanes(), true
+		}
+	}
+	return 0, false
+}
+
+// Unreported returns a status for each lane that a declared subscription should have but that no node has reported,
+// and for each subscription without topics. An empty name selects all subscriptions.
+func (m *Subscriptions) Unreported(declared []resource.Resource, name string, reported func(name string, shard, lane uint32) bool) (all []lane.Status) {
+	topics, _ := m.topics()
+	for _, sub := range m.subscriptions(declared) {
+		if name != "" && name != sub.name {
+			continue
+		}
+		on := topics.shardsOf(sub.spec)
+		if len(on) == 0 && topics != nil {
+			all = append(all, missingLane(&sub, subscription.Running, "none of its topics exists yet"))
+		}
+		for _, shard := range on {
+			for number := range sub.lanes() {
+				if !reported(sub.name, shard, uint32(number)) {
+					of := sub.forLane(number)
+					l := missingLane(&of, subscription.Starting, "status unavailable: the shard has no leader, or a node is unreachable")
+					l.Shard, l.Lane = shard, number
+					all = append(all, l)
+				}
+			}
+		}
+	}
+	return all
+}
+
+// missingLane returns the status of a lane that no node has reported. A paused subscription overrides state.
+func missingLane(s *definition, state, reason string) lane.Status {
+	if s.paused {
+		state = subscription.Paused
+	}
+	return lane.Status{Subscription: s.name, State: state, Reason: reason, PolicyHeld: s.policySuspended}
+}
+
+// ShardsOf returns the shards for which this node runs lanes of the subscription.
+func (m *Subscriptions) ShardsOf(name string) (shards []uint32) {
+	if name == "" {
+		return nil
+	}
+	for _, r := range m.localLanes(name, nil) {
+		if !slices.Contains(shards, r.lane.Shard) {
+			shards = append(shards, r.lane.Shard)
+		}
+	}
+	return shards
+}

@@ -1,0 +1,147 @@
+package runner
+
+import (
+	"context"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
+)
+
+// RestartOptions configures Restart.
+type RestartOptions struct {
+	From event.Point
+	// Dry validates the restart without changing anything.
+	Dry bool
+	// Emptied confirms that the tables written by custom statements have been emptied since the subscription was
+	// paused. Otherwise, the statements would be applied twice.
+	Emptied bool
+	// Lane selects one lane. Nil selects all.
+	Lane *uint32
+}
+
+// Restart moves a subscription to another position, from which events are redelivered. It returns the number of events
+// after that position. A paused subscription is moved too, and remains paused.
+func (m *Subscriptions) Restart(ctx context.Context, name string, shard *uint32, to RestartOptions) (events uint64, err error) {
+	lanes := m.localLanes(name, shard)
+	if len(lanes) == 0 {
+		return 0, errNoLanes(name)
+	}
+	for _, r := range inLane(lanes, to.Lane) {
+		var n uint64
+		err := m.lanes.Do(ctx, r.key(), func(r *laneRunner) error {
+			err := r.Guard(func() (err error) {
+				n, err = m.restart(ctx, r, to)
+				return err
+			})
+			if err == nil && !to.Dry {
+				r.Resume()
+			}
+			return err
+		})
+		if err != nil {
+			return 0, err
+		}
+		events += n
+	}
+	return events, nil
+}
+
+// restart moves one lane. If the lane is paused or was stopped by a panic, it changes the stored checkpoint directly.
+func (m *Subscriptions) restart(ctx context.Context, r *laneRunner, to RestartOptions) (events uint64, err error) {
+	w, why := r.state()
+	order := func(do func(*lane.Core) error) error { return w.execute(ctx, do) }
+	if w == nil && (r.sub.paused || r.Panic() != nil) {
+		idle, leave, err := m.idleWorker(r)
+		if err != nil {
+			return 0, err
+		}
+		defer leave()
+		w, order = idle, func(do func(*lane.Core) error) error {
+			err := idle.runOnce(ctx, do)
+			if err == nil {
+				r.idleLag.set(idle.core.Checkpoint(), true)
+			}
+			return err
+		}
+	}
+	if w == nil {
+		return 0, r.errNoWorker(why)
+	}
+	at, err := resolve(ctx, w.log, w.src.Lane.Shard, to.From)
+	if err != nil {
+		return 0, err
+	}
+	accepted, err := expiryAfter(ctx, w.log, &w.src.Spec, at)
+	if err != nil {
+		return 0, err
+	}
+	newest, err := m.newestOffset(ctx, r)
+	if err != nil {
+		return 0, err
+	}
+	var noRewind error
+	if r.sub.spec.Mirrors() {
+		if noRewind, err = w.rewindProblem(ctx, r.name(), at); err != nil {
+			return 0, err
+		}
+	}
+	if !to.Dry || r.sub.hasStatements() || noRewind != nil || w.awaitsRebuild.Load() {
+		move := lane.Move{To: at, Accepted: accepted, NoRewind: noRewind, Emptied: to.Emptied && r.sub.paused, Dry: to.Dry}
+		err = order(func(c *lane.Core) error { return c.Move(time.Now(), move) })
+	}
+	return newest - min(at.Offset, newest), err
+}
+
+// runOnce executes an operator command for a lane without a running worker. It loads the checkpoint, applies do and
+// stores the result.
+func (w *worker) runOnce(ctx context.Context, do func(*lane.Core) error) error {
+	at, row, err := w.loadCursor(ctx)
+	if err != nil && !row.Lost {
+		return err
+	}
+	fork, err := w.locate(ctx, &at)
+	if err != nil {
+		return err
+	}
+	w.core.Loaded(time.Now(), at, row)
+	w.core.Forked(time.Now(), fork)
+	if store, err := w.core.Apply(do); err != nil || !store {
+		return err
+	}
+	if next := w.core.Checkpoint(); w.src.TxSink == nil {
+		err = w.logCursor.write(ctx, next)
+	} else if err = w.src.TxSink.Commit(ctx, w.src.Lane, row, next.Encode(), nil); err == nil && w.src.Copied {
+		err = w.writeCopy(ctx, next)
+	}
+	if err != nil {
+		return errs.New(errs.Unavailable, "failed to move the checkpoint (%w); check `gesta subscriptions describe` and retry", err)
+	}
+	return nil
+}
+
+// RestartTimes holds the time of the latest restart of any lane, by subscription name and shard.
+type RestartTimes map[string]map[uint32]time.Time
+
+// Add records a restart, unless a later one is known.
+func (r RestartTimes) Add(name string, shard uint32, at time.Time) {
+	if !at.After(r[name][shard]) {
+		return
+	}
+	if r[name] == nil {
+		r[name] = map[uint32]time.Time{}
+	}
+	r[name][shard] = at
+}
+
+// RestartTimes returns the restart times of the lanes on this node.
+func (m *Subscriptions) RestartTimes(ctx context.Context) RestartTimes {
+	all := RestartTimes{}
+	for _, s := range m.statuses(ctx, m.localLanes("", nil)) {
+		if s.Restart != 0 {
+			all.Add(s.Subscription, s.Shard, time.UnixMilli(s.Restart))
+		}
+	}
+	return all
+}

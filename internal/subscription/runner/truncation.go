@@ -1,0 +1,98 @@
+package runner
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/event"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/lane"
+)
+
+// For a TRUNCATE, a source writes a deletion for each row that has events in the log. A sink with upsert applies those,
+// and would silently keep all other rows. It must not delete them, because they may belong to another writer. The lane
+// therefore stops at a TableTruncated event if the table has a row that no event of the topic refers to. This test does
+// not depend on which deletions and later insertions have been applied, so it also holds with several lanes.
+
+// checkTruncation returns a FaultStop failure if a batch contains a TRUNCATE that would leave rows in the sink's table.
+func (w *worker) checkTruncation(ctx context.Context, batch []subscription.Event) error {
+	matcher, ok := w.src.TxSink.(subscription.RowMatcher)
+	if !ok || w.src.copiesOnly == nil {
+		return nil
+	}
+	i := slices.IndexFunc(batch, func(e subscription.Event) bool {
+		// In a table without a key, the event also starts each snapshot, and no deletions accompany it.
+		return string(e.View.Type) == resource.TypeTruncated && (e.Table == nil || len(e.Table.Key) > 0)
+	})
+	if i < 0 || !w.src.copiesOnly(string(batch[i].View.Topic)) {
+		return nil
+	}
+	v := &batch[i].View
+	n, err := matcher.UnmatchedRows(ctx, func(yield func([]subscription.Event, error) bool) {
+		if yield(batch, nil) { // with one lane, the batch usually matches all rows
+			w.readNewestFirst(ctx, v.Topic, yield)
+		}
+	})
+	if err != nil || n == 0 {
+		return err
+	}
+	name, at := w.set.Name, subscription.HoldKey{Topic: string(v.Topic), Key: string(v.Key), Alone: v.Revision}
+	return &subscription.Failure{Fault: subscription.FaultStop, Event: at, Message: fmt.Sprintf("cannot follow a TRUNCATE in %s: the target table has "+
+		"rows (at least %d) without events in the log, and the source writes no deletions for those; delete the truncated rows "+
+		"from the target and run `gesta subscriptions resume %s`, or keep them with %s; a sink with `mirror: true` does not "+
+		"have this limitation", at.Topic, n, name, lane.SkipCommand(name, at, v.Revision))}
+}
+
+// readNewestFirst yields the events that all lanes read from a topic, before any filter on their contents.
+func (w *worker) readNewestFirst(ctx context.Context, topic []byte, yield func([]subscription.Event, error) bool) {
+	spec := event.ReadSpec{
+		Scope: event.ScopeTopic, Topic: topic, KeyPrefix: w.src.Spec.KeyPrefix, From: event.Point{Kind: event.End}, Backwards: true,
+	}
+	err := readBatches(ctx, w.log, spec, func(b *event.Batch) (bool, error) {
+		events, _, err := copyEvents(b.Events, nil)
+		for i := range events {
+			events[i].View.JSON = w.src.json
+		}
+		return err == nil && yield(events, nil), err
+	})
+	if err != nil {
+		yield(nil, &subscription.Failure{Fault: subscription.FaultTransient, Message: "cannot read the log to check a TRUNCATE: " + err.Error()})
+	}
+}
+
+// isOnlyInput reports whether a topic is on one shard, and is the only one that any subscription writes to the table of
+// a SQL sink.
+func (m *Subscriptions) isOnlyInput(topic string, to *resource.To) bool {
+	existing, _ := m.topics()
+	declared, _, _ := m.o.Declared("subscription")
+	for _, s := range m.subscriptions(declared) {
+		if !isSameTarget(s.spec.To, to) {
+			continue
+		}
+		if slices.ContainsFunc(s.spec.Patterns(), func(p string) bool { return p != topic && !strings.Contains(p, "*") }) {
+			return false
+		}
+		for other := range existing {
+			if other != topic && s.spec.Reads(other) {
+				return false
+			}
+		}
+	}
+	return len(existing[topic]) <= 1
+}
+
+// isSameTarget reports whether a sink has the same database and table as the SQL sink b.
+func isSameTarget(a, b *resource.To) bool {
+	switch {
+	case a.Kind() != b.Kind() || a.Rows().Table != b.Rows().Table:
+		return false
+	case a.Postgres != nil:
+		return a.Postgres.URL == b.Postgres.URL
+	case a.MySQL != nil:
+		return a.MySQL.URL == b.MySQL.URL
+	}
+	return a.SQLite.File == b.SQLite.File && a.SQLite.NodeID == b.SQLite.NodeID
+}

@@ -1,0 +1,56 @@
+package subscriptionadmin
+
+import (
+	"context"
+	"io"
+	"testing"
+	"testing/synctest"
+
+	"google.golang.org/protobuf/proto"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+// TestDeletedWithConsumers checks that deleting a subscription notifies its consumers.
+func TestDeletedWithConsumers(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		store, topics := subscriptiontest.NewMemStore(), &subscriptiontest.FakeTopics{}
+		topics.Set(map[string][]uint32{"orders": {1}})
+		s, lead := placed(t, store, topics)
+		subscriptiontest.Declare(store, "mails", `{"topic":"orders"}`)
+		lead(1)
+		frames := &memFrames{ctx: t.Context(), asks: make(chan *gestav1.ConsumeRequest, 1)}
+		frames.asks <- &gestav1.ConsumeRequest{Name: "mails", Max: proto.Uint32(1)}
+		ended := make(chan error)
+		go func() { ended <- s.ServeConsumer(frames) }()
+		synctest.Wait()
+		if err := store.Withdraw(t.Context(), "subscription", "mails", nil); err != nil {
+			t.Fatal(err)
+		}
+		if err := <-ended; errs.CodeOf(err) != errs.NotFound {
+			t.Errorf("the consumer got %v", err)
+		}
+	})
+}
+
+// memFrames is an in-memory consumer stream.
+type memFrames struct {
+	ctx  context.Context
+	asks chan *gestav1.ConsumeRequest
+}
+
+func (f *memFrames) Context() context.Context            { return f.ctx }
+func (f *memFrames) Send(*gestav1.ConsumeResponse) error { return nil }
+func (f *memFrames) Draining() <-chan struct{}           { return nil }
+
+func (f *memFrames) Recv() (*gestav1.ConsumeRequest, error) {
+	select {
+	case q := <-f.asks:
+		return q, nil
+	case <-f.ctx.Done():
+		return nil, io.EOF
+	}
+}

@@ -1,0 +1,42 @@
+package subscriptionadmin
+
+import (
+	"context"
+	"strings"
+	"testing"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
+	"github.com/gesta-db/gesta/internal/subscription/subscriptiontest"
+	"github.com/gesta-db/gesta/test/testkit"
+)
+
+// TestWaitOnFollower checks that a wait that times out reports the leader's reason, although its response takes time.
+func TestWaitOnFollower(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
+		log := subscriptiontest.NewMemLog()
+		leader := inLanes(t, log, &subscriptiontest.PickySink{Refuses: "*"}, "")
+		log.Add("orders", "a", "Paid", 1)
+		callLeader := func(ctx context.Context, method string, body []byte) []peer.Result[peer.Raw] {
+			var mux peer.Mux
+			leader.ServePeers(&mux)
+			answer, err := mux.Serve(ctx, method, body)
+			if <-time.After(7 * time.Millisecond); ctx.Err() != nil {
+				err = errs.New(errs.UnknownOutcome, "the node did not answer")
+			}
+			return []peer.Result[peer.Raw]{{Response: answer, Err: err}}
+		}
+		options := webhookOptions(leader.store, log, nil)
+		options.Topics = func() (map[string][]uint32, <-chan struct{}) { return map[string][]uint32{"orders": {1}}, nil }
+		follower := NewServer(runner.NewSubscriptions(options), leader.store, callLeader)
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second)
+		defer cancel()
+		_, err := follower.WaitForSubscription(ctx, &gestav1.WaitForSubscriptionRequest{Name: "Mails"})
+		if errs.CodeOf(err) != errs.Unavailable || !strings.Contains(err.Error(), "has not caught up") {
+			t.Error(err)
+		}
+	})
+}
