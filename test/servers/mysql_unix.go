@@ -8,7 +8,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"syscall"
 )
 
@@ -37,15 +36,18 @@ const mysqlDir = "/usr/local/lib/mysql-9.6.0"
 var mysqls = map[string]mysqlPrograms{
 	"mysql": {
 		server: mysqlDir + "/bin/mysqld", client: mysqlDir + "/bin/mysql",
-		initialize: []string{mysqlDir + "/bin/mysqld", "--no-defaults", "--initialize-insecure", "--basedir=" + mysqlDir},
+		initialize: []string{mysqlDir + "/bin/mysqld", "--no-defaults", "--initialize-insecure", "--basedir=" + mysqlDir, "--datadir="},
 		settings:   []string{"--basedir=" + mysqlDir, "--mysqlx=OFF", "--performance-schema=OFF", "--gtid-mode=ON", "--enforce-gtid-consistency=ON"},
 	},
 	"mariadb": {
 		server: "/usr/sbin/mariadbd", client: "/usr/bin/mariadb",
-		initialize: []string{"/usr/bin/mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal", "--skip-test-db"},
-		settings:   []string{"--binlog-format=ROW", "--binlog-row-image=FULL", "--gtid-strict-mode=ON"},
+		initialize: []string{"/usr/bin/mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal", "--skip-test-db", "--datadir="},
+		settings:   []string{"--binlog-format=ROW", "--binlog-row-image=FULL", "--gtid-strict-mode=ON", "--debug-no-sync"},
 	},
 }
+
+// DurableMySQL holds the settings that make MySQL and MariaDB sync their writes, for benchmarks.
+var DurableMySQL = []string{"--sync-binlog=1", "--innodb-flush-log-at-trx-commit=1", "--innodb-flush-method=O_DIRECT", "--loose-debug-no-sync=OFF"}
 
 // StartMySQL creates and starts a server. The kind is "mysql" or "mariadb". Settings have the form
 // --max-allowed-packet=1M. The caller must call Stop.
@@ -75,7 +77,11 @@ func StartMySQL(kind string, settings ...string) (*MySQL, error) {
 }
 
 func (m *MySQL) create() (err error) {
-	if err := m.run(m.programs.initialize[0], append(slices.Clone(m.programs.initialize[1:]), "--datadir="+m.data())...); err != nil {
+	if err := initialize(m.credential, m.dir, m.programs.server, m.programs.initialize...); err != nil {
+		return err
+	}
+	// Without this file, MySQL generates a server UUID that differs from the template's.
+	if err := os.RemoveAll(filepath.Join(m.data(), "auto.cnf")); err != nil {
 		return err
 	}
 	for range 5 {
@@ -91,7 +97,7 @@ func (m *MySQL) create() (err error) {
 	}
 	m.URL = fmt.Sprintf("mysql://root@127.0.0.1:%s/shop", m.port)
 	m.Follower = fmt.Sprintf("mysql://gesta:gesta@127.0.0.1:%s/shop", m.port)
-	if err = m.run(m.programs.client, "--no-defaults", "-uroot", "-S", m.socket(), "-e", `create database shop;
+	if err = run(m.credential, m.dir, m.programs.client, "--no-defaults", "-uroot", "-S", m.socket(), "-e", `create database shop;
 		create user gesta@'127.0.0.1' identified by 'gesta'; grant select, reload, replication slave, replication client on *.* to gesta@'127.0.0.1';
 		create user if not exists root@'127.0.0.1'; grant all on *.* to root@'127.0.0.1' with grant option`); err != nil {
 		m.Kill()
@@ -102,20 +108,12 @@ func (m *MySQL) create() (err error) {
 func (m *MySQL) data() string   { return filepath.Join(m.dir, "data") }
 func (m *MySQL) socket() string { return filepath.Join(m.dir, "s") }
 
-func (m *MySQL) run(program string, args ...string) error {
-	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.SysProcAttr, cmd.Env = m.dir, &syscall.SysProcAttr{Credential: m.credential}, append(os.Environ(), "TMPDIR="+m.dir)
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %s", filepath.Base(program), err, strings.TrimSpace(string(out)))
-	}
-	return nil
-}
-
 // Start restarts the server on the same port after Kill or Halt.
 func (m *MySQL) Start() (err error) {
 	args := slices.Concat([]string{"--no-defaults"}, m.programs.settings, []string{
 		"--datadir=" + m.data(), "--bind-address=127.0.0.1", "--port=" + m.port, "--socket=" + m.socket(), "--pid-file=" + filepath.Join(m.dir, "pid"),
 		"--tmpdir=" + m.dir, "--server-id=1", "--log-bin=bin", "--binlog-row-metadata=FULL",
+		"--sync-binlog=0", "--innodb-flush-log-at-trx-commit=2", "--innodb-flush-method=nosync",
 	}, m.settings)
 	m.process, err = start(m.credential, "ready for connections", m.programs.server, args...)
 	return err

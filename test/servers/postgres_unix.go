@@ -23,7 +23,8 @@ type Postgres struct {
 	process        *process
 }
 
-// StartPostgres creates and starts a server. Settings have the form fsync=off. The caller must call Stop.
+// StartPostgres creates and starts a server. Settings have the form fsync=on. All servers of one version have
+// the same system identifier. The caller must call Stop.
 func StartPostgres(settings ...string) (*Postgres, error) {
 	if err := checkTier(); err != nil {
 		return nil, err
@@ -41,10 +42,12 @@ func StartPostgres(settings ...string) (*Postgres, error) {
 }
 
 // Copy starts a new server from a copy of p's data directory, like a restored backup or a promoted standby. p must be
-// stopped. Copy is faster than StartPostgres.
+// stopped.
 func (p *Postgres) Copy(settings ...string) (*Postgres, error) {
 	c := &Postgres{bin: p.bin, credential: p.credential, settings: settings}
-	return c.create(func(c *Postgres) error { return c.run("cp", "-a", filepath.Join(p.dir, "data"), c.dir) })
+	return c.create(func(c *Postgres) error {
+		return run(c.credential, c.dir, "cp", "-a", filepath.Join(p.dir, "data"), c.dir)
+	})
 }
 
 // Standby starts a streaming replica of p, which must be stopped during the call.
@@ -52,7 +55,7 @@ func (p *Postgres) Standby(settings ...string) (*Postgres, error) {
 	from := "primary_conninfo=host=127.0.0.1 user=postgres port=" + p.port
 	c := &Postgres{bin: p.bin, credential: p.credential, settings: append(settings, from, "wal_retrieve_retry_interval=100ms")}
 	return c.create(func(c *Postgres) error {
-		if err := c.run("cp", "-a", filepath.Join(p.dir, "data"), c.dir); err != nil {
+		if err := run(c.credential, c.dir, "cp", "-a", filepath.Join(p.dir, "data"), c.dir); err != nil {
 			return err
 		}
 		return os.WriteFile(filepath.Join(c.dir, "data", "standby.signal"), nil, 0o644)
@@ -98,22 +101,14 @@ func postgresPrograms() string {
 }
 
 func (p *Postgres) initialize() error {
-	return p.run(filepath.Join(p.bin, "initdb"), "-D", filepath.Join(p.dir, "data"), "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync")
-}
-
-// run runs a program as the server's user.
-func (p *Postgres) run(program string, args ...string) error {
-	cmd := exec.Command(program, args...)
-	cmd.Dir, cmd.SysProcAttr = p.dir, &syscall.SysProcAttr{Credential: p.credential}
-	if out, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("%s: %w: %s", filepath.Base(program), err, strings.TrimSpace(string(out)))
-	}
-	return nil
+	return initialize(p.credential, p.dir, filepath.Join(p.bin, "postgres"),
+		filepath.Join(p.bin, "initdb"), "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync", "--pgdata=")
 }
 
 // Start restarts the server on the same port after Kill or Halt.
 func (p *Postgres) Start() error {
-	args := []string{"-D", filepath.Join(p.dir, "data"), "-p", p.port, "-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories=", "-c", "logging_collector=off"}
+	args := []string{"-D", filepath.Join(p.dir, "data"), "-p", p.port, "-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories=", "-c", "logging_collector=off",
+		"-c", "fsync=off"}
 	for _, setting := range p.settings {
 		args = append(args, "-c", setting)
 	}

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"os/user"
+	"path/filepath"
 	"strconv"
 	"strings"
 	"sync"
@@ -49,6 +50,16 @@ func start(credential *syscall.Credential, ready, path string, args ...string) (
 		p.stop(syscall.SIGKILL)
 		return nil, fmt.Errorf("%s is not ready after %s: %s", path, processTimeout, p.log.String())
 	}
+}
+
+// run runs a program to completion with the given credentials. dir is its working and temporary directory.
+func run(credential *syscall.Credential, dir, program string, args ...string) error {
+	cmd := exec.Command(program, args...)
+	cmd.Dir, cmd.SysProcAttr, cmd.Env = dir, &syscall.SysProcAttr{Credential: credential}, append(os.Environ(), "TMPDIR="+dir)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return fmt.Errorf("%s: %w: %s", filepath.Base(program), err, strings.TrimSpace(string(out)))
+	}
+	return nil
 }
 
 // stop sends a signal and waits for the process to exit.

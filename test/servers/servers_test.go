@@ -15,7 +15,7 @@ func TestRestartAfterKill(t *testing.T) {
 			if err := m.Start(); err != nil {
 				t.Fatal(err)
 			}
-			if err := m.run(m.programs.client, "--no-defaults", "-ugesta", "-pgesta", "-h127.0.0.1", "-P"+m.port, "-e", "select 1", "shop"); err != nil {
+			if err := run(m.credential, m.dir, m.programs.client, "--no-defaults", "-ugesta", "-pgesta", "-h127.0.0.1", "-P"+m.port, "-e", "select 1", "shop"); err != nil {
 				t.Error(err)
 			}
 		})

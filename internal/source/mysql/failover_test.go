@@ -12,7 +12,7 @@ import (
 // After a replica is promoted, the source continues there unless the replica lacks captured transactions.
 func TestFailover(t *testing.T) {
 	each(t, func(t *testing.T, d *database) {
-		replica, err := servers.StartMySQL(d.kind, append(noSync, "--server-id=2", "--log-slave-updates=ON")...)
+		replica, err := servers.StartMySQL(d.kind, "--server-id=2", "--log-slave-updates=ON")
 		servers.Need(t, err)
 		t.Cleanup(replica.Stop)
 		r := &database{DB: connect(t, replica.URL), t: t, kind: d.kind, name: d.name, url: replica.URL}

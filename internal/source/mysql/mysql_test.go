@@ -29,9 +29,6 @@ var shared = map[string]*struct {
 	err error
 }{kindMySQL: {}, kindMariaDB: {}}
 
-// noSync holds the settings that keep a server's commits from waiting for the disk.
-var noSync = []string{"--sync-binlog=0", "--innodb-flush-log-at-trx-commit=0"}
-
 func TestMain(m *testing.M) {
 	code := m.Run()
 	for _, s := range shared {
@@ -62,7 +59,7 @@ func databaseOn(t testing.TB, kind string) *database {
 	t.Helper()
 	s := shared[kind]
 	s.once.Do(func() {
-		s.MySQL, s.err = servers.StartMySQL(kind, noSync...)
+		s.MySQL, s.err = servers.StartMySQL(kind)
 	})
 	servers.Need(t, s.err)
 	d := &database{t: t, kind: kind, url: s.URL, name: strings.ToLower(strings.NewReplacer("/", "_", "-", "_").Replace(t.Name()))}

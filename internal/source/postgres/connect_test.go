@@ -39,7 +39,7 @@ func TestUnsupportedConfigurations(t *testing.T) {
 }
 
 func TestAServerWithoutLogicalWAL(t *testing.T) {
-	p, err := startServer()
+	p, err := servers.StartPostgres()
 	servers.Need(t, err)
 	t.Cleanup(p.Stop)
 	want := "wal_level is replica: set it to logical"

@@ -20,9 +20,8 @@ import (
 // testTimeout is how long a test waits for an expected result, allowing for a busy machine.
 const testTimeout = time.Minute
 
-// pristine is an unused, stopped server from which others are copied. shared is the server for all tests that do not
-// stop their server.
-var pristine, shared struct {
+// shared is the server for all tests that do not stop their server.
+var shared struct {
 	once sync.Once
 	*servers.Postgres
 	err error
@@ -30,35 +29,21 @@ var pristine, shared struct {
 
 func TestMain(m *testing.M) {
 	code := m.Run()
-	for _, p := range []*servers.Postgres{pristine.Postgres, shared.Postgres} {
-		if p != nil {
-			p.Stop()
-		}
+	if shared.Postgres != nil {
+		shared.Stop()
 	}
 	os.Exit(code)
 }
 
 // logical holds the settings of a server that a source can use. Autovacuum is off, because its transactions and WAL
 // would appear at arbitrary points in tests that compare positions or wait for open transactions.
-var logical = []string{"wal_level=logical", "fsync=off", "autovacuum=off"}
-
-func startServer(settings ...string) (*servers.Postgres, error) {
-	pristine.once.Do(func() {
-		if pristine.Postgres, pristine.err = servers.StartPostgres(); pristine.err == nil {
-			pristine.Halt()
-		}
-	})
-	if pristine.err != nil {
-		return nil, pristine.err
-	}
-	return pristine.Copy(settings...)
-}
+var logical = []string{"wal_level=logical", "autovacuum=off"}
 
 // database creates a database for one test and returns its URL and a session.
 func database(t testing.TB) (url string, sql session) {
 	t.Helper()
 	shared.once.Do(func() {
-		shared.Postgres, shared.err = startServer(append(logical, "max_wal_senders=32", "max_replication_slots=64",
+		shared.Postgres, shared.err = servers.StartPostgres(append(logical, "max_wal_senders=32", "max_replication_slots=64",
 			"max_prepared_transactions=4")...)
 	})
 	servers.Need(t, shared.err)
@@ -73,7 +58,7 @@ func database(t testing.TB) (url string, sql session) {
 // dedicatedServer starts a server that the test may stop.
 func dedicatedServer(t *testing.T, settings ...string) (*servers.Postgres, session) {
 	t.Helper()
-	p, err := startServer(append(logical, settings...)...)
+	p, err := servers.StartPostgres(append(logical, settings...)...)
 	servers.Need(t, err)
 	t.Cleanup(p.Stop)
 	return p, sessionAt(t, p.URL)

@@ -20,7 +20,7 @@ func BenchmarkUpsert(b *testing.B) {
 }
 
 func benchUpsert(b *testing.B, kind string) {
-	server, err := servers.StartMySQL(kind)
+	server, err := servers.StartMySQL(kind, servers.DurableMySQL...)
 	servers.Need(b, err)
 	defer server.Stop()
 	db := connect(b, server.URL)

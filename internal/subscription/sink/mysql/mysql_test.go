@@ -26,12 +26,9 @@ type product struct {
 
 func sharedOf(kind string) *product {
 	return &product{kind: kind, start: sync.OnceValues(func() (*servers.MySQL, error) {
-		return servers.StartMySQL(kind, append(unsynced, "--max-allowed-packet=1M")...)
+		return servers.StartMySQL(kind, "--max-allowed-packet=1M")
 	})}
 }
-
-// unsynced disables fsync. The operating system keeps the writes if only the server is killed.
-var unsynced = []string{"--innodb-flush-log-at-trx-commit=2", "--sync-binlog=0"}
 
 var (
 	products = []*product{sharedOf("mysql"), sharedOf("mariadb")}

@@ -302,7 +302,7 @@ func TestKilledServer(t *testing.T) {
 }
 
 func killServer(t *testing.T, kind string) {
-	server, err := servers.StartMySQL(kind, unsynced...)
+	server, err := servers.StartMySQL(kind)
 	servers.Need(t, err)
 	defer server.Stop()
 	connect(t, server.URL).exec("create table sums (id int primary key, n int, total int); insert into sums values (1, 0, 0)")

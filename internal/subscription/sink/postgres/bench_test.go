@@ -16,7 +16,7 @@ import (
 // pipelined statement per row, and one statement with arrays. The ratio metrics are the sink's throughput relative to
 // each loop.
 func BenchmarkUpsert(b *testing.B) {
-	server, err := servers.StartPostgres("max_wal_size=4GB")
+	server, err := servers.StartPostgres("fsync=on", "max_wal_size=4GB")
 	servers.Need(b, err)
 	defer server.Stop()
 	db := connect(b, server.URL)

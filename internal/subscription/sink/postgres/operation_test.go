@@ -130,7 +130,7 @@ func TestBehindAPooler(t *testing.T) {
 }
 
 func TestKilledServer(t *testing.T) {
-	server, err := servers.StartPostgres("fsync=off")
+	server, err := servers.StartPostgres()
 	servers.Need(t, err)
 	defer server.Stop()
 	connect(t, server.URL).exec("create table sums (n int, total int); insert into sums values (0, 0)")

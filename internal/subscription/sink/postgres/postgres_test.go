@@ -18,7 +18,7 @@ import (
 
 // shared is the server for all tests. Each test has its own database.
 var (
-	shared  = sync.OnceValues(func() (*servers.Postgres, error) { return servers.StartPostgres("fsync=off", "max_connections=50") })
+	shared  = sync.OnceValues(func() (*servers.Postgres, error) { return servers.StartPostgres("max_connections=50") })
 	started bool
 	serial  int
 )
