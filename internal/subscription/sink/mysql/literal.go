@@ -25,6 +25,17 @@ func appendText(dst []byte, s string) []byte {
 
 func text(s string) string { return string(appendText(nil, s)) }
 
+// appendString appends a string literal for a session in which backslashes are escape characters.
+func appendString(dst, s []byte) []byte {
+	dst, from := append(dst, '\''), 0
+	for i, c := range s {
+		if c == '\'' || c == '\\' {
+			dst, from = append(append(dst, s[from:i]...), c), i // doubles the character
+		}
+	}
+	return append(append(dst, s[from:]...), '\'')
+}
+
 func appendBytes(dst []byte, b []byte) []byte {
 	return append(hex.AppendEncode(append(dst, "x'"...), b), '\'')
 }

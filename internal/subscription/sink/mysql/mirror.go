@@ -8,7 +8,6 @@ import (
 	"maps"
 	"strings"
 	"sync/atomic"
-	"time"
 
 	driver "github.com/go-sql-driver/mysql"
 
@@ -41,14 +40,6 @@ type mirrorDialect struct {
 	server     atomic.Pointer[serverCatalog]
 	// seesTriggers is set once the user is known to have the TRIGGER privilege.
 	seesTriggers atomic.Bool
-}
-
-// serverCatalog holds the properties of a server that determine names and types.
-type serverCatalog struct {
-	*serverInfo
-	foldTables bool
-	// collations maps each collation to the maximum size of a character in bytes.
-	collations map[string]int
 }
 
 // newMirrorDialect takes over d, and closes it if it fails.
@@ -91,24 +82,6 @@ func (d *mirrorDialect) connect(ctx context.Context, from *pool) (*session, erro
 		d.server.Store(known)
 	}
 	return s, nil
-}
-
-func readServerCatalog(ctx context.Context, s *session) (*serverCatalog, error) {
-	name := "collation_name"
-	if s.info.maria && !older(s.info.version, [3]int{10, 10, 1}) {
-		name = "full_collation_name"
-	}
-	results, err := s.query(ctx, "select @@lower_case_table_names; select "+name+`, maxlen
-		from information_schema.collation_character_set_applicability join information_schema.character_sets
-		using (character_set_name)`)
-	if err != nil {
-		return nil, err
-	}
-	c := &serverCatalog{serverInfo: s.info, foldTables: results[0][0][0].String != "0", collations: map[string]int{}}
-	for _, row := range results[1] {
-		c.collations[row[0].String] = atoi(row[1].String)
-	}
-	return c, nil
 }
 
 // Naming returns the server's rules for names. A mirror does not use other databases as schemas, because on the
@@ -226,29 +199,11 @@ func (d *mirrorDialect) SaveRecord(ctx context.Context, s *session, name string,
 // LockSchema takes a user-level lock, which DDL does not release. If a leader dies during a statement, the server keeps
 // the lock until the statement ends.
 func (d *mirrorDialect) LockSchema(ctx context.Context, s *session) error {
-	if s.schemaLock != "" {
-		return nil
-	}
 	hash := sha256.Sum256([]byte(strings.ToLower(d.database)))
-	s.schemaLock = fmt.Sprintf("'gesta_schema_%x'", hash[:16])
-	results, err := s.query(ctx, "select get_lock("+s.schemaLock+", @@lock_wait_timeout)")
-	if err == nil && results[0][0][0].String != "1" {
-		s.schemaLock = ""
+	locked, err := s.getLock(ctx, fmt.Sprintf("gesta_schema_%x", hash[:16]))
+	if err == nil && !locked {
 		return &subscription.Failure{Fault: subscription.FaultTransient,
 			Message: "waiting for another connection to finish a schema change in database " + quote(d.database)}
 	}
 	return err
-}
-
-// unlockSchema releases the lock of LockSchema, if necessary by closing the connection.
-func (s *session) unlockSchema() {
-	if s.schemaLock == "" {
-		return
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
-	defer cancel()
-	if s.run(ctx, "do release_lock("+s.schemaLock+")") != nil {
-		s.discard()
-	}
-	s.schemaLock = ""
 }

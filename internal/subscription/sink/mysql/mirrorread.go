@@ -28,7 +28,7 @@ func appendMatch(dst []byte, fields []mirror.Field, row literalRow) []byte {
 
 // groups splits rows so that a statement that repeats their first n values four times fits in a packet. It yields the
 // index of each group's first row.
-func (s *session) groups(rows []literalRow, n int) iter.Seq2[int, []literalRow] {
+func groups(s *session, rows []literalRow, n int) iter.Seq2[int, []literalRow] {
 	const perValue = 200 // the column's name and the comparison
 	return func(yield func(int, []literalRow) bool) {
 		start, size := 0, 0
@@ -85,8 +85,7 @@ func (r *rowReader) read(ctx context.Context, index, clauses string, yield func(
 	for i, f := range r.fields {
 		expressions, into = append(expressions, selectExpression(f.Column)), append(into, &cells[i])
 	}
-	r.session.committed = false
-	found, err := r.session.QueryContext(ctx, "select "+strings.Join(expressions, ", ")+" from "+r.table+clauses)
+	found, err := r.session.stream(ctx, "select "+strings.Join(expressions, ", ")+" from "+r.table+clauses)
 	if err != nil {
 		return err
 	}
@@ -107,7 +106,7 @@ func (r *rowReader) read(ctx context.Context, index, clauses string, yield func(
 
 // lookup yields the rows with the given keys, each with the index of its key.
 func (r *rowReader) lookup(ctx context.Context, key []mirror.Field, keys []literalRow, yield func(int, tabledef.Row) error) error {
-	for start, group := range r.session.groups(keys, len(key)) {
+	for start, group := range groups(r.session, keys, len(key)) {
 		index := []byte("case")
 		for i, row := range group {
 			index = fmt.Appendf(appendMatch(append(index, " when "...), key, row), " then %d", start+i)

@@ -84,7 +84,7 @@ func (w *rowWriter) changedBy(ctx context.Context, event string, rows []literalR
 	if len(checked) == 0 {
 		return nil, nil
 	}
-	for _, group := range w.session.groups(rows, len(w.fields)) {
+	for _, group := range groups(w.session, rows, len(w.fields)) {
 		index := []byte("case")
 		for i, row := range group {
 			index = append(appendMatch(append(index, " when "...), w.fields[:w.keys], row), " then if(true"...)

@@ -29,7 +29,7 @@ var attributeErrors = []uint16{1063, 1067, 1101, 1221, 1294}
 var indexSizeErrors = []uint16{1071, 1170}
 
 // runDDL commits the transaction, executes a statement and begins another transaction.
-func (s *session) runDDL(ctx context.Context, statement string) error {
+func runDDL(ctx context.Context, s *session, statement string) error {
 	err := s.run(ctx, "commit")
 	if err == nil {
 		// Otherwise, a timestamp column can get ON UPDATE CURRENT_TIMESTAMP. The variable is read-only in old releases of
@@ -56,7 +56,7 @@ func nullability(notNull bool) string {
 }
 
 // keyClause returns the definition of the index for a key. wide is set if that is a prefixIndex.
-func (c *serverCatalog) keyClause(names []string, typeOf func(name string) string) (clause string, wide bool) {
+func keyClause(c *serverCatalog, names []string, typeOf func(name string) string) (clause string, wide bool) {
 	parts, total := make([]string, len(names)), 0
 	for i, name := range names {
 		size := c.maxBytes(parseType(typeOf(name)))
@@ -65,11 +65,11 @@ func (c *serverCatalog) keyClause(names []string, typeOf func(name string) strin
 	if !wide && total <= maxKeyBytes {
 		return "primary key (" + strings.Join(parts, ", ") + ")", false
 	}
-	return "index " + prefixIndex + " " + c.prefixes(names, typeOf), true
+	return "index " + prefixIndex + " " + prefixes(c, names, typeOf), true
 }
 
 // prefixes returns the column list of an index that covers as much of the columns as fits.
-func (c *serverCatalog) prefixes(names []string, typeOf func(name string) string) string {
+func prefixes(c *serverCatalog, names []string, typeOf func(name string) string) string {
 	parts, characters := make([]string, len(names)), maxKeyBytes/len(names)/4
 	for i, name := range names {
 		t := parseType(typeOf(name))
@@ -100,10 +100,10 @@ func (d *mirrorDialect) CreateTable(ctx context.Context, s *session, t *mirror.T
 		items = append(items, quote(c.Name)+" "+c.Type+nullability(c.NotNull || slices.Contains(t.Key, c.Name)))
 	}
 	if len(t.Key) > 0 {
-		key, _ := d.server.Load().keyClause(t.Key, typeIn(t, mirror.Step{}))
+		key, _ := keyClause(d.server.Load(), t.Key, typeIn(t, mirror.Step{}))
 		items = append(items, key)
 	}
-	return s.runDDL(ctx, fmt.Sprintf("create table %s (%s)%s row_format=dynamic comment='%s'",
+	return runDDL(ctx, s, fmt.Sprintf("create table %s (%s)%s row_format=dynamic comment='%s'",
 		d.qualified(t.Name.Table), strings.Join(items, ", "), options, mirrorComment+rand.Text()))
 }
 
@@ -119,7 +119,7 @@ func (d *mirrorDialect) Alter(ctx context.Context, s *session, t *mirror.Table, 
 }
 
 func (d *mirrorDialect) applyStep(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) error {
-	s.triggers = nil // the plans refer to columns
+	s.detail = nil // the plans refer to columns
 	column := quote(step.Column)
 	switch step.Op {
 	case mirror.AddColumn:
@@ -142,16 +142,16 @@ func (d *mirrorDialect) applyStep(ctx context.Context, s *session, t *mirror.Tab
 	case mirror.DropKey:
 		return d.dropKey(ctx, s, t)
 	case mirror.AddKey:
-		key, _ := d.server.Load().keyClause(step.Names, typeIn(t, mirror.Step{}))
+		key, _ := keyClause(d.server.Load(), step.Names, typeIn(t, mirror.Step{}))
 		return d.alter(ctx, s, t, "add "+key)
 	case mirror.DropTable:
-		return s.runDDL(ctx, "drop table "+d.qualified(t.Name.Table))
+		return runDDL(ctx, s, "drop table "+d.qualified(t.Name.Table))
 	}
 	return fmt.Errorf("schema change %d: %w", step.Op, errors.ErrUnsupported)
 }
 
 func (d *mirrorDialect) alter(ctx context.Context, s *session, t *mirror.Table, clauses ...string) error {
-	return s.runDDL(ctx, "alter table "+d.qualified(t.Name.Table)+" "+strings.Join(clauses, ", "))
+	return runDDL(ctx, s, "alter table "+d.qualified(t.Name.Table)+" "+strings.Join(clauses, ", "))
 }
 
 func dropKeyClause(t *mirror.Table) string {
@@ -200,7 +200,7 @@ func (d *mirrorDialect) retype(ctx context.Context, s *session, t *mirror.Table,
 	}
 	var rekey []string
 	if slices.Contains(t.Key, step.Column) {
-		if key, wide := d.server.Load().keyClause(t.Key, typeIn(t, step)); wide || detailOf(t).prefixKey {
+		if key, wide := keyClause(d.server.Load(), t.Key, typeIn(t, step)); wide || detailOf(t).prefixKey {
 			rekey = []string{dropKeyClause(t), "add " + key}
 		}
 	}
@@ -238,7 +238,7 @@ func (d *mirrorDialect) shortenIndexes(ctx context.Context, s *session, t *mirro
 	}
 	for _, name := range slices.Sorted(maps.Keys(indexes)) {
 		if columns := indexes[name]; slices.Contains(columns, step.Column) && !slices.Contains(columns, "") {
-			clauses = append(clauses, "drop index "+quote(name), "add index "+quote(name)+" "+d.server.Load().prefixes(columns, typeIn(t, step)))
+			clauses = append(clauses, "drop index "+quote(name), "add index "+quote(name)+" "+prefixes(d.server.Load(), columns, typeIn(t, step)))
 		}
 	}
 	return clauses, nil
@@ -273,7 +273,7 @@ func (d *mirrorDialect) reset(ctx context.Context, s *session, t *mirror.Table, 
 	}
 	clauses := []string{"drop column " + column, "add column " + column + " " + step.Type + nullability(t.Columns[i].NotNull) + position}
 	if slices.Contains(t.Key, step.Column) {
-		key, _ := d.server.Load().keyClause(t.Key, typeIn(t, step))
+		key, _ := keyClause(d.server.Load(), t.Key, typeIn(t, step))
 		clauses = append(clauses, dropKeyClause(t), "add "+key)
 	}
 	return d.alter(ctx, s, t, clauses...)

@@ -79,7 +79,7 @@ func TestMirrorSchemaLockSurvivesDDL(t *testing.T) {
 		err := x.commit(func(s *session) error {
 			x.must(x.d.LockSchema(ctx, s))
 			x.must(x.d.SaveRecord(ctx, s, "intent", []byte("{}")))
-			x.must(s.runDDL(ctx, "create table t (id int)"))
+			x.must(runDDL(ctx, s, "create table t (id int)"))
 			x.must(x.d.SaveRecord(ctx, s, "result", []byte("{}")))
 			return tryLock()
 		})

@@ -48,12 +48,20 @@ func (d *mirrorDialect) triggerFailure(t *mirror.Table, trigger, problem string)
 		Message: fmt.Sprintf("trigger %s on table %s %s, so the copy would differ from the source; %s", trigger, t.Name, problem, triggerRemedy)}
 }
 
+// triggerPlans returns the plans that a session has cached, by table name.
+func triggerPlans(s *session) map[string]*triggerPlan {
+	if s.detail == nil {
+		s.detail = map[string]*triggerPlan{}
+	}
+	return s.detail.(map[string]*triggerPlan)
+}
+
 // triggerPlan returns the plan for a table.
 func (d *mirrorDialect) triggerPlan(ctx context.Context, s *session, t *mirror.Table) (plan *triggerPlan, err error) {
-	if s.triggers[t.Name.Table] == nil {
+	if triggerPlans(s)[t.Name.Table] == nil {
 		err = d.SuspendTriggers(ctx, s, []*mirror.Table{t})
 	}
-	return s.triggers[t.Name.Table], err
+	return triggerPlans(s)[t.Name.Table], err
 }
 
 // SuspendTriggers examines the tables' triggers, so that later writes can revert what they do. Foreign keys are always
@@ -80,11 +88,8 @@ func (d *mirrorDialect) SuspendTriggers(ctx context.Context, s *session, tables 
 			return err
 		}
 	}
-	if s.triggers == nil {
-		s.triggers = map[string]*triggerPlan{}
-	}
 	for _, t := range tables {
-		if s.triggers[t.Name.Table], err = a.plan(ctx, t); err != nil {
+		if triggerPlans(s)[t.Name.Table], err = a.plan(ctx, t); err != nil {
 			return err
 		}
 	}

@@ -15,17 +15,6 @@ import (
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
-// appendString appends a string literal for a session in which backslashes are escape characters.
-func appendString(dst, s []byte) []byte {
-	dst, from := append(dst, '\''), 0
-	for i, c := range s {
-		if c == '\'' || c == '\\' {
-			dst, from = append(append(dst, s[from:i]...), c), i // doubles the character
-		}
-	}
-	return append(append(dst, s[from:]...), '\'')
-}
-
 // withFormats returns the fields with a Source in each. The dialect's own format is that of a MySQL source.
 func withFormats(fields []mirror.Field) []mirror.Field {
 	fields = slices.Clone(fields)
@@ -285,4 +274,22 @@ func appendEqual(dst []byte, c *mirror.Column, literal []byte) []byte {
 	default:
 		return append(append(dst, name+" = "...), literal...)
 	}
+}
+
+// mariaDBMaxNesting limits the nesting of documents in MariaDB's check constraint and its functions.
+const mariaDBMaxNesting = 32
+
+// nesting returns the depth of a document's arrays and objects.
+func nesting(doc []byte) (deepest int) {
+	depth := 0
+	for _, token := range jsonTokens(doc) {
+		switch token[0] {
+		case '{', '[':
+			depth++
+			deepest = max(deepest, depth)
+		case '}', ']':
+			depth--
+		}
+	}
+	return deepest
 }

@@ -285,7 +285,7 @@ func (w *rowWriter) updateAll(ctx context.Context, rows []literalRow) error {
 }
 
 func (w *rowWriter) delete(ctx context.Context, rows []literalRow) error {
-	for _, group := range w.session.groups(rows, w.keys) {
+	for _, group := range groups(w.session, rows, w.keys) {
 		if err := w.session.run(ctx, "delete from "+w.name()+" where "+anyKey(w.fields[:w.keys], group)); err != nil {
 			return err
 		}

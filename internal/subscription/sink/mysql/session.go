@@ -25,10 +25,10 @@ type session struct {
 	guarded bool
 	// unchecked is set if foreign key checks have been suspended.
 	unchecked bool
-	// schemaLock is the name of the user-level lock that the session may hold, as an SQL literal.
-	schemaLock string
-	// triggers caches what the triggers of mirrored tables do, by table name.
-	triggers map[string]*triggerPlan
+	// userLock is the name of the user-level lock that the session may hold, as an SQL literal.
+	userLock string
+	// detail holds a mirror's state for as long as the session lasts.
+	detail any
 }
 
 // Release returns the connection to the pool, or discards it if the pool has been renewed.
@@ -36,7 +36,7 @@ func (s *session) Release() {
 	if !s.committed {
 		s.Rollback()
 	}
-	s.unlockSchema()
+	s.releaseLock()
 	s.restoreForeignKeys()
 	if s.generation != s.pool.renewed.Load() {
 		s.discard()
@@ -69,7 +69,7 @@ func (s *session) Commit(ctx context.Context) error {
 	if err != nil && outcomeUnknown(err) {
 		return fmt.Errorf("%w: %s", subscription.ErrUnknown, s.pool.secrets.Redact(err.Error()))
 	}
-	s.unlockSchema()
+	s.releaseLock()
 	s.committed = err == nil
 	return err
 }
@@ -83,13 +83,18 @@ func (s *session) run(ctx context.Context, statements string) error {
 	return err
 }
 
+// stream executes statements and returns their rows, which the caller must close.
+func (s *session) stream(ctx context.Context, statements string) (*sql.Rows, error) {
+	s.committed = false
+	return s.QueryContext(ctx, statements)
+}
+
 // result holds the rows of one query.
 type result [][]sql.NullString
 
 // query executes statements and returns a result for each one that produces rows.
 func (s *session) query(ctx context.Context, statements string) (all []result, err error) {
-	s.committed = false
-	found, err := s.QueryContext(ctx, statements)
+	found, err := s.stream(ctx, statements)
 	if err != nil {
 		return nil, err
 	}
@@ -131,6 +136,34 @@ func (s *session) Rollback() {
 	if s.run(ctx, "rollback") != nil {
 		s.discard()
 	}
+}
+
+// getLock takes a user-level lock until the session is committed or released. It returns false if the wait times out. A
+// session must always use the same name.
+func (s *session) getLock(ctx context.Context, name string) (locked bool, err error) {
+	if s.userLock != "" {
+		return true, nil
+	}
+	s.userLock = text(name)
+	results, err := s.query(ctx, "select get_lock("+s.userLock+", @@lock_wait_timeout)")
+	if err == nil && results[0][0][0].String != "1" {
+		s.userLock = ""
+		return false, nil
+	}
+	return err == nil, err
+}
+
+// releaseLock releases the lock of getLock, if necessary by closing the connection.
+func (s *session) releaseLock() {
+	if s.userLock == "" {
+		return
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
+	defer cancel()
+	if s.run(ctx, "do release_lock("+s.userLock+")") != nil {
+		s.discard()
+	}
+	s.userLock = ""
 }
 
 // mode is the SQL mode on every server. It rejects invalid values instead of silently altering them.

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"sync/atomic"
 
 	"github.com/jackc/pgx/v5/pgconn"
@@ -39,7 +38,7 @@ func (d *mirrorDialect) Connect(ctx context.Context) (*session, error) {
 	result, err := s.flush(ctx, query{sql: "select current_schema()"})
 	if err == nil && result.Rows[0][0] == nil {
 		err = &subscription.Failure{Fault: subscription.FaultSink, Message: fmt.Sprintf(
-			"no schema in the search path of role %s exists or is accessible; create one, or grant USAGE on it", d.pool.user)}
+			"no schema in the search path of role %s exists or is accessible; create one, or grant USAGE on it", d.user())}
 	}
 	if err != nil {
 		s.Release()
@@ -74,10 +73,6 @@ func (d *mirrorDialect) Naming(*session) mirror.Naming {
 
 func quoteName(n mirror.Name) string { return quote(n.Schema) + "." + quote(n.Table) }
 
-var escapeLiteral = strings.NewReplacer(`\`, `\\`, `'`, `''`)
-
-func literal(s string) string { return "E'" + escapeLiteral.Replace(s) + "'" }
-
 func texts(all []string) param {
 	var a textArray
 	for _, s := range all {
@@ -87,7 +82,7 @@ func texts(all []string) param {
 }
 
 // exec sends the queued statements followed by one without parameters.
-func (s *session) exec(ctx context.Context, sql string) error {
+func exec(ctx context.Context, s *session, sql string) error {
 	_, err := s.flush(ctx, query{sql: sql})
 	return err
 }
@@ -131,7 +126,7 @@ func (d *mirrorDialect) CreateRecords(ctx context.Context, s *session) error {
 	s.queue(begin()...)
 	_ = d.LockSchema(ctx, s) // only queues
 	s.queue(query{sql: recordsDDL})
-	return d.addGrantHint(s.exec(ctx, "commit"))
+	return d.addGrantHint(exec(ctx, s, "commit"))
 }
 
 // CheckMirror creates the missing internal tables in a transaction that is never committed. Unless no_create is set, it
@@ -153,7 +148,7 @@ func (d *mirrorDialect) CheckMirror(ctx context.Context, s *session) error {
 		s.queue(query{sql: "create table gesta_check ()"})
 	}
 	s.queue(query{sql: "update gesta_cursors set counter = counter where false"})
-	return d.addGrantHint(s.exec(ctx, "update gesta_tables set record = record where false"))
+	return d.addGrantHint(exec(ctx, s, "update gesta_tables set record = record where false"))
 }
 
 // ReadRecords implements mirror.Records.

@@ -122,7 +122,7 @@ func (*mirrorDialect) Identify(ctx context.Context, s *session, names []mirror.N
 func (d *mirrorDialect) SuspendTriggers(ctx context.Context, s *session, tables []*mirror.Table) error {
 	oids, accesses := make([]string, len(tables)), make([]access, len(tables))
 	for i, t := range tables {
-		oids[i], accesses[i] = t.ID.Mark, access{quoteName(t.Name), updatesAndDeletes}
+		oids[i], accesses[i] = t.ID.Mark, access{table: quoteName(t.Name), commands: updatesAndDeletes}
 	}
 	s.queue(query{params: []param{text("{" + strings.Join(oids, ",") + "}")}, sql: `
 		select set_config('session_replication_role', 'replica', true)
@@ -136,5 +136,5 @@ func (d *mirrorDialect) SuspendTriggers(ctx context.Context, s *session, tables 
 	}
 	return addHint(err, "42501", "the target has foreign keys or triggers, which must not act on mirrored rows; as a "+
 		"superuser, run: GRANT SET ON PARAMETER session_replication_role TO %s (in PostgreSQL 14: "+
-		"ALTER ROLE %[1]s SET session_replication_role = replica)", quote(d.pool.user))
+		"ALTER ROLE %[1]s SET session_replication_role = replica)", quote(d.user()))
 }

@@ -40,16 +40,16 @@ func (d *mirrorDialect) CreateTable(ctx context.Context, s *session, t *mirror.T
 	if len(t.Key) > 0 {
 		parts = append(parts, "primary key ("+quoteAll(t.Key)+")")
 	}
-	err := s.exec(ctx, fmt.Sprintf("create table %s (%s)", quoteName(t.Name), strings.Join(parts, ", ")))
+	err := exec(ctx, s, fmt.Sprintf("create table %s (%s)", quoteName(t.Name), strings.Join(parts, ", ")))
 	return addHint(err, "42501", "create the schema if it is missing, then run: GRANT USAGE, CREATE ON SCHEMA %s TO %s",
-		quote(t.Name.Schema), quote(d.pool.user))
+		quote(t.Name.Schema), quote(d.user()))
 }
 
 // Alter implements mirror.Schema.
 func (d *mirrorDialect) Alter(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) error {
 	return addHint(alterMirrored(ctx, s, t, step), "42501",
 		"to let the mirror follow schema changes, make role %s the owner of table %s and its enum types",
-		quote(d.pool.user), quoteName(t.Name))
+		quote(d.user()), quoteName(t.Name))
 }
 
 func alterMirrored(ctx context.Context, s *session, t *mirror.Table, step mirror.Step) error {
@@ -57,9 +57,9 @@ func alterMirrored(ctx context.Context, s *session, t *mirror.Table, step mirror
 	alterColumn := table + " alter column " + column
 	switch step.Op {
 	case mirror.AddColumn:
-		return s.exec(ctx, table+" add column "+column+" "+step.Type)
+		return exec(ctx, s, table+" add column "+column+" "+step.Type)
 	case mirror.RenameColumn:
-		return s.exec(ctx, table+" rename column "+column+" to "+quote(step.To))
+		return exec(ctx, s, table+" rename column "+column+" to "+quote(step.To))
 	case mirror.RetypeColumn:
 		return addHint(convert(ctx, s, alterColumn+" type "+step.Type, " using "+column+"::text::"+step.Type), "0A000",
 			"drop the dependent object in the target, and create it again after the mirror has altered the column")
@@ -67,30 +67,30 @@ func alterMirrored(ctx context.Context, s *session, t *mirror.Table, step mirror
 		if !t.Column(step.Column).Identity {
 			s.queue(query{sql: alterColumn + " drop default"})
 		}
-		return s.exec(ctx, alterColumn+" type "+step.Type+" using null")
+		return exec(ctx, s, alterColumn+" type "+step.Type+" using null")
 	case mirror.SetNotNull:
-		return s.exec(ctx, alterColumn+" set not null")
+		return exec(ctx, s, alterColumn+" set not null")
 	case mirror.DropNotNull:
 		s.queue(query{sql: alterColumn + " drop identity if exists"}) // an identity column cannot be nullable
-		return s.exec(ctx, alterColumn+" drop not null")
+		return exec(ctx, s, alterColumn+" drop not null")
 	case mirror.DropColumn:
-		return dependentsHint(s.exec(ctx, table+" drop column "+column))
+		return dependentsHint(exec(ctx, s, table+" drop column "+column))
 	case mirror.DropKey:
 		result, err := s.flush(ctx, query{params: []param{text(t.ID.Mark)},
 			sql: "select conname from pg_constraint where conrelid = $1::oid and contype = 'p'"})
 		if err != nil || len(result.Rows) == 0 {
 			return err
 		}
-		return dependentsHint(s.exec(ctx, table+" drop constraint "+quote(string(result.Rows[0][0]))))
+		return dependentsHint(exec(ctx, s, table+" drop constraint "+quote(string(result.Rows[0][0]))))
 	case mirror.AddKey:
-		return s.exec(ctx, table+" add primary key ("+quoteAll(step.Names)+")")
+		return exec(ctx, s, table+" add primary key ("+quoteAll(step.Names)+")")
 	case mirror.AddLabels:
 		for _, label := range step.Names {
 			s.queue(addLabel(columnTypeOf(t.Column(step.Column)).Base, label, ""))
 		}
 		return nil
 	case mirror.DropTable:
-		return dependentsHint(s.exec(ctx, "drop table "+quoteName(t.Name)))
+		return dependentsHint(exec(ctx, s, "drop table "+quoteName(t.Name)))
 	}
 	return fmt.Errorf("unknown schema change %d", step.Op)
 }
@@ -108,7 +108,7 @@ func addLabel(enum, label, place string) query {
 func convert(ctx context.Context, s *session, alter, viaText string) error {
 	s.queue(query{sql: "savepoint convert"})
 	for _, using := range []string{"", viaText} {
-		err := s.exec(ctx, alter+using)
+		err := exec(ctx, s, alter+using)
 		code := sqlState(err)
 		noCast := code == "42804" || code == "42846"
 		// 55P04 means that a value is an enum label that this transaction has added.

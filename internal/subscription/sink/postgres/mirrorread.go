@@ -37,9 +37,10 @@ func selectRows(q *mirror.Query) (query, error) {
 // Read streams the result of one statement.
 func (*mirrorDialect) Read(ctx context.Context, s *session, q *mirror.Query, yield func(int, tabledef.Row) error) error {
 	statement, err := selectRows(q)
-	if err == nil && len(s.queued) > 0 {
-		err = s.exec(ctx, "select")
+	if err != nil {
+		return err
 	}
+	conn, err := s.direct(ctx)
 	if err != nil {
 		return err
 	}
@@ -48,7 +49,7 @@ func (*mirrorDialect) Read(ctx context.Context, s *session, q *mirror.Query, yie
 		codecs[i] = newCodec(f, q.Engine)
 	}
 	values, oids, formats := statement.encode()
-	result := s.Conn.Conn().PgConn().ExecParams(ctx, statement.sql, values, oids, formats, nil)
+	result := conn.ExecParams(ctx, statement.sql, values, oids, formats, nil)
 	row := make(tabledef.Row, len(q.Columns))
 	for err == nil && result.NextRow() {
 		for i, v := range result.Values()[1:] {

@@ -3,7 +3,6 @@ package postgres
 import (
 	"bytes"
 	"context"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"slices"
@@ -51,8 +50,7 @@ func rowParams(r *mirror.Rows) (from string, params []param, err error) {
 		if a := &arrays[i]; v == nil {
 			a.addNull()
 		} else {
-			a.values = append(binary.BigEndian.AppendUint32(a.values, uint32(len(v))), v...)
-			a.count++
+			a.addBytes(v)
 		}
 	})
 	for i := range arrays {
@@ -176,11 +174,12 @@ func copyRows(ctx context.Context, s *session, r *mirror.Rows) error {
 			data[len(data)-1] = '\n'
 		}
 	})
-	if err == nil && len(s.queued) > 0 {
-		err = s.exec(ctx, "select")
+	if err != nil {
+		return err
 	}
+	conn, err := s.direct(ctx)
 	if err == nil {
-		_, err = s.Conn.Conn().PgConn().CopyFrom(ctx, bytes.NewReader(data),
+		_, err = conn.CopyFrom(ctx, bytes.NewReader(data),
 			fmt.Sprintf("copy %s (%s) from stdin", quoteName(r.Table.Name), expand(r.Columns, "{name}", ", ")))
 	}
 	return err

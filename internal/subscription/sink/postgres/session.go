@@ -70,6 +70,11 @@ func (t *textArray) add(s string) {
 	t.count++
 }
 
+func (t *textArray) addBytes(b []byte) {
+	t.values = append(binary.BigEndian.AppendUint32(t.values, uint32(len(b))), b...)
+	t.count++
+}
+
 func (t *textArray) addNull() {
 	t.values = binary.BigEndian.AppendUint32(t.values, ^uint32(0))
 	t.count++
@@ -160,6 +165,14 @@ func (s *session) flush(ctx context.Context, more query) (*pgconn.Result, error)
 		return nil, err
 	}
 	return results[len(results)-1], nil
+}
+
+// direct sends any queued statements, and returns the driver's connection.
+func (s *session) direct(ctx context.Context) (_ *pgconn.PgConn, err error) {
+	if len(s.queued) > 0 {
+		_, err = s.flush(ctx, query{sql: "select"})
+	}
+	return s.Conn.Conn().PgConn(), err
 }
 
 // Commit sends the queued statements and COMMIT in one round trip.

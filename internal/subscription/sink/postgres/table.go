@@ -81,6 +81,10 @@ func (t *table) named(names []string) []*column {
 
 func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
+var escapeLiteral = strings.NewReplacer(`\`, `\\`, `'`, `''`)
+
+func literal(s string) string { return "E'" + escapeLiteral.Replace(s) + "'" }
+
 // qualified returns the quoted name of a table in the target table's schema.
 func (d *dialect) qualified(name string) string {
 	if schema, _ := sqlsink.SplitName(d.plan.Table); schema != "" {

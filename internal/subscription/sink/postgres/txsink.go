@@ -80,6 +80,9 @@ func (d *dialect) Connect(ctx context.Context) (*session, error) {
 	return &session{Conn: c, pool: d.pool}, err
 }
 
+// user returns the role in the URL.
+func (d *dialect) user() string { return d.pool.user }
+
 // ClearCache discards the cached catalog data.
 func (d *dialect) ClearCache() {
 	d.known.Store(nil)

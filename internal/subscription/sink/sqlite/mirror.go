@@ -3,9 +3,6 @@ package sqlite
 import (
 	"context"
 	"database/sql"
-	"errors"
-	"io/fs"
-	"os"
 
 	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -22,6 +19,11 @@ func (s *mirrorSink) Peek(ctx context.Context, lane subscription.Lane) (subscrip
 	return s.dialect.peek(ctx, lane)
 }
 
+// Commit is like TxSink.Commit.
+func (s *mirrorSink) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
+	return s.Sink.Commit(erasingIfRemoves(ctx, events), lane, known, next, events)
+}
+
 // mirrorDialect implements mirror.Dialect.
 type mirrorDialect struct{ *dialect }
 
@@ -35,16 +37,6 @@ func (mirrorDialect) CheckMirror(ctx context.Context, s *session) error {
 	return s.exec(ctx, recordsDDL)
 }
 
-// ConnectReader opens the file read-only.
-func (d mirrorDialect) ConnectReader(context.Context) (*session, error) {
-	if _, err := os.Stat(d.file.path); errors.Is(err, fs.ErrNotExist) {
-		return nil, &subscription.Failure{Fault: subscription.FaultSink,
-			Message: "file " + d.file.name + " does not exist on this node; wait until the subscription has started"}
-	}
-	db, err := d.files.Reader(d.file.name)
-	return &session{file: d.file, reader: db}, err
-}
-
 // CreateRecords creates gesta_tables if it is missing.
 func (d mirrorDialect) CreateRecords(ctx context.Context, s *session) error {
 	if err := d.CheckMirror(ctx, s); err != nil {
@@ -56,7 +48,7 @@ func (d mirrorDialect) CreateRecords(ctx context.Context, s *session) error {
 // ReadRecords returns the named record, or all records.
 func (mirrorDialect) ReadRecords(ctx context.Context, s *session, name string) (records [][]byte, err error) {
 	if s.reader != nil {
-		if found, err := s.queryStrings(ctx, "select 1 from sqlite_schema where name = 'gesta_tables'"); len(found) == 0 {
+		if found, err := queryStrings(ctx, s, "select 1 from sqlite_schema where name = 'gesta_tables'"); len(found) == 0 {
 			return nil, err
 		}
 	}
@@ -64,7 +56,7 @@ func (mirrorDialect) ReadRecords(ctx context.Context, s *session, name string) (
 	if name == "" {
 		query = "select record from gesta_tables where name <> ?"
 	}
-	found, err := s.queryStrings(ctx, query, name)
+	found, err := queryStrings(ctx, s, query, name)
 	for _, row := range found {
 		records = append(records, []byte(row[0]))
 	}
@@ -89,23 +81,13 @@ func (mirrorDialect) Naming(*session) mirror.Naming {
 // LockSchema does nothing, because the transaction holds the file's write lock.
 func (mirrorDialect) LockSchema(context.Context, *session) error { return nil }
 
-// exec executes statements without arguments.
-func (s *session) exec(ctx context.Context, statements ...string) error {
-	for _, statement := range statements {
-		if _, err := s.tx.ExecContext(ctx, statement); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
 // preparer is a transaction or a read-only database.
 type preparer interface {
 	PrepareContext(ctx context.Context, query string) (*sql.Stmt, error)
 }
 
 // prepare compiles a statement, which the caller must close.
-func (s *session) prepare(ctx context.Context, statement string) (*sql.Stmt, error) {
+func prepare(ctx context.Context, s *session, statement string) (*sql.Stmt, error) {
 	var p preparer = s.tx
 	if s.reader != nil {
 		p = s.reader
@@ -140,8 +122,8 @@ func eachRow(ctx context.Context, query *sql.Stmt, args []any, yield func([]any)
 }
 
 // queryStrings returns the result of a query as strings. NULL becomes the empty string.
-func (s *session) queryStrings(ctx context.Context, query string, args ...any) (rows [][]string, err error) {
-	statement, err := s.prepare(ctx, query)
+func queryStrings(ctx context.Context, s *session, query string, args ...any) (rows [][]string, err error) {
+	statement, err := prepare(ctx, s, query)
 	if err != nil {
 		return nil, err
 	}

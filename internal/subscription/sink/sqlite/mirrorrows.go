@@ -50,7 +50,7 @@ func (d mirrorDialect) writeRows(ctx context.Context, s *session, r *mirror.Rows
 	if err := d.SuspendTriggers(ctx, s, nil); err != nil {
 		return err
 	}
-	prepared, err := s.prepare(ctx, statement)
+	prepared, err := prepare(ctx, s, statement)
 	if err != nil {
 		return err
 	}
@@ -170,7 +170,7 @@ func (mirrorDialect) Read(ctx context.Context, s *session, q *mirror.Query, yiel
 		}
 		query += " limit 1"
 	}
-	prepared, err := s.prepare(ctx, query)
+	prepared, err := prepare(ctx, s, query)
 	if err != nil {
 		return err
 	}

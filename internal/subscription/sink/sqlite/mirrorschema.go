@@ -38,7 +38,7 @@ func (mirrorDialect) Identify(ctx context.Context, s *session, names []mirror.Na
 	if err != nil {
 		return nil, err
 	}
-	found, err := s.queryStrings(ctx, `select name, sql from sqlite_schema
+	found, err := queryStrings(ctx, s, `select name, sql from sqlite_schema
 		where type = 'table' and name collate nocase in (select value ->> 'table' from json_each(?))`, string(list))
 	byName := make(map[string]sqlsink.TableID, len(found))
 	for _, row := range found {
@@ -53,7 +53,7 @@ func (mirrorDialect) Identify(ctx context.Context, s *session, names []mirror.Na
 
 // Describe reads a table from the catalog.
 func (mirrorDialect) Describe(ctx context.Context, s *session, name mirror.Name) (*mirror.Table, error) {
-	found, err := s.queryStrings(ctx, "select sql from sqlite_schema where type in ('table', 'view') and name = ? collate nocase", name.Table)
+	found, err := queryStrings(ctx, s, "select sql from sqlite_schema where type in ('table', 'view') and name = ? collate nocase", name.Table)
 	if len(found) == 0 {
 		return nil, err
 	}
@@ -62,7 +62,7 @@ func (mirrorDialect) Describe(ctx context.Context, s *session, name mirror.Name)
 		return nil, fmt.Errorf("%s is a view or a virtual table; rename it, or exclude the table from the source", name)
 	}
 	t := &mirror.Table{Name: name, ID: idOf(ddl.sql), Detail: ddl}
-	columns, err := s.queryStrings(ctx, `select name, lower(type), "notnull" or pk > 0, hidden > 1, pk > 0 from pragma_table_xinfo(?)`, name.Table)
+	columns, err := queryStrings(ctx, s, `select name, lower(type), "notnull" or pk > 0, hidden > 1, pk > 0 from pragma_table_xinfo(?)`, name.Table)
 	if err != nil {
 		return nil, err
 	}
@@ -78,12 +78,12 @@ func (mirrorDialect) Describe(ctx context.Context, s *session, name mirror.Name)
 }
 
 func describeKeys(ctx context.Context, s *session, t *mirror.Table) error {
-	key, err := s.queryStrings(ctx, "select name from pragma_table_info(?) where pk > 0 order by pk", t.Name.Table)
+	key, err := queryStrings(ctx, s, "select name from pragma_table_info(?) where pk > 0 order by pk", t.Name.Table)
 	if err != nil {
 		return err
 	}
 	t.Key = slices.Concat(key...)
-	parts, err := s.queryStrings(ctx, `select c.seqno, c.name, i.partial or c.name is null
+	parts, err := queryStrings(ctx, s, `select c.seqno, c.name, i.partial or c.name is null
 		from pragma_index_list(?) i, pragma_index_info(i.name) c where i."unique" and i.origin <> 'pk' order by i.seq, c.seqno`, t.Name.Table)
 	for _, row := range parts {
 		if row[0] == "0" {
@@ -154,7 +154,7 @@ func (d mirrorDialect) Alter(ctx context.Context, s *session, t *mirror.Table, s
 
 // dropColumn drops a column and the indexes on it, which would make SQLite refuse.
 func dropColumn(ctx context.Context, s *session, t *mirror.Table, column string) error {
-	indexes, err := s.queryStrings(ctx, `select i.name from pragma_index_list(?) i, pragma_index_info(i.name) c
+	indexes, err := queryStrings(ctx, s, `select i.name from pragma_index_list(?) i, pragma_index_info(i.name) c
 		where i.origin = 'c' and c.name = ? group by 1`, t.Name.Table, column)
 	if err != nil {
 		return err
@@ -175,7 +175,7 @@ func dropColumn(ctx context.Context, s *session, t *mirror.Table, column string)
 // copyTable replaces a table by one with the given definition, which starts at the opening parenthesis. It keeps the
 // rows, indexes and triggers, and sets the column named reset to NULL. If it fails, it changes nothing.
 func copyTable(ctx context.Context, s *session, t *mirror.Table, definition, reset string) error {
-	dependents, err := s.queryStrings(ctx, `select sql from sqlite_schema
+	dependents, err := queryStrings(ctx, s, `select sql from sqlite_schema
 		where type in ('index', 'trigger') and tbl_name = ? collate nocase and sql is not null order by rowid`, t.Name.Table)
 	if err != nil {
 		return err

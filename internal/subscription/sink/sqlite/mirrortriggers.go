@@ -17,11 +17,11 @@ func (mirrorDialect) SuspendTriggers(ctx context.Context, s *session, _ []*mirro
 		return nil
 	}
 	s.suspended = []string{}
-	triggers, err := s.queryStrings(ctx, "select name, sql, tbl_name from sqlite_schema where type = 'trigger' order by rowid")
+	triggers, err := queryStrings(ctx, s, "select name, sql, tbl_name from sqlite_schema where type = 'trigger' order by rowid")
 	if len(triggers) == 0 {
 		return err
 	}
-	names, err := s.queryStrings(ctx, "select name from gesta_tables")
+	names, err := queryStrings(ctx, s, "select name from gesta_tables")
 	if err != nil {
 		return err
 	}
@@ -58,11 +58,4 @@ func interferes(trigger sqltext.Tokens, onMirrored bool, mirrored func(string) b
 		}
 	}
 	return false
-}
-
-// restoreTriggers recreates the suspended triggers.
-func (s *session) restoreTriggers(ctx context.Context) error {
-	statements := s.suspended
-	s.suspended = nil
-	return s.exec(ctx, statements...)
 }

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"regexp"
 	"strconv"
 
 	"github.com/gesta-db/gesta/internal/mirror"
@@ -90,9 +89,6 @@ func bind(f mirror.Field, v tabledef.Value) (any, error) {
 	}
 	return nil, fmt.Errorf("a column of type %s would change the value %.40q; declare the column as text", f.Type, value)
 }
-
-// numeric matches the text that a column with numeric affinity converts to a number.
-var numeric = regexp.MustCompile(`^\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$`)
 
 // exactNumber returns a number as an int64, or as a float64 that SQLite displays with the same digits. If neither is
 // possible in a column with the given affinity, it returns nil.

@@ -45,11 +45,6 @@ func (s *TxSink) Commit(ctx context.Context, lane subscription.Lane, known subsc
 	return s.Sink.Commit(erasingIfRemoves(ctx, events), lane, known, next, events)
 }
 
-// Commit is like TxSink.Commit.
-func (s *mirrorSink) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
-	return s.Sink.Commit(erasingIfRemoves(ctx, events), lane, known, next, events)
-}
-
 // purger purges one file in the background.
 type purger struct {
 	file      *file

@@ -76,3 +76,20 @@ func (s *session) Release() {
 		_ = s.reader.Close()
 	}
 }
+
+// exec executes statements without arguments.
+func (s *session) exec(ctx context.Context, statements ...string) error {
+	for _, statement := range statements {
+		if _, err := s.tx.ExecContext(ctx, statement); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// restoreTriggers recreates the suspended triggers.
+func (s *session) restoreTriggers(ctx context.Context) error {
+	statements := s.suspended
+	s.suspended = nil
+	return s.exec(ctx, statements...)
+}

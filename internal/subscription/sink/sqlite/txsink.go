@@ -81,6 +81,16 @@ func (d *dialect) Close() { d.files.release(d.file) }
 // Connect returns a session. It does not wait for the file's connection until a transaction begins.
 func (d *dialect) Connect(context.Context) (*session, error) { return &session{file: d.file}, nil }
 
+// ConnectReader opens the file read-only.
+func (d *dialect) ConnectReader(context.Context) (*session, error) {
+	if _, err := os.Stat(d.file.path); errors.Is(err, fs.ErrNotExist) {
+		return nil, &subscription.Failure{Fault: subscription.FaultSink,
+			Message: "file " + d.file.name + " does not exist on this node; wait until the subscription has started"}
+	}
+	db, err := d.files.Reader(d.file.name)
+	return &session{file: d.file, reader: db}, err
+}
+
 // ClearCache does nothing, because the schema is read in every transaction.
 func (*dialect) ClearCache() {}
 

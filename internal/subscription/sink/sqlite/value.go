@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"errors"
+	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -86,6 +87,9 @@ func (c *column) write(v filter.Result) (any, error) {
 	}
 	return v.Text, nil
 }
+
+// numeric matches the text that a column with numeric affinity converts to a number.
+var numeric = regexp.MustCompile(`^\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$`)
 
 var errNoInteger = errors.New("the column requires an integer of at most 64 bits; use round(x) in the expression to round a fraction")
 

@@ -10,8 +10,8 @@ import (
 	"github.com/gesta-db/gesta/internal/mirror/sqltext"
 )
 
-// The limits on the nesting of documents. MariaDB's applies only to its check constraint and its functions.
-const maxNesting, mariaDBMaxNesting = 100, 32
+// maxNesting is MySQL's limit on the nesting of documents.
+const maxNesting = 100
 
 // jsonTokens yields the offset and the text of each string, number and structural character of a document.
 func jsonTokens(doc []byte) iter.Seq2[int, []byte] {
@@ -38,21 +38,6 @@ func jsonTokens(doc []byte) iter.Seq2[int, []byte] {
 			}
 		}
 	}
-}
-
-// nesting returns the depth of a document's arrays and objects.
-func nesting(doc []byte) (deepest int) {
-	depth := 0
-	for _, token := range jsonTokens(doc) {
-		switch token[0] {
-		case '{', '[':
-			depth++
-			deepest = max(deepest, depth)
-		case '}', ']':
-			depth--
-		}
-	}
-	return deepest
 }
 
 // jsonStep is the position within one array or object.
