@@ -23,11 +23,11 @@ CHAOS := /test/chaos
 
 # Packages that run without the race detector: single-threaded code, tests of separate processes, and SQLite, which takes
 # minutes to compile for it.
-NO_RACE := /api/|/examples/|/internal/(backup/repository|backup/restore|cli|cli/demo|cli/scripts|base/errs|event|filter|inspect|base/limits|schema|subscription/sink/sqlite|base/vfs/crashfs)$$
+NO_RACE := /api/|/examples/|/internal/(backup/repository|backup/restore|cli|cli/demo|cli/scripts|base/errs|event|filter|inspect|base/limits|schema|mirror/sqlite|subscription/sink/sqlite|base/vfs/crashfs)$$
 NO_RACE := $(NO_RACE)|/test/(arch|cdcoracle|committed|compat|doctest|sdk|sim/whole|testrun)$$
 
 # All packages. Tests start in this order, so that no slow package is left to run alone at the end.
-SLOWEST_FIRST := ./test/... ./internal/source/... ./internal/subscription/... ./...
+SLOWEST_FIRST := ./test/... ./internal/source/... ./internal/subscription/... ./internal/mirror/... ./...
 
 # The consensus simulator, and the deterministic simulations in other packages. Those run all their seeds only without the
 # race detector (testkit.Seeds).

@@ -4,6 +4,9 @@ import (
 	"github.com/gesta-db/gesta/internal/base/redact"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/readside"
+	mysqlmirror "github.com/gesta-db/gesta/internal/mirror/mysql"
+	postgresmirror "github.com/gesta-db/gesta/internal/mirror/postgres"
+	sqlitemirror "github.com/gesta-db/gesta/internal/mirror/sqlite"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -26,7 +29,11 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
-			l, err := postgresPools.Open(s, url)
+			open := (*postgres.Pools).Open
+			if s.To.Postgres.Mirror {
+				open = postgresmirror.Open
+			}
+			l, err := open(&postgresPools, s, url)
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
@@ -37,14 +44,22 @@ func sinkOptions(secrets redact.Store, dir string) []node.Option {
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
-			l, err := mysqlPools.Open(s, url)
+			open := (*mysql.Pools).Open
+			if s.To.MySQL.Mirror {
+				open = mysqlmirror.Open
+			}
+			l, err := open(&mysqlPools, s, url)
 			if err != nil {
 				return subscription.Receiver{}, err
 			}
 			return subscription.Receiver{TxSink: l}, nil
 		},
 		"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
-			l, err := files.Open(s)
+			open := (*sqlite.Files).Open
+			if s.To.SQLite.Mirror {
+				open = sqlitemirror.Open
+			}
+			l, err := open(&files, s)
 			if err != nil {
 				return subscription.Receiver{}, err
 			}

@@ -201,14 +201,18 @@ var plan = map[string]rule{
 	"internal/entity/handler/local": {layer: layerServers, imports: []string{"internal/entity"}},
 
 	// Connectors are independent of each other. The binary selects them, and the node sees only their interfaces.
-	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/connector/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
-	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/postgres": {layer: layerServers, imports: []string{"internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/mysql":    {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/base/redact", "internal/connector/mysql", "internal/subscription", "internal/resource", "internal/filter"}},
+	"internal/subscription/sink/sqlite":   {layer: layerServers, imports: []string{"internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/http":     {layer: layerServers, imports: []string{"internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	"internal/subscription/sink/kafka":    {layer: layerServers, imports: []string{"internal/connector/kafka", "internal/connector/kafka/confluent", "internal/base/redact", "internal/subscription", "internal/resource", "internal/filter"}},
 	// mirror is the sink that keeps copies of captured tables, and mirrortest the conformance suite for its dialects.
 	"internal/mirror":            {layer: layerServers, imports: []string{"internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource", "internal/mirror/tabledef"}},
 	"internal/mirror/mirrortest": {layer: layerServers, imports: []string{"internal/mirror", "internal/subscription/sink/sqlsink", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/subscription", "internal/resource", "internal/mirror/tabledef"}},
+	// Each dialect of a mirror builds on the sink for the same database.
+	"internal/mirror/postgres": {layer: layerServers, imports: []string{"internal/subscription/sink/postgres", "internal/mirror", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
+	"internal/mirror/mysql":    {layer: layerServers, imports: []string{"internal/subscription/sink/mysql", "internal/mirror", "internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
+	"internal/mirror/sqlite":   {layer: layerServers, imports: []string{"internal/subscription/sink/sqlite", "internal/mirror", "internal/mirror/sqltext", "internal/mirror/tabledef", "internal/subscription/sink/sqlsink", "internal/subscription", "internal/resource"}},
 	// sqltext handles the SQL text that the MySQL and SQLite mirrors have in common.
 	"internal/mirror/sqltext": {layer: layerServers, imports: []string{"internal/mirror", "internal/mirror/tabledef"}},
 	// sqlsinktest is the conformance suite for the dialects of sqlsink.
@@ -258,7 +262,7 @@ var plan = map[string]rule{
 	"internal/cli": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/backup/restore",
 		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/server/console", "client", "client/conformance", "internal/entity/handler/webhook",
 		"internal/action", "internal/auth/authz", "internal/schema", "internal/schema/registry",
-		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/base/redact", "internal/compat/...",
+		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/base/redact", "internal/compat/...",
 		"internal/backup/objects", "internal/backup/objects/s3"}},
 	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
 	"test/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
@@ -326,7 +330,7 @@ var plan = map[string]rule{
 
 // connectors lists the packages, including their subpackages, that talk to other products. The binary passes them to
 // the node. A program that embeds a node links only those that it imports itself.
-var connectors = []string{"internal/subscription/sink", "internal/source/postgres", "internal/source/mysql", "internal/source/kafka",
+var connectors = []string{"internal/subscription/sink", "internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite", "internal/source/postgres", "internal/source/mysql", "internal/source/kafka",
 	"internal/source/cdc", "internal/source/backed/writer", "internal/connector/kafka", "internal/connector/mysql", "internal/compat", "internal/backup/objects/s3"}
 
 // restrictedImports maps dependencies to the only packages that may import them, which confines large or far-reaching
@@ -351,11 +355,11 @@ var restrictedImports = map[string][]string{
 	"github.com/MicahParks/jwkset":    {"internal/auth/oidc"},
 	"github.com/google/pprof":         {"internal/node", "bench/profile"},
 	"github.com/golang-jwt/jwt":       {"internal/auth/oidc"},
-	"github.com/go-sql-driver/mysql":  {"internal/connector/mysql", "internal/subscription/sink/mysql", "internal/source/mysql", "internal/compat/committed"},
+	"github.com/go-sql-driver/mysql":  {"internal/connector/mysql", "internal/subscription/sink/mysql", "internal/mirror/mysql", "internal/source/mysql", "internal/compat/committed"},
 	"github.com/pelletier/go-toml":    {"internal/compat/committed/document"},
 	"github.com/go-mysql-org":         {"internal/source/mysql"},
-	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop"},
-	"modernc.org":                     {"internal/subscription/sink/sqlite", "examples/search"},
+	"github.com/jackc/pgx":            {"internal/subscription/sink/postgres", "internal/mirror/postgres", "internal/source/postgres", "internal/compat/...", "test/cosjournal", "test/apps/shop"},
+	"modernc.org":                     {"internal/subscription/sink/sqlite", "internal/mirror/sqlite", "examples/search"},
 	"github.com/anishathalye":         {"test/sim"},
 	"testing":                         {"internal/gateway/gatewaytest", "internal/backup/objects/objectstest", "client/entitytest", "gestatest", "test/servers", "test/testkit", "test/testbin", "internal/connector/kafka/kafkatest", "internal/connector/kafka/confluent/registrytest", "internal/subscription/sink/sqlsink/sqlsinktest", "internal/mirror/mirrortest"},
 	"pgregory.net/rapid":              {},

@@ -12,42 +12,43 @@ import (
 
 // This file maps the types of captured columns to MySQL types, for copied columns (copy.go) and for mirrors.
 
-// serverCatalog holds the properties of a server that determine names and types.
-type serverCatalog struct {
-	*serverInfo
-	foldTables bool
+// ServerCatalog holds the properties of a server that determine names and types.
+type ServerCatalog struct {
+	*ServerInfo
+	FoldTables bool
 	// collations maps each collation to the maximum size of a character in bytes.
 	collations map[string]int
 }
 
-func readServerCatalog(ctx context.Context, s *session) (*serverCatalog, error) {
+// ReadServerCatalog reads the ServerCatalog of a session's server.
+func ReadServerCatalog(ctx context.Context, s *Session) (*ServerCatalog, error) {
 	name := "collation_name"
-	if s.info.maria && !older(s.info.version, [3]int{10, 10, 1}) {
+	if s.Info.Maria && !older(s.Info.Version, [3]int{10, 10, 1}) {
 		name = "full_collation_name"
 	}
-	results, err := s.query(ctx, "select @@lower_case_table_names; select "+name+`, maxlen
+	results, err := s.Query(ctx, "select @@lower_case_table_names; select "+name+`, maxlen
 		from information_schema.collation_character_set_applicability join information_schema.character_sets
 		using (character_set_name)`)
 	if err != nil {
 		return nil, err
 	}
-	c := &serverCatalog{serverInfo: s.info, foldTables: results[0][0][0].String != "0", collations: map[string]int{}}
+	c := &ServerCatalog{ServerInfo: s.Info, FoldTables: results[0][0][0].String != "0", collations: map[string]int{}}
 	for _, row := range results[1] {
 		c.collations[row[0].String] = atoi(row[1].String)
 	}
 	return c, nil
 }
 
-// maxBytes returns the maximum size of a value in a row or an index, or 0 for a large object.
-func (c *serverCatalog) maxBytes(t *sqlType) int {
+// MaxBytes returns the maximum size of a value in a row or an index, or 0 for a large object.
+func (c *ServerCatalog) MaxBytes(t *SQLType) int {
 	switch {
-	case t.name == "char" || t.name == "varchar":
-		return max(1, t.size(0)*cmp.Or(c.collations[t.collation], 4))
-	case t.name == "binary" || t.name == "varbinary":
-		return max(1, t.size(0))
-	case t.isString() || t.name == "json":
+	case t.Name == "char" || t.Name == "varchar":
+		return max(1, t.Size(0)*cmp.Or(c.collations[t.Collation], 4))
+	case t.Name == "binary" || t.Name == "varbinary":
+		return max(1, t.Size(0))
+	case t.IsString() || t.Name == "json":
 		return 0
-	case t.name == "decimal" || t.kind() == tabledef.Other:
+	case t.Name == "decimal" || t.Kind() == tabledef.Other:
 		return 32
 	}
 	return 8
@@ -61,9 +62,9 @@ const (
 	maxInPage, offPage = 255, 41
 )
 
-// columnTypes maps the columns of a definition to types. Once the row is large, further string columns become large
+// ColumnTypes maps the columns of a definition to types. Once the row is large, further string columns become large
 // objects. The result for a column does not depend on later ones, so adding a column never converts another.
-func (c *serverCatalog) columnTypes(def *tabledef.Table) ([]string, error) {
+func (c *ServerCatalog) ColumnTypes(def *tabledef.Table) ([]string, error) {
 	types := make([]string, len(def.Columns))
 	row, page := 0, 0
 	for i, column := range def.Columns {
@@ -74,10 +75,10 @@ func (c *serverCatalog) columnTypes(def *tabledef.Table) ([]string, error) {
 				return nil, fmt.Errorf("column %s has the unknown kind of type %q; upgrade this node", column.Name, column.Type.Kind)
 			}
 		}
-		size := c.maxBytes(t)
+		size := c.MaxBytes(t)
 		tooLarge := row+size > rowBudget || size > offPage && size <= maxInPage && page+size > pageBudget
-		if t.isString() && size > 0 && !same && tooLarge && !(key && size <= maxKeyBytes) {
-			t, size = largeObject(t, size), 0
+		if t.IsString() && size > 0 && !same && tooLarge && !(key && size <= MaxKeyBytes) {
+			t, size = LargeObject(t, size), 0
 		}
 		if row += size; size == 0 || size > maxInPage {
 			size = offPage
@@ -87,10 +88,10 @@ func (c *serverCatalog) columnTypes(def *tabledef.Table) ([]string, error) {
 	return types, nil
 }
 
-// largeObject returns the text or blob type that holds size bytes of the string type t.
-func largeObject(t *sqlType, size int) *sqlType {
+// LargeObject returns the text or blob type that holds size bytes of the string type t.
+func LargeObject(t *SQLType, size int) *SQLType {
 	name := "text"
-	if t.kind() == tabledef.Bytes {
+	if t.Kind() == tabledef.Bytes {
 		name = "blob"
 	}
 	if size >= 1<<24 {
@@ -98,7 +99,7 @@ func largeObject(t *sqlType, size int) *sqlType {
 	} else if size >= 1<<16 {
 		name = "medium" + name
 	}
-	return &sqlType{name: name, collation: t.collation}
+	return &SQLType{Name: name, Collation: t.Collation}
 }
 
 // mariaDBSince holds the MariaDB versions that introduced the types that MySQL lacks or defines differently.
@@ -109,56 +110,56 @@ var largerText = map[string]string{"tinytext": "text", "text": "mediumtext", "me
 
 // nativeType returns the source's own type, or nil if this server lacks it. same is false if the character set may
 // differ, so that values may be larger than in the source.
-func (c *serverCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type, key bool) (t *sqlType, same bool) {
-	t = parseType(source.Native)
-	sameEngine := c.maria == (engine == tabledef.MariaDB)
-	if engine == tabledef.Postgres || t.kind() == "" || source.Kind == tabledef.JSONText || key && t.isOpaque() {
+func (c *ServerCatalog) nativeType(engine tabledef.Engine, source *tabledef.Type, key bool) (t *SQLType, same bool) {
+	t = ParseType(source.Native)
+	sameEngine := c.Maria == (engine == tabledef.MariaDB)
+	if engine == tabledef.Postgres || t.Kind() == "" || source.Kind == tabledef.JSONText || key && t.IsOpaque() {
 		return nil, false
 	}
-	if !c.maria && t.name == "decimal" && t.size(1) > maxScale { // MariaDB allows 38 fractional digits
+	if !c.Maria && t.Name == "decimal" && t.Size(1) > maxScale { // MariaDB allows 38 fractional digits
 		return nil, false
 	}
-	if since, special := mariaDBSince[t.name]; special {
-		if !c.maria {
+	if since, special := mariaDBSince[t.Name]; special {
+		if !c.Maria {
 			since = [3]int{9, 0, 0}
 		}
-		if !sameEngine || older(c.version, since) {
+		if !sameEngine || older(c.Version, since) {
 			return nil, false
 		}
 	}
-	if t.kind() == tabledef.Enum || t.kind() == tabledef.Set {
+	if t.Kind() == tabledef.Enum || t.Kind() == tabledef.Set {
 		if len(source.Labels) > 0 { // the catalog's type text lacks the characters outside utf8mb3
-			t.labels = source.Labels
+			t.Labels = source.Labels
 		}
-		if hasDuplicates(t.labels) { // no collation distinguishes them
-			return &sqlType{name: "text", collation: binaryCollation[c.maria]}, false
+		if HasDuplicates(t.Labels) { // no collation distinguishes them
+			return &SQLType{Name: "text", Collation: BinaryCollation[c.Maria]}, false
 		}
-	} else if t.kind() != tabledef.Text {
-		t.collation = ""
+	} else if t.Kind() != tabledef.Text {
+		t.Collation = ""
 		return t, true
 	}
 	// Collations of the same name differ between the engines, which could make two keys equal.
-	if c.collations[t.collation] > 0 && (sameEngine || !key) {
+	if c.collations[t.Collation] > 0 && (sameEngine || !key) {
 		return t, true
 	}
-	if larger := largerText[t.name]; larger != "" && t.collation != "" && !strings.HasPrefix(t.collation, "utf8") {
-		t.name, t.sizes = larger, nil
+	if larger := largerText[t.Name]; larger != "" && t.Collation != "" && !strings.HasPrefix(t.Collation, "utf8") {
+		t.Name, t.Sizes = larger, nil
 	}
-	if !key && t.kind() == tabledef.Text && strings.HasSuffix(t.collation, "_ci") {
-		t.collation = "utf8mb4_unicode_520_ci"
+	if !key && t.Kind() == tabledef.Text && strings.HasSuffix(t.Collation, "_ci") {
+		t.Collation = "utf8mb4_unicode_520_ci"
 	} else {
-		t.collation = binaryCollation[c.maria]
+		t.Collation = BinaryCollation[c.Maria]
 	}
 	return t, false
 }
 
 // portableType returns the type for a kind of values, or nil if the kind is unknown.
-func (c *serverCatalog) portableType(t *tabledef.Type, key bool) *sqlType {
-	sized := func(name string, sizes ...int) *sqlType { return &sqlType{name: name, sizes: sizes} }
-	textual := func(name string, sizes ...int) *sqlType {
-		return &sqlType{name: name, sizes: sizes, collation: binaryCollation[c.maria]}
+func (c *ServerCatalog) portableType(t *tabledef.Type, key bool) *SQLType {
+	sized := func(name string, sizes ...int) *SQLType { return &SQLType{Name: name, Sizes: sizes} }
+	textual := func(name string, sizes ...int) *SQLType {
+		return &SQLType{Name: name, Sizes: sizes, Collation: BinaryCollation[c.Maria]}
 	}
-	fractional := func(name string) *sqlType {
+	fractional := func(name string) *SQLType {
 		if t.Scale <= 0 {
 			return sized(name)
 		}
@@ -174,11 +175,11 @@ func (c *serverCatalog) portableType(t *tabledef.Type, key bool) *sqlType {
 		} else if t.Bits > 0 && t.Bits <= 32 {
 			name = "int"
 		}
-		return &sqlType{name: name, unsigned: t.Unsigned}
+		return &SQLType{Name: name, Unsigned: t.Unsigned}
 	case tabledef.Year:
 		return sized("year")
 	case tabledef.Decimal:
-		if digits := max(t.Precision, t.Precision-t.Scale, t.Scale); t.Precision > 0 && digits <= maxDigits && t.Scale <= maxScale {
+		if digits := max(t.Precision, t.Precision-t.Scale, t.Scale); t.Precision > 0 && digits <= MaxDigits && t.Scale <= maxScale {
 			return sized("decimal", digits, max(t.Scale, 0))
 		}
 	case tabledef.Float: // the server displays only six digits of a float
@@ -203,11 +204,11 @@ func (c *serverCatalog) portableType(t *tabledef.Type, key bool) *sqlType {
 		return textual("varchar", 64)
 	case tabledef.JSON, tabledef.Array:
 		// PostgreSQL's json type keeps duplicate members and their order, which MySQL's does not.
-		if !key && (c.maria || t.Native != "json" && (t.Element == nil || t.Element.Native != "json")) {
+		if !key && (c.Maria || t.Native != "json" && (t.Element == nil || t.Element.Native != "json")) {
 			return sized("json")
 		}
 	case tabledef.JSONText:
-		if !key && c.maria {
+		if !key && c.Maria {
 			return sized("json")
 		}
 	case tabledef.Other, tabledef.Set:
@@ -220,6 +221,7 @@ func (c *serverCatalog) portableType(t *tabledef.Type, key bool) *sqlType {
 	return textual("longtext")
 }
 
-func hasDuplicates(all []string) bool {
+// HasDuplicates reports whether two of the strings are equal.
+func HasDuplicates(all []string) bool {
 	return len(slices.Compact(slices.Sorted(slices.Values(all)))) < len(all)
 }

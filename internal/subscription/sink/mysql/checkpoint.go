@@ -14,14 +14,14 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// The internal tables that this package maintains.
-const cursors, deleted = "gesta_cursors", "gesta_deleted"
+// CursorsTable and deleted are the internal tables that this package maintains.
+const CursorsTable, deleted = "gesta_cursors", "gesta_deleted"
 
 // createInternalTables creates the internal tables. It checks for them first, because an unprivileged user may not run
 // even CREATE TABLE IF NOT EXISTS.
-func (d *dialect) createInternalTables(ctx context.Context, s *session) error {
-	results, err := s.query(ctx, fmt.Sprintf(`select table_name from information_schema.tables
-		where table_schema = %s and table_name in ('%s', '%s')`, text(d.database), cursors, deleted))
+func (d *Dialect) createInternalTables(ctx context.Context, s *Session) error {
+	results, err := s.Query(ctx, fmt.Sprintf(`select table_name from information_schema.tables
+		where table_schema = %s and table_name in ('%s', '%s')`, Text(d.Database), CursorsTable, deleted))
 	if err != nil {
 		return err
 	}
@@ -29,53 +29,53 @@ func (d *dialect) createInternalTables(ctx context.Context, s *session) error {
 	for _, row := range results[0] {
 		have = append(have, row[0].String)
 	}
-	for _, missing := range d.internalDDL(have, s.info.maria) {
-		if err := s.run(ctx, missing); err != nil {
+	for _, missing := range d.InternalDDL(have, s.Info.Maria) {
+		if err := s.Run(ctx, missing); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// internalDDL returns the statements that create the internal tables that are not listed in have.
-func (d *dialect) internalDDL(have []string, maria bool) (all []string) {
+// InternalDDL returns the statements that create the internal tables that are not listed in have.
+func (d *Dialect) InternalDDL(have []string, maria bool) (all []string) {
 	is := func(name string) bool { return strings.Contains(" "+strings.Join(have, " ")+" ", " "+name+" ") }
-	if !is(cursors) {
-		all = append(all, d.internalTableDDL(cursors, maria, `subscription varchar(255) not null, shard bigint not null,
+	if !is(CursorsTable) {
+		all = append(all, d.InternalTableDDL(CursorsTable, maria, `subscription varchar(255) not null, shard bigint not null,
 			lane bigint not null, counter bigint unsigned not null default 0, $cursor longblob not null,
 			paused boolean not null default false, table_name text, mark varchar(64),
 			primary key (subscription, shard, lane)`))
 	}
 	if d.plan.Version != "" && !is(deleted) {
-		all = append(all, d.internalTableDDL(deleted, maria, `mark varchar(255) not null, hash binary(32) not null,
+		all = append(all, d.InternalTableDDL(deleted, maria, `mark varchar(255) not null, hash binary(32) not null,
 			$key longtext not null, version text not null, primary key (mark, hash)`))
 	}
 	return all
 }
 
-// internalTableDDL returns the CREATE statement for an internal table. In columns, a $ marks a name that must be quoted
+// InternalTableDDL returns the CREATE statement for an internal table. In columns, a $ marks a name that must be quoted
 // because it is a reserved word.
-func (d *dialect) internalTableDDL(name string, maria bool, columns string) string {
+func (d *Dialect) InternalTableDDL(name string, maria bool, columns string) string {
 	columns = reserved.ReplaceAllString(columns, "`$1`")
-	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", d.qualified(name), columns, options, binaryCollation[maria])
+	return fmt.Sprintf("create table if not exists %s (%s)%s collate=%s", d.Qualified(name), columns, TableOptions, BinaryCollation[maria])
 }
 
 var reserved = regexp.MustCompile(`\$(\w+)`)
 
 func whereLane(lane subscription.Lane) string {
 	const where = " where subscription = %s and shard = %d and lane = %d"
-	return fmt.Sprintf(where, text(lane.Subscription), lane.Shard, lane.Number)
+	return fmt.Sprintf(where, Text(lane.Subscription), lane.Shard, lane.Number)
 }
 
 // ensure returns a statement that creates the lane's row if it is missing.
-func (d *dialect) ensure(lane subscription.Lane) string {
+func (d *Dialect) ensure(lane subscription.Lane) string {
 	const insert = "insert into %s (subscription, shard, lane, `cursor`) values (%s, %d, %d, '') " +
 		"on duplicate key update lane = lane; "
-	return fmt.Sprintf(insert, d.qualified(cursors), text(lane.Subscription), lane.Shard, lane.Number)
+	return fmt.Sprintf(insert, d.Qualified(CursorsTable), Text(lane.Subscription), lane.Shard, lane.Number)
 }
 
 // LoadCheckpoint creates the internal tables and the lane's row if they are missing, and waits for the row's lock.
-func (d *dialect) LoadCheckpoint(ctx context.Context, s *session, lane subscription.Lane) (*sqlsink.Checkpoint, error) {
+func (d *Dialect) LoadCheckpoint(ctx context.Context, s *Session, lane subscription.Lane) (*sqlsink.Checkpoint, error) {
 	if err := d.createInternalTables(ctx, s); err != nil {
 		return nil, err
 	}
@@ -84,20 +84,20 @@ func (d *dialect) LoadCheckpoint(ctx context.Context, s *session, lane subscript
 
 // LockCheckpoint begins a transaction and locks the lane's row. It does not wait for another transaction's lock,
 // because connections are scarce and the lock holder may need another one to finish.
-func (d *dialect) LockCheckpoint(ctx context.Context, s *session, lane subscription.Lane,
+func (d *Dialect) LockCheckpoint(ctx context.Context, s *Session, lane subscription.Lane,
 	meanwhile func()) (*sqlsink.Checkpoint, error) {
 	return sqlsink.Overlap(func() (*sqlsink.Checkpoint, error) { return d.lock(ctx, s, lane, false) }, meanwhile)
 }
 
 // lock begins a transaction and locks the lane's row. It returns ErrMoved if there is no row. It waits for another
 // transaction's lock only if wait is set.
-func (d *dialect) lock(ctx context.Context, s *session, lane subscription.Lane, wait bool) (*sqlsink.Checkpoint, error) {
+func (d *Dialect) lock(ctx context.Context, s *Session, lane subscription.Lane, wait bool) (*sqlsink.Checkpoint, error) {
 	how, first := " for update nowait; ", ""
 	if wait {
 		how, first = " for update; ", d.ensure(lane)
 	}
-	results, err := s.query(ctx, d.pool.begin+first+
-		"select counter, `cursor`, paused, mark, table_name is not null from "+d.qualified(cursors)+whereLane(lane)+how+
+	results, err := s.Query(ctx, d.Pool.BeginSQL+first+
+		"select counter, `cursor`, paused, mark, table_name is not null from "+d.Qualified(CursorsTable)+whereLane(lane)+how+
 		"select table_comment from information_schema.tables"+d.whereTable())
 	r := &sqlsink.Checkpoint{}
 	var dbErr *driver.MySQLError
@@ -119,7 +119,7 @@ func (d *dialect) lock(ctx context.Context, s *session, lane subscription.Lane, 
 }
 
 // tableID identifies a table by the result of the query for its comment.
-func tableID(comment result) sqlsink.TableID {
+func tableID(comment Result) sqlsink.TableID {
 	if len(comment) == 0 {
 		return sqlsink.TableID{}
 	}
@@ -128,15 +128,15 @@ func tableID(comment result) sqlsink.TableID {
 
 // confirmLost verifies that the table has been dropped or replaced. During ALTER TABLE, MariaDB's catalog can briefly
 // omit the table. Reading from the table waits for the statement to finish.
-func (d *dialect) confirmLost(ctx context.Context, s *session, r *sqlsink.Checkpoint) error {
-	_, err := s.query(ctx, "select 1 from "+d.target()+" limit 0")
+func (d *Dialect) confirmLost(ctx context.Context, s *Session, r *sqlsink.Checkpoint) error {
+	_, err := s.Query(ctx, "select 1 from "+d.target()+" limit 0")
 	var dbErr *driver.MySQLError
 	if errors.As(err, &dbErr) && dbErr.Number == 1146 {
 		return nil
 	} else if err != nil {
 		return err
 	}
-	results, err := s.query(ctx, "select table_comment from information_schema.tables"+d.whereTable())
+	results, err := s.Query(ctx, "select table_comment from information_schema.tables"+d.whereTable())
 	if err == nil {
 		r.Current = tableID(results[0])
 	}
@@ -146,42 +146,42 @@ func (d *dialect) confirmLost(ctx context.Context, s *session, r *sqlsink.Checkp
 // SaveCheckpoint queues the statement that writes the checkpoint at the end of a batch. If a managed table has been
 // replaced since the row was locked, the counter becomes NULL and the transaction fails. Once the batch's statements
 // have run, their locks prevent a replacement.
-func (d *dialect) SaveCheckpoint(_ context.Context, s *session, lane subscription.Lane, locked *sqlsink.Checkpoint,
+func (d *Dialect) SaveCheckpoint(_ context.Context, s *Session, lane subscription.Lane, locked *sqlsink.Checkpoint,
 	next []byte) error {
 	counter, mark, now := "counter + 1", "null", locked.Current
 	if now.Exists {
-		mark = text(now.Mark)
+		mark = Text(now.Mark)
 	}
 	if now.Mark != "" {
 		counter = fmt.Sprintf("case when exists (select 1 from information_schema.tables%s "+
 			"and table_comment like '%% %s,%%') then counter + 1 end", d.whereTable(), now.Mark)
 	}
-	s.script.add(fmt.Sprintf("update %s set counter = %s, `cursor` = %s, table_name = %s, mark = %s%s",
-		d.qualified(cursors), counter, appendBytes(nil, next), text(d.target()), mark, whereLane(lane)))
+	s.Script.Add(fmt.Sprintf("update %s set counter = %s, `cursor` = %s, table_name = %s, mark = %s%s",
+		d.Qualified(CursorsTable), counter, appendBytes(nil, next), Text(d.target()), mark, whereLane(lane)))
 	return nil
 }
 
 // ResetCheckpoint queues the statement that moves the checkpoint to the start.
-func (d *dialect) ResetCheckpoint(_ context.Context, s *session, lane subscription.Lane) error {
+func (d *Dialect) ResetCheckpoint(_ context.Context, s *Session, lane subscription.Lane) error {
 	const reset = " set counter = counter + 1, `cursor` = '', table_name = null, mark = null"
-	s.script.add("update " + d.qualified(cursors) + reset + whereLane(lane))
+	s.Script.Add("update " + d.Qualified(CursorsTable) + reset + whereLane(lane))
 	return nil
 }
 
 // PauseCheckpoint queues a transaction that sets or clears the pause flag.
-func (d *dialect) PauseCheckpoint(ctx context.Context, s *session, lane subscription.Lane, paused bool) error {
+func (d *Dialect) PauseCheckpoint(ctx context.Context, s *Session, lane subscription.Lane, paused bool) error {
 	if err := d.createInternalTables(ctx, s); err != nil {
 		return err
 	}
 	change := fmt.Sprintf("update %s set counter = counter + 1, paused = %t%s and (paused or %[2]t)",
-		d.qualified(cursors), paused, whereLane(lane))
-	s.script.add(begin + d.ensure(lane) + change)
+		d.Qualified(CursorsTable), paused, whereLane(lane))
+	s.Script.Add(begin + d.ensure(lane) + change)
 	return nil
 }
 
 // ListCheckpoints returns the cursors of all subscriptions for a shard.
-func (d *dialect) ListCheckpoints(ctx context.Context, s *session, shard uint32) (map[subscription.Lane][]byte, error) {
-	results, err := s.query(ctx, fmt.Sprintf("select subscription, lane, `cursor` from %s where shard = %d", d.qualified(cursors), shard))
+func (d *Dialect) ListCheckpoints(ctx context.Context, s *Session, shard uint32) (map[subscription.Lane][]byte, error) {
+	results, err := s.Query(ctx, fmt.Sprintf("select subscription, lane, `cursor` from %s where shard = %d", d.Qualified(CursorsTable), shard))
 	if err != nil {
 		return nil, err
 	}

@@ -37,7 +37,7 @@ func TestRebuildKeepsForeignKeys(t *testing.T) {
 	onBoth(t, func(t *testing.T, d *database) {
 		db, all := d.suite(t), []event{{"", "a", `{"total": 1}`}, {"", "b", `{"total": 4.5}`}}
 		db.Worker(orders, "o").Advance(all...)
-		db.Exec("create table items (of_order varchar(768) collate "+binaryCollation[d.maria]+
+		db.Exec("create table items (of_order varchar(768) collate "+BinaryCollation[d.maria]+
 			" primary key, foreign key (of_order) references orders (id))",
 			"insert into items values ('a')", "update orders set total = 2")
 		if notes, err := db.Sink(orders).Rebuildable(t.Context()); err != nil || len(notes) != 1 || !strings.Contains(notes[0], "items") {

@@ -16,7 +16,7 @@ import (
 type conversion struct{ exact, asText string }
 
 // retypes returns the conversions that make the copies of captured columns follow a change of type.
-func (d *dialect) retypes(t *table, b *sqlsink.Batch, maria bool) (all []conversion) {
+func (d *Dialect) retypes(t *table, b *sqlsink.Batch, maria bool) (all []conversion) {
 	if b == nil || d.plan.NoCreate {
 		return nil
 	}
@@ -30,7 +30,7 @@ func (d *dialect) retypes(t *table, b *sqlsink.Batch, maria bool) (all []convers
 			if c.notNull {
 				to += " not null"
 			}
-			return fmt.Sprintf("alter table %s modify column %s %s comment %s", d.target(), quote(c.name), to, text(origin.Mark(typeOf(origin))))
+			return fmt.Sprintf("alter table %s modify column %s %s comment %s", d.target(), Quote(c.name), to, Text(origin.Mark(typeOf(origin))))
 		}
 		fallback := "longtext"
 		if d.isKey(c.name) {
@@ -42,11 +42,11 @@ func (d *dialect) retypes(t *table, b *sqlsink.Batch, maria bool) (all []convers
 }
 
 // retype runs conversions.
-func (d *dialect) retype(ctx context.Context, s *session, all []conversion) error {
+func (d *Dialect) retype(ctx context.Context, s *Session, all []conversion) error {
 	for _, c := range all {
-		err := s.run(ctx, c.exact)
+		err := s.Run(ctx, c.exact)
 		if dbErr := (*driver.MySQLError)(nil); errors.As(err, &dbErr) && faultOf[dbErr.Number] == subscription.FaultEvent {
-			err = s.run(ctx, c.asText)
+			err = s.Run(ctx, c.asText)
 		}
 		if err != nil {
 			return err
@@ -71,12 +71,12 @@ type mappedTypes struct {
 }
 
 // copyType returns the type that a mirror gives to a captured column, adjusted so that a key needs no prefix index.
-func (d *dialect) copyType(column string, origin sqlsink.Origin, maria bool) string {
-	server := &serverCatalog{serverInfo: &serverInfo{maria: maria}}
+func (d *Dialect) copyType(column string, origin sqlsink.Origin, maria bool) string {
+	server := &ServerCatalog{ServerInfo: &ServerInfo{Maria: maria}}
 	mapped := d.mapped.Load()
 	if mapped == nil || mapped.def != origin.Table {
 		mapped = &mappedTypes{def: origin.Table}
-		mapped.types, _ = server.columnTypes(origin.Table)
+		mapped.types, _ = server.ColumnTypes(origin.Table)
 		d.mapped.Store(mapped)
 	}
 	of := "longtext"
@@ -89,11 +89,11 @@ func (d *dialect) copyType(column string, origin sqlsink.Origin, maria bool) str
 		}
 		return of
 	}
-	t, limit := parseType(of), maxKeyBytes/len(d.plan.Keys)
-	switch size := server.maxBytes(t); {
+	t, limit := ParseType(of), MaxKeyBytes/len(d.plan.Keys)
+	switch size := server.MaxBytes(t); {
 	case size > 0 && size <= limit:
 		return of
-	case t.kind() == tabledef.Bytes:
+	case t.Kind() == tabledef.Bytes:
 		return fmt.Sprintf("varbinary(%d)", limit)
 	}
 	return d.textKey(maria)

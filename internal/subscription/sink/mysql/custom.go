@@ -68,7 +68,7 @@ func appendValue(dst []byte, v filter.Result) ([]byte, error) {
 
 // validateCalls has the server validate the custom statements. Each must be a single statement with one parameter per
 // argument.
-func (d *dialect) validateCalls(ctx context.Context, s *session) ([]call, error) {
+func (d *Dialect) validateCalls(ctx context.Context, s *Session) ([]call, error) {
 	if known := d.calls.Load(); known != nil {
 		return *known, nil
 	}
@@ -97,7 +97,7 @@ func (d *dialect) validateCalls(ctx context.Context, s *session) ([]call, error)
 
 // parameters prepares a single statement and returns its number of parameters. The server checks privileges and names,
 // but executes nothing.
-func (s *session) parameters(ctx context.Context, statement string) (n int, err error) {
+func (s *Session) parameters(ctx context.Context, statement string) (n int, err error) {
 	err = s.Raw(func(c any) error {
 		read, err := c.(driver.ConnPrepareContext).PrepareContext(ctx, statement)
 		if err != nil {
@@ -109,7 +109,7 @@ func (s *session) parameters(ctx context.Context, statement string) (n int, err 
 	return n, err
 }
 
-func (d *dialect) inStatement(s *sqlsink.Statement, err error) error {
+func (d *Dialect) inStatement(s *sqlsink.Statement, err error) error {
 	var f *subscription.Failure
 	if err = d.Failure(err); errors.As(err, &f) {
 		f.Message = s.Field + ": " + f.Message
@@ -127,7 +127,7 @@ const (
 
 // PrepareCalls returns the function that runs the custom statements. It has the server validate them first if that has
 // not been done.
-func (d *dialect) PrepareCalls(ctx context.Context, s *session) (_ sqlsink.Caller, ended bool, err error) {
+func (d *Dialect) PrepareCalls(ctx context.Context, s *Session) (_ sqlsink.Caller, ended bool, err error) {
 	var parsed []call
 	if cached := d.calls.Load(); cached != nil {
 		parsed = *cached
@@ -140,24 +140,24 @@ func (d *dialect) PrepareCalls(ctx context.Context, s *session) (_ sqlsink.Calle
 }
 
 // releaseSavepoint sends the queued statements, and checks that the custom statements have not ended the transaction.
-func (s *session) releaseSavepoint(ctx context.Context) error {
+func (s *Session) releaseSavepoint(ctx context.Context) error {
 	s.guarded = false
 	if err := s.sendQueued(ctx); err != nil {
 		return err
 	}
-	err := s.checkImplicitCommit(ctx, s.run(ctx, release))
+	err := s.checkImplicitCommit(ctx, s.Run(ctx, release))
 	if f := (*subscription.Failure)(nil); errors.As(err, &f) {
-		return cmp.Or(s.run(ctx, "commit"), err) // all statements ran; commit the checkpoint to avoid repeats
+		return cmp.Or(s.Run(ctx, "commit"), err) // all statements ran; commit the checkpoint to avoid repeats
 	}
 	return err
 }
 
 // runCalls sends the statements of several events together. The statements of a single event are sent one at a time, so
 // that a failure can name its statement.
-func (d *dialect) runCalls(ctx context.Context, s *session, parsed []call, w *sqlsink.Work) error {
+func (d *Dialect) runCalls(ctx context.Context, s *Session, parsed []call, w *sqlsink.Work) error {
 	// The lanes take turns on an extra row of the checkpoint table. Unlike GET_LOCK, a row lock ends with the transaction.
-	s.script.add(strings.TrimSuffix(d.ensure(subscription.Lane{Subscription: w.Subscription + "/lock"}), "; "))
-	s.script.add(savepoint)
+	s.Script.Add(strings.TrimSuffix(d.ensure(subscription.Lane{Subscription: w.Subscription + "/lock"}), "; "))
+	s.Script.Add(savepoint)
 	s.guarded = true
 	for _, c := range w.Calls {
 		statement, err := parsed[c.Number()].bind(c.Args)
@@ -165,13 +165,13 @@ func (d *dialect) runCalls(ctx context.Context, s *session, parsed []call, w *sq
 			return d.inStatement(c.Statement, err)
 		}
 		if w.Events > 1 {
-			s.script.add(statement)
+			s.Script.Add(statement)
 			continue
 		}
 		if err := s.sendQueued(ctx); err != nil {
 			return err
 		}
-		if err := s.run(ctx, statement); err != nil {
+		if err := s.Run(ctx, statement); err != nil {
 			return d.inStatement(c.Statement, s.checkImplicitCommit(ctx, err))
 		}
 	}
@@ -180,12 +180,12 @@ func (d *dialect) runCalls(ctx context.Context, s *session, parsed []call, w *sq
 
 // checkImplicitCommit returns a FaultStop failure if a statement has committed the batch's transaction, and err
 // otherwise.
-func (s *session) checkImplicitCommit(ctx context.Context, err error) error {
+func (s *Session) checkImplicitCommit(ctx context.Context, err error) error {
 	var dbErr *mysqldriver.MySQLError
 	if !errors.As(err, &dbErr) || dbErr.Number == 1213 || dbErr.Number == 1205 || outcomeUnknown(err) {
 		return err // these also end the transaction, but roll it back
 	}
-	if !errors.As(s.run(ctx, release), &dbErr) || dbErr.Number != errNoSavepoint {
+	if !errors.As(s.Run(ctx, release), &dbErr) || dbErr.Number != errNoSavepoint {
 		return err
 	}
 	return &subscription.Failure{Fault: subscription.FaultStop, Message: "a statement ended the transaction, " +

@@ -20,7 +20,8 @@ type numberSize struct {
 	large bool
 }
 
-const maxDigits, maxScale = 65, 30
+// MaxDigits and maxScale limit the precision and the scale of a decimal.
+const MaxDigits, maxScale = 65, 30
 
 func (z *numberSize) add(v filter.Result) {
 	s := v.Text
@@ -45,7 +46,7 @@ func (z numberSize) String() string {
 	if scale == 1 { // monetary amounts need two, even if the first value has one
 		scale = 2
 	}
-	return fmt.Sprintf("decimal(%d,%d)", maxDigits, scale)
+	return fmt.Sprintf("decimal(%d,%d)", MaxDigits, scale)
 }
 
 // requirement is the kind and size of the values that a batch has for a column.
@@ -57,7 +58,7 @@ type requirement struct {
 }
 
 // requirements examines the batch's values for columns that are missing or may need widening. The names are sorted.
-func (d *dialect) requirements(t *table, b *sqlsink.Batch) (names []string, all map[string]*requirement) {
+func (d *Dialect) requirements(t *table, b *sqlsink.Batch) (names []string, all map[string]*requirement) {
 	kinds := b.Kinds(d.plan, func(name string) bool { c := t.find(name); return c == nil || c.scale >= 0 })
 	all = make(map[string]*requirement, len(kinds))
 	for _, name := range kinds.Names() {
@@ -88,7 +89,7 @@ func (d *dialect) requirements(t *table, b *sqlsink.Batch) (names []string, all 
 }
 
 // typeOf returns the type and comment for a new column, or "" if the type is not known yet.
-func (d *dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
+func (d *Dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 	if w == nil {
 		w = &requirement{}
 	}
@@ -102,7 +103,7 @@ func (d *dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 		return c.Type + " comment 'Gesta'"
 	case w.origin.Table != nil:
 		of := d.copyType(c.Name, w.origin, maria)
-		return of + " comment " + text(w.origin.Mark(of))
+		return of + " comment " + Text(w.origin.Mark(of))
 	case c.Document:
 		return "longtext comment 'Gesta: JSON'" // accepts values that json rejects, and preserves all digits
 	case c.Whole:
@@ -112,7 +113,7 @@ func (d *dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 	case key && (kind == filter.Text || kind == filter.JSON):
 		return d.textKey(maria) + " comment 'Gesta'"
 	case key && kind == filter.Bytes:
-		return fmt.Sprintf("varbinary(%d) comment 'Gesta'", maxKeyBytes/len(d.plan.Keys))
+		return fmt.Sprintf("varbinary(%d) comment 'Gesta'", MaxKeyBytes/len(d.plan.Keys))
 	}
 	return map[filter.Kind]string{
 		filter.Bool: "boolean comment 'Gesta'", filter.Text: "longtext comment 'Gesta'",
@@ -121,33 +122,34 @@ func (d *dialect) typeOf(c *sqlsink.Column, w *requirement, maria bool) string {
 	}[kind]
 }
 
-func (d *dialect) isKey(column string) bool {
+func (d *Dialect) isKey(column string) bool {
 	return slices.ContainsFunc(d.plan.Keys, func(k sqlsink.Column) bool { return k.Name == column })
 }
 
 // textKey returns the type of a key column for strings.
-func (d *dialect) textKey(maria bool) string {
-	return fmt.Sprintf("varchar(%d) character set utf8mb4 collate %s", maxKeyBytes/4/len(d.plan.Keys), binaryCollation[maria])
+func (d *Dialect) textKey(maria bool) string {
+	return fmt.Sprintf("varchar(%d) character set utf8mb4 collate %s", MaxKeyBytes/4/len(d.plan.Keys), BinaryCollation[maria])
 }
 
-// maxKeyBytes is the maximum size of an index key.
-const maxKeyBytes = 3072
+// MaxKeyBytes is the maximum size of an index key.
+const MaxKeyBytes = 3072
 
-// binaryCollation holds the collation that distinguishes all strings. The map key is true for MariaDB.
-var binaryCollation = map[bool]string{false: "utf8mb4_0900_bin", true: "utf8mb4_nopad_bin"}
+// BinaryCollation holds the collation that distinguishes all strings. The map key is true for MariaDB.
+var BinaryCollation = map[bool]string{false: "utf8mb4_0900_bin", true: "utf8mb4_nopad_bin"}
 
-const options = " engine=InnoDB default charset=utf8mb4"
+// TableOptions follows the columns in every CREATE TABLE statement.
+const TableOptions = " engine=InnoDB default charset=utf8mb4"
 
 // create returns the CREATE TABLE statement, with the columns whose types are known. It returns "" if the type of a key
 // column is not known yet.
-func (d *dialect) create(names []string, wants map[string]*requirement, maria bool) string {
+func (d *Dialect) create(names []string, wants map[string]*requirement, maria bool) string {
 	var columns, keys []string
 	for _, c := range d.plan.Keys {
 		of := d.typeOf(&c, wants[c.Name], maria)
 		if of == "" {
 			return ""
 		}
-		columns, keys = append(columns, quote(c.Name)+" "+notNull(of)), append(keys, quote(c.Name))
+		columns, keys = append(columns, Quote(c.Name)+" "+notNull(of)), append(keys, Quote(c.Name))
 	}
 	others := slices.Clone(d.plan.Columns)
 	for _, name := range names {
@@ -158,12 +160,12 @@ func (d *dialect) create(names []string, wants map[string]*requirement, maria bo
 	}
 	for _, c := range others {
 		if of := d.typeOf(&c, wants[c.Name], maria); of != "" {
-			columns = append(columns, quote(c.Name)+" "+of)
+			columns = append(columns, Quote(c.Name)+" "+of)
 		}
 	}
-	comment := text(commentOf(rand.Text(), len(columns)))
+	comment := Text(commentOf(rand.Text(), len(columns)))
 	return fmt.Sprintf("create table if not exists %s (%s, primary key (%s))%s comment=%s",
-		d.target(), strings.Join(columns, ", "), strings.Join(keys, ", "), options, comment)
+		d.target(), strings.Join(columns, ", "), strings.Join(keys, ", "), TableOptions, comment)
 }
 
 // notNull adds the constraint to a result of typeOf.
@@ -174,7 +176,7 @@ func notNull(of string) string {
 
 // neededDDL returns the DDL statements that a batch needs and that are permitted. If b is nil, it returns those that do
 // not depend on events.
-func (d *dialect) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
+func (d *Dialect) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
 	switch {
 	case d.live != "" && !t.exists:
 		return d.copyTable()
@@ -195,14 +197,14 @@ func (d *dialect) neededDDL(t *table, b *sqlsink.Batch, maria bool) []string {
 }
 
 // alter returns statements that add a batch's new columns and widen numeric ones.
-func (d *dialect) alter(t *table, names []string, wants map[string]*requirement, maria bool) (all []string) {
+func (d *Dialect) alter(t *table, names []string, wants map[string]*requirement, maria bool) (all []string) {
 	var parts []string
 	added := 0
 	for _, name := range names {
 		c, has := d.plan.Column(name), t.find(name)
 		switch w := wants[name]; {
 		case has == nil:
-			parts, added = append(parts, fmt.Sprintf("add column %s %s", quote(name), d.typeOf(&c, w, maria))), added+1
+			parts, added = append(parts, fmt.Sprintf("add column %s %s", Quote(name), d.typeOf(&c, w, maria))), added+1
 		case has.scale >= 0 && w.kind == filter.Number && !has.holds(w.size):
 			// grow in steps, because altering a large table is slow
 			w.size.scale = max(w.size.scale, min(2*has.scale, maxScale))
@@ -210,14 +212,14 @@ func (d *dialect) alter(t *table, names []string, wants map[string]*requirement,
 			if has.required {
 				of = notNull(of)
 			}
-			parts = append(parts, fmt.Sprintf("modify column %s %s", quote(has.name), of))
+			parts = append(parts, fmt.Sprintf("modify column %s %s", Quote(has.name), of))
 		}
 	}
 	if len(parts) > 0 {
 		all = append(all, "alter table "+d.target()+" "+strings.Join(parts, ", "))
 	}
 	if added > 0 { // separate, because ADD COLUMN is instant only on its own
-		all = append(all, fmt.Sprintf("alter table %s comment=%s", d.target(), text(commentOf(t.mark, t.createdColumns+added))))
+		all = append(all, fmt.Sprintf("alter table %s comment=%s", d.target(), Text(commentOf(t.mark, t.createdColumns+added))))
 	}
 	return all
 }
@@ -228,20 +230,20 @@ func (c *column) holds(z numberSize) bool {
 }
 
 // EnsureTable creates a missing table if its types do not depend on events, and validates the table.
-func (d *dialect) EnsureTable(ctx context.Context, s *session, _ *sqlsink.Checkpoint) error {
+func (d *Dialect) EnsureTable(ctx context.Context, s *Session, _ *sqlsink.Checkpoint) error {
 	_, err := d.prepare(ctx, s, nil)
 	return err
 }
 
 // Prepare returns the writer for a batch. Unless the cached catalog data is sufficient, it ends the transaction first,
 // because DDL would commit it.
-func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ sqlsink.Writer, ended bool, err error) {
+func (d *Dialect) Prepare(ctx context.Context, s *Session, b *sqlsink.Batch) (_ sqlsink.Writer, ended bool, err error) {
 	if err := checkFieldNames(b.Columns); err != nil {
 		return nil, false, err
 	}
 	t := d.known.Load()
-	if ended = t == nil || !t.exists || t.writesJSONNull(b) || len(d.neededDDL(t, b, s.info.maria)) > 0 ||
-		len(d.retypes(t, b, s.info.maria)) > 0; ended {
+	if ended = t == nil || !t.exists || t.writesJSONNull(b) || len(d.neededDDL(t, b, s.Info.Maria)) > 0 ||
+		len(d.retypes(t, b, s.Info.Maria)) > 0; ended {
 		s.Rollback()
 		if t, err = d.prepare(ctx, s, b); err != nil {
 			return nil, true, err
@@ -252,12 +254,12 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 
 // prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
 // the table only if its types do not depend on events. Another worker may do the same concurrently.
-func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*table, error) {
+func (d *Dialect) prepare(ctx context.Context, s *Session, b *sqlsink.Batch) (*table, error) {
 	t, err := d.read(ctx, s, d.name())
 	if err != nil {
 		return nil, err
 	}
-	if change, retypes := d.neededDDL(t, b, s.info.maria), d.retypes(t, b, s.info.maria); len(change)+len(retypes) > 0 {
+	if change, retypes := d.neededDDL(t, b, s.Info.Maria), d.retypes(t, b, s.Info.Maria); len(change)+len(retypes) > 0 {
 		if err := b.CheckOneType(); err != nil {
 			return nil, err
 		}
@@ -265,7 +267,7 @@ func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*t
 			return nil, err
 		}
 		for _, definition := range change {
-			if err := s.run(ctx, definition); err != nil {
+			if err := s.Run(ctx, definition); err != nil {
 				return nil, err
 			}
 		}

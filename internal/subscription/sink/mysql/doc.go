@@ -1,5 +1,6 @@
 // Package mysql is the MySQL and MariaDB dialect of the SQL sink. Package sqlsink implements the delivery protocol and
-// maps events to row changes. Start with Pools.Open in txsink.go.
+// maps events to row changes. Start with Pools.Open in txsink.go. The other exported names are for package
+// mirror/mysql, which shares the connections, the checkpoints and the type mapping.
 //
 // # Guarantees
 //
@@ -17,18 +18,9 @@
 // below half of max_allowed_packet. If an insert would be checked against more than the column types and the key, the
 // keys are looked up first.
 //
-// # Mirror
-//
-// The files mirror*.go implement mirror.Dialect. Mirrors have their own connection pool, on which foreign keys are
-// disabled. Each schema change is one atomic statement, and a user-level lock excludes other leaders while DDL has
-// ended the transaction. A value is converted according to the actual type of its column, and rejected if the server
-// would round or truncate it. Triggers cannot be disabled, so mirrortriggers.go determines what they change, and
-// mirrorrepair.go reverts that within the transaction.
-//
 // # Internal tables
 //
 //	gesta_cursors   one row per lane: counter, checkpoint, pause flag and target table
-//	gesta_tables    one row per mirrored table
 //	gesta_deleted   keys and versions of deleted rows, for tables with a version column
 //
 // They are in the database of the target table. MySQL has no table ID that survives ALTER TABLE, so a managed table

@@ -47,12 +47,12 @@ var faultOf = func() map[uint16]subscription.Fault {
 }()
 
 // Failure classifies an error.
-func (d *dialect) Failure(err error) error {
+func (d *Dialect) Failure(err error) error {
 	if subscription.Classified(err) {
 		return err
 	}
 	oneLine := strings.ReplaceAll(err.Error(), "\n", "; ")
-	f := &subscription.Failure{Fault: subscription.FaultSink, Message: d.pool.secrets.Redact(oneLine)}
+	f := &subscription.Failure{Fault: subscription.FaultSink, Message: d.Pool.secrets.Redact(oneLine)}
 	var dbErr *driver.MySQLError
 	if !errors.As(err, &dbErr) {
 		if errors.Is(err, driver.ErrPktTooLarge) {
@@ -61,7 +61,7 @@ func (d *dialect) Failure(err error) error {
 		return f
 	}
 	f.Fault, f.Code = faultOf[dbErr.Number], strconv.Itoa(int(dbErr.Number))
-	f.Message = d.pool.secrets.Redact(dbErr.Message + d.hint(dbErr))
+	f.Message = d.Pool.secrets.Redact(dbErr.Message + d.hint(dbErr))
 	if dbErr.Number == 1054 && d.plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
 	}
@@ -70,37 +70,37 @@ func (d *dialect) Failure(err error) error {
 	}
 	for _, number := range readOnly {
 		if dbErr.Number == number {
-			d.pool.renew()
+			d.Pool.Renew()
 		}
 	}
 	return f
 }
 
 // hint returns the remedy for an error, if there is one.
-func (d *dialect) hint(e *driver.MySQLError) string {
+func (d *Dialect) hint(e *driver.MySQLError) string {
 	switch e.Number {
 	case 1044, 1142:
 		privileges := "SELECT, INSERT, UPDATE, DELETE, CREATE, ALTER"
 		if d.plan.AllowDrop || strings.Contains(e.Message, "DROP") { // the message names the missing privilege
 			privileges += ", DROP"
 		}
-		return fmt.Sprintf("; to grant access, run: GRANT %s ON %s.* TO %s", privileges, quote(d.database), text(d.pool.user))
+		return fmt.Sprintf("; to grant access, run: GRANT %s ON %s.* TO %s", privileges, Quote(d.Database), Text(d.Pool.User))
 	case 1665:
 		return "; set the server's binlog_format to ROW or MIXED"
 	}
 	return ""
 }
 
-// quoted matches the quoted names in a server message, in any language.
-var quoted = regexp.MustCompile("['`]([^'`]+)['`]")
+// QuotedName matches the quoted names in a server message, in any language.
+var QuotedName = regexp.MustCompile("['`]([^'`]+)['`]")
 
 // columnIn extracts the column name from an error message. The server does not report it in any other way.
-func (d *dialect) columnIn(words string) (name string) {
+func (d *Dialect) columnIn(words string) (name string) {
 	t := d.known.Load()
 	if t == nil {
 		return ""
 	}
-	for _, at := range quoted.FindAllStringSubmatch(words, -1) {
+	for _, at := range QuotedName.FindAllStringSubmatch(words, -1) {
 		if t.find(at[1]) != nil {
 			name = at[1]
 		}

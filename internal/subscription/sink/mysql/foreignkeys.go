@@ -12,15 +12,15 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-var _ sqlsink.ForeignKeyEnforcer[*session] = (*dialect)(nil)
+var _ sqlsink.ForeignKeyEnforcer[*Session] = (*Dialect)(nil)
 
 // ForeignKeys returns the foreign keys between the tables of the target table's database.
-func (d *dialect) ForeignKeys(ctx context.Context, s *session) (target string, all []sqlsink.ForeignKey, _ error) {
-	results, err := s.query(ctx, "select table_name from information_schema.tables"+d.whereTable()+`;
+func (d *Dialect) ForeignKeys(ctx context.Context, s *Session) (target string, all []sqlsink.ForeignKey, _ error) {
+	results, err := s.Query(ctx, "select table_name from information_schema.tables"+d.whereTable()+`;
 		select constraint_name, table_name, referenced_table_name, delete_rule not in ('RESTRICT', 'NO ACTION'),
 			update_rule not in ('RESTRICT', 'NO ACTION') and not unique_constraint_name <=> 'PRIMARY'
 		from information_schema.referential_constraints
-		where constraint_schema = `+text(d.database)+" and unique_constraint_schema = "+text(d.database))
+		where constraint_schema = `+Text(d.Database)+" and unique_constraint_schema = "+Text(d.Database))
 	if err != nil || len(results[0]) == 0 {
 		return "", nil, err
 	}
@@ -36,7 +36,7 @@ func (d *dialect) ForeignKeys(ctx context.Context, s *session) (target string, a
 var constraintInMessage = regexp.MustCompile("CONSTRAINT `((?:[^`]|``)+)` FOREIGN KEY")
 
 // ViolatedForeignKey returns the constraint that rejected the write of a parent or child row.
-func (*dialect) ViolatedForeignKey(err error) string {
+func (*Dialect) ViolatedForeignKey(err error) string {
 	var dbErr *driver.MySQLError
 	if errors.As(err, &dbErr) && (dbErr.Number == 1451 || dbErr.Number == 1452) {
 		if found := constraintInMessage.FindStringSubmatch(dbErr.Message); found != nil {
@@ -47,19 +47,19 @@ func (*dialect) ViolatedForeignKey(err error) string {
 }
 
 // SuspendForeignKeys disables the checks until the session is released.
-func (*dialect) SuspendForeignKeys(ctx context.Context, s *session) error {
+func (*Dialect) SuspendForeignKeys(ctx context.Context, s *Session) error {
 	s.unchecked = true
-	return s.run(ctx, "set foreign_key_checks = 0")
+	return s.Run(ctx, "set foreign_key_checks = 0")
 }
 
 // restoreForeignKeys reverts SuspendForeignKeys. If that fails, the connection is discarded.
-func (s *session) restoreForeignKeys() {
+func (s *Session) restoreForeignKeys() {
 	if !s.unchecked {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	if s.run(ctx, "set foreign_key_checks = 1") != nil {
-		s.discard()
+	if s.Run(ctx, "set foreign_key_checks = 1") != nil {
+		s.Discard()
 	}
 }

@@ -13,8 +13,8 @@ import (
 // maxNesting is MySQL's limit on the nesting of documents.
 const maxNesting = 100
 
-// jsonTokens yields the offset and the text of each string, number and structural character of a document.
-func jsonTokens(doc []byte) iter.Seq2[int, []byte] {
+// JSONTokens yields the offset and the text of each string, number and structural character of a document.
+func JSONTokens(doc []byte) iter.Seq2[int, []byte] {
 	return func(yield func(int, []byte) bool) {
 		for i, end := 0, 0; i < len(doc); i = end {
 			switch end = i + 1; doc[i] {
@@ -48,13 +48,13 @@ type jsonStep struct {
 	key []byte
 }
 
-// appendJSON appends an expression of MySQL's json type. MySQL's JSON parser converts every fraction to a double, and
+// AppendJSON appends an expression of MySQL's json type. MySQL's JSON parser converts every fraction to a double, and
 // not always to the nearest one. Numbers that it could change are therefore inserted as SQL literals.
-func appendJSON(dst, doc []byte) ([]byte, error) {
+func AppendJSON(dst, doc []byte) ([]byte, error) {
 	const remedy = "; alter the target column to longtext"
 	var path []jsonStep
 	var assignments []byte
-	for _, token := range jsonTokens(doc) {
+	for _, token := range JSONTokens(doc) {
 		top := len(path) - 1
 		switch c := token[0]; {
 		case c == '{' || c == '[':
@@ -72,13 +72,13 @@ func appendJSON(dst, doc []byte) ([]byte, error) {
 			if !ok {
 				return nil, fmt.Errorf("type json cannot store the number %.40s exactly"+remedy, token)
 			}
-			assignments = fmt.Appendf(assignments, ", %s, %s", appendString(nil, jsonPath(path)), literal)
+			assignments = fmt.Appendf(assignments, ", %s, %s", AppendString(nil, jsonPath(path)), literal)
 		}
 	}
 	if assignments == nil {
-		return append(appendString(append(dst, "cast("...), doc), " as json)"...), nil
+		return append(AppendString(append(dst, "cast("...), doc), " as json)"...), nil
 	}
-	return append(append(appendString(append(dst, "json_set("...), doc), assignments...), ')'), nil
+	return append(append(AppendString(append(dst, "json_set("...), doc), assignments...), ')'), nil
 }
 
 func jsonPath(steps []jsonStep) []byte {
@@ -117,7 +117,7 @@ func hasTrailingZeros(number string) bool {
 // numberLiteral returns a double or decimal literal with the value of a number, if there is one.
 func numberLiteral(number string) (literal string, ok bool) {
 	whole, fraction, _ := strings.Cut(strings.TrimPrefix(number, "-"), ".")
-	decimal := sqltext.IsDecimal([]byte(number)) && len(whole)+len(fraction) <= maxDigits && len(fraction) <= maxScale
+	decimal := sqltext.IsDecimal([]byte(number)) && len(whole)+len(fraction) <= MaxDigits && len(fraction) <= maxScale
 	if f, exact := sqltext.ExactFloat(number, 64); exact && !(decimal && (fraction == "" || hasTrailingZeros(number))) {
 		return strconv.FormatFloat(f, 'e', -1, 64), true
 	}

@@ -11,12 +11,12 @@ import (
 type keyReader struct{ *writer }
 
 // ReadKeys begins a read-only transaction with a single snapshot.
-func (d *dialect) ReadKeys(ctx context.Context, s *session) (sqlsink.KeyReader, error) {
+func (d *Dialect) ReadKeys(ctx context.Context, s *Session) (sqlsink.KeyReader, error) {
 	t, err := d.read(ctx, s, d.name())
 	if err != nil || !t.exists {
 		return nil, err
 	}
-	err = s.run(ctx, resetSession+"set transaction isolation level repeatable read; start transaction read only")
+	err = s.Run(ctx, resetSession+"set transaction isolation level repeatable read; start transaction read only")
 	return keyReader{d.writer(s, t, nil)}, err
 }
 
@@ -31,7 +31,7 @@ func (r keyReader) Find(ctx context.Context, keys [][]string) ([][]string, error
 }
 
 func (r keyReader) selectKeys(ctx context.Context, clause string) (keys [][]string, _ error) {
-	results, err := r.session.query(ctx, "select "+joinColumns(r.keys, "?", ", ")+" from "+r.target()+clause)
+	results, err := r.session.Query(ctx, "select "+joinColumns(r.keys, "?", ", ")+" from "+r.target()+clause)
 	if err != nil {
 		return nil, err
 	}

@@ -23,10 +23,11 @@ func appendText(dst []byte, s string) []byte {
 	}
 }
 
-func text(s string) string { return string(appendText(nil, s)) }
+// Text returns a string literal, as appendText writes it.
+func Text(s string) string { return string(appendText(nil, s)) }
 
-// appendString appends a string literal for a session in which backslashes are escape characters.
-func appendString(dst, s []byte) []byte {
+// AppendString appends a string literal for a session in which backslashes are escape characters.
+func AppendString(dst, s []byte) []byte {
 	dst, from := append(dst, '\''), 0
 	for i, c := range s {
 		if c == '\'' || c == '\\' {
@@ -40,20 +41,21 @@ func appendBytes(dst []byte, b []byte) []byte {
 	return append(hex.AppendEncode(append(dst, "x'"...), b), '\'')
 }
 
-func quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
+// Quote returns a quoted identifier.
+func Quote(name string) string { return "`" + strings.ReplaceAll(name, "`", "``") + "`" }
 
-// script collects statements into as few packets as possible.
-type script struct {
-	// limit is the maximum packet size in bytes, unless a single statement is larger.
-	limit   int
+// Script collects statements into as few packets as possible.
+type Script struct {
+	// Limit is the maximum packet size in bytes, unless a single statement is larger.
+	Limit   int
 	packets []string
 	current []byte
 }
 
-// add appends a complete statement.
-func (s *script) add(statement string) {
-	if len(s.current) > 0 && len(s.current)+len(statement) > s.limit {
-		s.flush()
+// Add appends a complete statement.
+func (s *Script) Add(statement string) {
+	if len(s.current) > 0 && len(s.current)+len(statement) > s.Limit {
+		s.Flush()
 	}
 	if len(s.current) > 0 {
 		s.current = append(s.current, "\n;\n"...) // the newline terminates a trailing comment
@@ -61,10 +63,10 @@ func (s *script) add(statement string) {
 	s.current = append(s.current, statement...)
 }
 
-// send executes the completed packets.
-func (s *script) send(ctx context.Context, to *session) error {
+// Send executes the completed packets.
+func (s *Script) Send(ctx context.Context, to *Session) error {
 	for _, packet := range s.packets {
-		if err := to.run(ctx, packet); err != nil {
+		if err := to.Run(ctx, packet); err != nil {
 			return err
 		}
 	}
@@ -72,7 +74,8 @@ func (s *script) send(ctx context.Context, to *session) error {
 	return nil
 }
 
-func (s *script) flush() {
+// Flush completes the current packet.
+func (s *Script) Flush() {
 	if len(s.current) > 0 {
 		s.packets, s.current = append(s.packets, string(s.current)), s.current[:0]
 	}

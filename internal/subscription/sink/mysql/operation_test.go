@@ -47,7 +47,7 @@ func TestATableReplacedWithinABatch(t *testing.T) {
 		}
 		defer c.Release()
 		locked := &sqlsink.Checkpoint{Current: sqlsink.TableID{Exists: true, Mark: mark}}
-		c.script.add(begin + "do 0")
+		c.Script.Add(begin + "do 0")
 		if err := s.dialect.SaveCheckpoint(t.Context(), c, s.Lane, locked, []byte("x")); err != nil {
 			t.Fatal(err)
 		}
@@ -173,7 +173,7 @@ func TestADeadLeader(t *testing.T) {
 			t.Fatal(err)
 		}
 		// The timeout is shortened last, so that it cannot end the session before it has the lock.
-		results, err := dead.query(t.Context(), "select @@wait_timeout; set wait_timeout = 1")
+		results, err := dead.Query(t.Context(), "select @@wait_timeout; set wait_timeout = 1")
 		if err != nil || results[0][0][0].String != fmt.Sprint(idleTransaction) {
 			t.Fatalf("wait_timeout is %v (error %v), want %d", results, err, idleTransaction)
 		}
@@ -204,7 +204,7 @@ func TestAProcedureThatCommits(t *testing.T) {
 			t.Fatal(err)
 		}
 		defer c.Release()
-		results, err := c.query(t.Context(), begin+"select @@sql_mode, @@time_zone, @@autocommit")
+		results, err := c.Query(t.Context(), begin+"select @@sql_mode, @@time_zone, @@autocommit")
 		if err != nil || !strings.Contains(results[0][0][0].String, "STRICT") || results[0][0][1].String != "+00:00" || results[0][0][2].String != "1" {
 			t.Errorf("the procedure's session settings were not reset: %v %v", results, err)
 		}
@@ -220,7 +220,7 @@ func TestReadOnlyServer(t *testing.T) {
 		defer db.exec("set global read_only = 0")
 		sqlsinktest.WantFailure(t, s.Try(event{"", "a", `{"total": 1}`}), subscription.FaultSink, "1290")
 		sqlsinktest.WantFailure(t, s.Reach(t.Context()), subscription.FaultSink, "1290")
-		if n := s.dialect.pool.Stats().OpenConnections; n != 0 {
+		if n := s.dialect.Pool.Stats().OpenConnections; n != 0 {
 			t.Errorf("%d connections to the old server are kept", n)
 		}
 		db.exec("set global read_only = 0")

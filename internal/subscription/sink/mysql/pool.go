@@ -33,15 +33,18 @@ const (
 	maxPacketBytes = 4 << 20
 )
 
-// sessionSettings configures the connections of a pool.
-type sessionSettings struct {
-	// variables adds to, or overrides, the default session variables.
-	variables map[string]string
-	// begin starts a transaction.
-	begin string
+// SessionSettings configures the connections of a pool.
+type SessionSettings struct {
+	// Name identifies the settings. Sinks share a pool only if their settings have the same name.
+	Name string
+	// Variables adds to, or overrides, the default session variables.
+	Variables map[string]string
+	// BeginSQL starts a transaction.
+	BeginSQL string
 }
 
-var defaultSettings = sessionSettings{begin: begin}
+// DefaultSettings are the settings of the sinks that Open returns.
+var DefaultSettings = SessionSettings{BeginSQL: begin}
 
 // variables are the default session variables.
 var variables = map[string]string{
@@ -53,32 +56,32 @@ var variables = map[string]string{
 
 // Pools holds one connection pool per database URL. The zero value is ready to use.
 type Pools struct {
-	pools sqlsink.Pools[*pool]
+	pools sqlsink.Pools[*Pool]
 }
 
-// pool is shared by all sinks with the same URL.
-type pool struct {
+// Pool is shared by all sinks with the same URL.
+type Pool struct {
 	*sql.DB
-	user, database string
+	User, database string
 	secrets        redact.Redactor
 	renewed        atomic.Int32
-	begin          string
+	BeginSQL       string
 
 	infoMu sync.Mutex
-	info   *serverInfo
+	info   *ServerInfo
 }
 
-// serverInfo describes a database server.
-type serverInfo struct {
-	maria   bool
-	version string
+// ServerInfo describes a database server.
+type ServerInfo struct {
+	Maria   bool
+	Version string
 	// packet is the server's max_allowed_packet, in bytes.
 	packet int
 }
 
-// openPool returns a pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors,
+// OpenPool returns a pool for a URL, without connecting. If secretURL is set, the whole URL is redacted from errors,
 // not only its password.
-func openPool(url string, secretURL bool, settings sessionSettings) (*pool, error) {
+func OpenPool(url string, secretURL bool, settings SessionSettings) (*Pool, error) {
 	address, err := base.Parse(url)
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %w", err)
@@ -86,7 +89,7 @@ func openPool(url string, secretURL bool, settings sessionSettings) (*pool, erro
 	config := address.Config()
 	config.MultiStatements, config.ClientFoundRows, config.ConnectionAttributes = true, true, "program_name:gesta"
 	maps.Copy(config.Params, variables)
-	maps.Copy(config.Params, settings.variables)
+	maps.Copy(config.Params, settings.Variables)
 	connector, err := driver.NewConnector(config)
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "invalid database URL: %w", err)
@@ -95,8 +98,8 @@ func openPool(url string, secretURL bool, settings sessionSettings) (*pool, erro
 	if secretURL {
 		words = redact.Of(url)
 	}
-	of := &pool{DB: sql.OpenDB(connector), user: address.User, database: address.Database, secrets: words,
-		begin: settings.begin}
+	of := &Pool{DB: sql.OpenDB(connector), User: address.User, database: address.Database, secrets: words,
+		BeginSQL: settings.BeginSQL}
 	of.SetMaxOpenConns(maxConnections)
 	of.SetMaxIdleConns(maxConnections)
 	of.SetConnMaxIdleTime(idleConnection)
@@ -105,11 +108,11 @@ func openPool(url string, secretURL bool, settings sessionSettings) (*pool, erro
 
 // Connections returns the number of open connections in all pools.
 func (p *Pools) Connections() int {
-	return int(p.pools.Sum(func(of *pool) int64 { return int64(of.Stats().OpenConnections) }))
+	return int(p.pools.Sum(func(of *Pool) int64 { return int64(of.Stats().OpenConnections) }))
 }
 
-// renew discards all connections, because the URL may now lead to another server.
-func (p *pool) renew() {
+// Renew discards all connections, because the URL may now lead to another server.
+func (p *Pool) Renew() {
 	p.renewed.Add(1)
 	p.SetMaxIdleConns(0)
 	p.SetMaxIdleConns(maxConnections)
@@ -124,23 +127,23 @@ var version = regexp.MustCompile(`^(\d+)\.(\d+)\.(\d+)`)
 var minVersion = map[bool][3]int{false: {8, 0, 17}, true: {10, 5, 0}}
 
 // detectServer returns the server's flavor and limits, and rejects unsupported versions. The result is cached.
-func (p *pool) detectServer(ctx context.Context, s *session) (*serverInfo, error) {
+func (p *Pool) detectServer(ctx context.Context, s *Session) (*ServerInfo, error) {
 	p.infoMu.Lock()
 	defer p.infoMu.Unlock()
 	if p.info != nil {
 		return p.info, nil
 	}
-	results, err := s.query(ctx, "select version(), @@max_allowed_packet")
+	results, err := s.Query(ctx, "select version(), @@max_allowed_packet")
 	if err != nil {
 		return nil, err
 	}
 	versionString := results[0][0][0].String
-	info := &serverInfo{maria: strings.Contains(strings.ToLower(versionString), "mariadb"), version: versionString}
+	info := &ServerInfo{Maria: strings.Contains(strings.ToLower(versionString), "mariadb"), Version: versionString}
 	info.packet, err = strconv.Atoi(results[0][0][1].String)
 	if err != nil {
 		return nil, err
 	}
-	if least := minVersion[info.maria]; older(versionString, least) {
+	if least := minVersion[info.Maria]; older(versionString, least) {
 		return nil, &subscription.Failure{Fault: subscription.FaultSink,
 			Message: "unsupported server version " + versionString + "; MySQL 8.0.17 or MariaDB 10.5 or later is required"}
 	}

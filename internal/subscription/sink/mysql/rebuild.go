@@ -15,54 +15,54 @@ import (
 )
 
 // Shadow redirects the target to a shadow table in the same database.
-func (d *dialect) Shadow(name string) {
-	d.live, d.plan = d.name(), d.plan.WithTable(d.database+"."+name)
+func (d *Dialect) Shadow(name string) {
+	d.live, d.plan = d.name(), d.plan.WithTable(d.Database+"."+name)
 }
 
 // copyTable returns the statement that creates the shadow table. It gains new columns in the same way as the live
 // table.
-func (d *dialect) copyTable() []string {
-	return []string{fmt.Sprintf("create table if not exists %s like %s", d.target(), d.qualified(d.live))}
+func (d *Dialect) copyTable() []string {
+	return []string{fmt.Sprintf("create table if not exists %s like %s", d.target(), d.Qualified(d.live))}
 }
 
 // Inspect describes the live table.
-func (d *dialect) Inspect(ctx context.Context, s *session) (*sqlsink.Relation, error) {
+func (d *Dialect) Inspect(ctx context.Context, s *Session) (*sqlsink.Relation, error) {
 	t, err := d.read(ctx, s, d.name())
 	if err != nil || !t.exists {
 		return nil, err
 	}
-	results, err := s.query(ctx, fmt.Sprintf(`select distinct table_schema, table_name
+	results, err := s.Query(ctx, fmt.Sprintf(`select distinct table_schema, table_name
 		from information_schema.key_column_usage
 		where referenced_table_schema = %s and referenced_table_name = %s
-		and not (table_schema = %[1]s and table_name = %[2]s)`, text(d.database), text(d.name())))
+		and not (table_schema = %[1]s and table_name = %[2]s)`, Text(d.Database), Text(d.name())))
 	if err != nil {
 		return nil, err
 	}
 	var others []string
 	for _, row := range results[0] {
-		others = append(others, quote(row[0].String)+"."+quote(row[1].String))
+		others = append(others, Quote(row[0].String)+"."+Quote(row[1].String))
 	}
 	triggers := strings.Join(slices.Sorted(maps.Keys(t.triggers)), ", ")
 	return &sqlsink.Relation{BaseTable: !t.view, Triggers: triggers, ReferencedBy: strings.Join(others, ", ")}, nil
 }
 
 // TryShadow creates and drops a shadow table.
-func (d *dialect) TryShadow(ctx context.Context, s *session, name string) error {
-	trial := dialect{pool: d.pool, plan: d.plan, database: d.database}
+func (d *Dialect) TryShadow(ctx context.Context, s *Session, name string) error {
+	trial := Dialect{Pool: d.Pool, plan: d.plan, Database: d.Database}
 	trial.Shadow(name)
-	return s.run(ctx, trial.copyTable()[0]+"; "+trial.drop())
+	return s.Run(ctx, trial.copyTable()[0]+"; "+trial.drop())
 }
 
-func (d *dialect) drop() string { return "drop table if exists " + d.target() }
+func (d *Dialect) drop() string { return "drop table if exists " + d.target() }
 
 // BlockLive adds or widens the live table's columns as the switch requires, then begins a transaction and locks the
 // live checkpoints.
-func (d *dialect) BlockLive(ctx context.Context, s *session, r *subscription.Replacement) (blocked bool, err error) {
+func (d *Dialect) BlockLive(ctx context.Context, s *Session, r *subscription.Replacement) (blocked bool, err error) {
 	if _, err := d.planCopy(ctx, s, true); err != nil {
 		return false, err
 	}
-	_, err = s.query(ctx, begin+fmt.Sprintf("select 1 from %s where subscription = %s order by shard, lane for update",
-		d.qualified(cursors), text(r.Live)))
+	_, err = s.Query(ctx, begin+fmt.Sprintf("select 1 from %s where subscription = %s order by shard, lane for update",
+		d.Qualified(CursorsTable), Text(r.Live)))
 	var dbErr *driver.MySQLError
 	if errors.As(err, &dbErr) && dbErr.Number == 1205 {
 		return false, nil // another node holds the locks
@@ -71,13 +71,13 @@ func (d *dialect) BlockLive(ctx context.Context, s *session, r *subscription.Rep
 }
 
 // DropShadow drops the shadow table. Switch cannot, because DDL ends a transaction.
-func (d *dialect) DropShadow(ctx context.Context, s *session) error {
+func (d *Dialect) DropShadow(ctx context.Context, s *Session) error {
 	s.Rollback()
-	return s.run(ctx, d.drop())
+	return s.Run(ctx, d.drop())
 }
 
 // Progress reads the checkpoints of the live subscription and the rebuild.
-func (d *dialect) Progress(ctx context.Context, s *session, r *subscription.Replacement,
+func (d *Dialect) Progress(ctx context.Context, s *Session, r *subscription.Replacement,
 	lock bool) (*sqlsink.Progress, error) {
 	how := ""
 	if lock {
@@ -85,11 +85,11 @@ func (d *dialect) Progress(ctx context.Context, s *session, r *subscription.Repl
 	}
 	const both = "select subscription, concat(shard, '/', lane), `cursor`, table_name from %s " +
 		"where subscription in (%s, %s) and lane < %d order by subscription, shard, lane%s"
-	results, err := s.query(ctx, fmt.Sprintf(both, d.qualified(cursors), text(r.Live), text(r.Rebuilt), r.Lanes, how))
+	results, err := s.Query(ctx, fmt.Sprintf(both, d.Qualified(CursorsTable), Text(r.Live), Text(r.Rebuilt), r.Lanes, how))
 	if err != nil {
 		return nil, err
 	}
-	p := &sqlsink.Progress{Replacement: *r, Table: d.qualified(d.live)}
+	p := &sqlsink.Progress{Replacement: *r, Table: d.Qualified(d.live)}
 	for _, row := range results[0] {
 		p.Add(row[0].String, row[1].String, []byte(row[2].String), row[3].String)
 	}
@@ -104,7 +104,7 @@ type copyPlan struct {
 
 // planCopy determines the columns to copy. If add is set, it adds or widens columns of a managed live table as needed.
 // Otherwise, it returns nil if that would be necessary, because DDL would end the transaction.
-func (d *dialect) planCopy(ctx context.Context, s *session, add bool) (*copyPlan, error) {
+func (d *Dialect) planCopy(ctx context.Context, s *Session, add bool) (*copyPlan, error) {
 	live, err := d.read(ctx, s, d.live)
 	if err != nil {
 		return nil, err
@@ -143,8 +143,8 @@ func (d *dialect) planCopy(ctx context.Context, s *session, add bool) (*copyPlan
 				comment = "Gesta: JSON"
 			}
 			alter := fmt.Sprintf("alter table %s %s column %s %s comment '%s'",
-				d.qualified(d.live), change, quote(c.name), c.declared, comment)
-			if err := s.run(ctx, alter); err != nil {
+				d.Qualified(d.live), change, Quote(c.name), c.declared, comment)
+			if err := s.Run(ctx, alter); err != nil {
 				return nil, err
 			}
 		}
@@ -153,7 +153,7 @@ func (d *dialect) planCopy(ctx context.Context, s *session, add bool) (*copyPlan
 }
 
 // Switch makes the live table equal to the shadow table, transfers the checkpoints and commits.
-func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replacement) (done bool, err error) {
+func (d *Dialect) Switch(ctx context.Context, s *Session, r *subscription.Replacement) (done bool, err error) {
 	if d.plan.Custom() {
 		return true, d.transferCheckpoints(ctx, s, r, "null")
 	}
@@ -161,27 +161,27 @@ func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replac
 	if err != nil || both == nil {
 		return false, err
 	}
-	w, live := &s.script, d.qualified(d.live)
+	w, live := &s.Script, d.Qualified(d.live)
 	for _, statement := range merge(live, d.target(), both.keys, both.others) {
-		w.add(statement)
+		w.Add(statement)
 	}
 	if d.plan.Version != "" {
-		was, now := text(markOfRows(live, both.live)), text(markOfRows(d.target(), both.rebuilt))
-		w.add(fmt.Sprintf("delete from %s where mark = %s", d.qualified(deleted), was))
-		w.add(fmt.Sprintf("update %s set mark = %s where mark = %s", d.qualified(deleted), was, now))
+		was, now := Text(markOfRows(live, both.live)), Text(markOfRows(d.target(), both.rebuilt))
+		w.Add(fmt.Sprintf("delete from %s where mark = %s", d.Qualified(deleted), was))
+		w.Add(fmt.Sprintf("update %s set mark = %s where mark = %s", d.Qualified(deleted), was, now))
 	}
-	return true, d.transferCheckpoints(ctx, s, r, text(both.live.mark))
+	return true, d.transferCheckpoints(ctx, s, r, Text(both.live.mark))
 }
 
 // transferCheckpoints ends a switch and commits. mark is the live table's mark as an SQL literal.
-func (d *dialect) transferCheckpoints(ctx context.Context, s *session, r *subscription.Replacement, mark string) error {
-	w, of, live := &s.script, d.qualified(cursors), d.qualified(d.live)
-	w.add(fmt.Sprintf("insert into %s (subscription, shard, lane, counter, `cursor`, table_name, mark) "+
+func (d *Dialect) transferCheckpoints(ctx context.Context, s *Session, r *subscription.Replacement, mark string) error {
+	w, of, live := &s.Script, d.Qualified(CursorsTable), d.Qualified(d.live)
+	w.Add(fmt.Sprintf("insert into %s (subscription, shard, lane, counter, `cursor`, table_name, mark) "+
 		"select %s, r.shard, r.lane, 1, r.`cursor`, %s, %s from %[1]s as r "+
 		"where r.subscription = %[5]s and r.`cursor` <> '' on duplicate key update counter = %[1]s.counter + 1, "+
 		"`cursor` = values(`cursor`), table_name = values(table_name), mark = values(mark)",
-		of, text(r.Live), text(live), mark, text(r.Rebuilt)))
-	w.add(d.retire(r.Rebuilt, live))
+		of, Text(r.Live), Text(live), mark, Text(r.Rebuilt)))
+	w.Add(d.retire(r.Rebuilt, live))
 	return s.Commit(ctx)
 }
 
@@ -203,17 +203,17 @@ func merge(into, from string, keys, others []*column) (all []string) {
 }
 
 // Abandon drops the shadow table.
-func (d *dialect) Abandon(ctx context.Context, s *session, subscription string) error {
+func (d *Dialect) Abandon(ctx context.Context, s *Session, subscription string) error {
 	if err := d.createInternalTables(ctx, s); err != nil {
 		return err
 	}
-	return s.run(ctx, begin+d.retire(subscription, "")+"; commit; "+d.drop())
+	return s.Run(ctx, begin+d.retire(subscription, "")+"; commit; "+d.drop())
 }
 
 // retire returns a statement that pauses the rebuild's checkpoints, so that a late worker cannot recreate the shadow
 // table. The rows record which table received the data.
-func (d *dialect) retire(subscription, into string) string {
+func (d *Dialect) retire(subscription, into string) string {
 	const pause = "update %s set counter = counter + 1, paused = true, `cursor` = '', table_name = %s, mark = null " +
 		"where subscription = %s"
-	return fmt.Sprintf(pause, d.qualified(cursors), text(into), text(subscription))
+	return fmt.Sprintf(pause, d.Qualified(CursorsTable), Text(into), Text(subscription))
 }

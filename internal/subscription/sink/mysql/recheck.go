@@ -11,7 +11,7 @@ import (
 
 // Diagnose rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
 // becomes transient or ErrMoved, so that the batch is written again.
-func (d *dialect) Diagnose(ctx context.Context, s *session, _ *sqlsink.Work, err error) error {
+func (d *Dialect) Diagnose(ctx context.Context, s *Session, _ *sqlsink.Work, err error) error {
 	var f *subscription.Failure
 	known := d.known.Load()
 	if !errors.As(err, &f) || known == nil || !known.exists || !mayBeSchemaChange(f) {

@@ -10,91 +10,92 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// session is a connection that runs one transaction at a time. It accepts multi-statement queries.
-type session struct {
+// Session is a connection that runs one transaction at a time. It accepts multi-statement queries.
+type Session struct {
 	*sql.Conn
-	pool *pool
-	info *serverInfo
+	Pool *Pool
+	Info *ServerInfo
 	// generation is the pool's renewal count when the connection was acquired.
 	generation int32
 	// committed is set if the last statement was a COMMIT, so that no rollback is needed.
 	committed bool
-	// script holds the queued statements.
-	script script
+	// Script holds the queued statements.
+	Script Script
 	// guarded is set if custom statements have run since the savepoint that detects an implicit commit.
 	guarded bool
 	// unchecked is set if foreign key checks have been suspended.
 	unchecked bool
 	// userLock is the name of the user-level lock that the session may hold, as an SQL literal.
 	userLock string
-	// detail holds a mirror's state for as long as the session lasts.
-	detail any
+	// Detail holds a mirror's state for as long as the session lasts.
+	Detail any
 }
 
 // Release returns the connection to the pool, or discards it if the pool has been renewed.
-func (s *session) Release() {
+func (s *Session) Release() {
 	if !s.committed {
 		s.Rollback()
 	}
 	s.releaseLock()
 	s.restoreForeignKeys()
-	if s.generation != s.pool.renewed.Load() {
-		s.discard()
+	if s.generation != s.Pool.renewed.Load() {
+		s.Discard()
 	}
 	_ = s.Close()
 }
 
 // sendQueued executes the queued statements.
-func (s *session) sendQueued(ctx context.Context) error {
-	s.script.flush()
-	return s.script.send(ctx, s)
+func (s *Session) sendQueued(ctx context.Context) error {
+	s.Script.Flush()
+	return s.Script.Send(ctx, s)
 }
 
 // Commit sends the queued statements and commits. COMMIT is part of the last packet.
-func (s *session) Commit(ctx context.Context) error {
+func (s *Session) Commit(ctx context.Context) error {
 	if s.guarded {
 		if err := s.releaseSavepoint(ctx); err != nil {
 			return err
 		}
 	}
-	w := &s.script
-	w.add("commit")
-	w.flush()
+	w := &s.Script
+	w.Add("commit")
+	w.Flush()
 	last := w.packets[len(w.packets)-1]
 	w.packets = w.packets[:len(w.packets)-1]
-	if err := w.send(ctx, s); err != nil {
+	if err := w.Send(ctx, s); err != nil {
 		return err
 	}
-	err := s.run(ctx, last)
+	err := s.Run(ctx, last)
 	if err != nil && outcomeUnknown(err) {
-		return fmt.Errorf("%w: %s", subscription.ErrUnknown, s.pool.secrets.Redact(err.Error()))
+		return fmt.Errorf("%w: %s", subscription.ErrUnknown, s.Pool.secrets.Redact(err.Error()))
 	}
 	s.releaseLock()
 	s.committed = err == nil
 	return err
 }
 
-func (s *session) discard() { _ = s.Raw(func(any) error { return driver.ErrBadConn }) }
+// Discard closes the connection, so that it does not return to the pool.
+func (s *Session) Discard() { _ = s.Raw(func(any) error { return driver.ErrBadConn }) }
 
-// run executes statements, stopping at the first error.
-func (s *session) run(ctx context.Context, statements string) error {
+// Run executes statements, stopping at the first error.
+func (s *Session) Run(ctx context.Context, statements string) error {
 	s.committed = false
 	_, err := s.ExecContext(ctx, statements)
 	return err
 }
 
-// stream executes statements and returns their rows, which the caller must close.
-func (s *session) stream(ctx context.Context, statements string) (*sql.Rows, error) {
+// Stream executes statements and returns their rows, which the caller must close.
+func (s *Session) Stream(ctx context.Context, statements string) (*sql.Rows, error) {
 	s.committed = false
 	return s.QueryContext(ctx, statements)
 }
 
-// result holds the rows of one query.
-type result [][]sql.NullString
+// Result holds the rows of one query.
+type Result [][]sql.NullString
 
-// query executes statements and returns a result for each one that produces rows.
-func (s *session) query(ctx context.Context, statements string) (all []result, err error) {
-	found, err := s.stream(ctx, statements)
+// Query executes statements and returns a result for each one that produces rows.
+func (s *Session) Query(ctx context.Context, statements string) (all []Result, err error) {
+	found, err := s.Stream(ctx, statements)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +108,7 @@ func (s *session) query(ctx context.Context, statements string) (all []result, e
 		if len(columns) == 0 {
 			continue
 		}
-		var r result
+		var r Result
 		for found.Next() {
 			row := make([]sql.NullString, len(columns))
 			into := make([]any, len(columns))
@@ -129,23 +130,23 @@ func (s *session) query(ctx context.Context, statements string) (all []result, e
 
 // Rollback discards the queued statements and rolls back any open transaction. If that fails, the connection is
 // discarded.
-func (s *session) Rollback() {
-	s.script, s.guarded = script{limit: s.script.limit}, false
+func (s *Session) Rollback() {
+	s.Script, s.guarded = Script{Limit: s.Script.Limit}, false
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	if s.run(ctx, "rollback") != nil {
-		s.discard()
+	if s.Run(ctx, "rollback") != nil {
+		s.Discard()
 	}
 }
 
-// getLock takes a user-level lock until the session is committed or released. It returns false if the wait times out. A
-// session must always use the same name.
-func (s *session) getLock(ctx context.Context, name string) (locked bool, err error) {
+// GetLock takes a user-level lock until the session is committed or released. It returns false if the wait times out. A
+// Session must always use the same name.
+func (s *Session) GetLock(ctx context.Context, name string) (locked bool, err error) {
 	if s.userLock != "" {
 		return true, nil
 	}
-	s.userLock = text(name)
-	results, err := s.query(ctx, "select get_lock("+s.userLock+", @@lock_wait_timeout)")
+	s.userLock = Text(name)
+	results, err := s.Query(ctx, "select get_lock("+s.userLock+", @@lock_wait_timeout)")
 	if err == nil && results[0][0][0].String != "1" {
 		s.userLock = ""
 		return false, nil
@@ -153,15 +154,15 @@ func (s *session) getLock(ctx context.Context, name string) (locked bool, err er
 	return err == nil, err
 }
 
-// releaseLock releases the lock of getLock, if necessary by closing the connection.
-func (s *session) releaseLock() {
+// releaseLock releases the lock of GetLock, if necessary by closing the connection.
+func (s *Session) releaseLock() {
 	if s.userLock == "" {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 	defer cancel()
-	if s.run(ctx, "do release_lock("+s.userLock+")") != nil {
-		s.discard()
+	if s.Run(ctx, "do release_lock("+s.userLock+")") != nil {
+		s.Discard()
 	}
 	s.userLock = ""
 }
@@ -171,8 +172,9 @@ const mode = "'STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION,NO_AUTO_VALUE_ON_ZERO'
 
 // begin starts a transaction. It resets session settings that a procedure may have changed. READ COMMITTED avoids gap
 // locks, which reduces contention, and READ WRITE makes a read-only server fail immediately.
-const begin = resetSession + startTransaction
+const begin = resetSession + StartTransaction
 
 const resetSession = "set autocommit = 1, sql_mode = " + mode + ", time_zone = '+00:00'; "
 
-const startTransaction = "set transaction isolation level read committed; start transaction read write; "
+// StartTransaction is like begin, but leaves the session settings unchanged.
+const StartTransaction = "set transaction isolation level read committed; start transaction read write; "

@@ -8,16 +8,17 @@ import (
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 )
 
-var syntax = sqltext.Syntax{MySQL: true, Backslash: true}
+// Syntax holds the lexical rules of the catalog's SQL text.
+var Syntax = sqltext.Syntax{MySQL: true, Backslash: true}
 
-// sqlType is a parsed column type.
-type sqlType struct {
-	name string
-	// sizes holds the numbers in parentheses, and labels the strings.
-	sizes              []int
-	labels             []string
-	unsigned, zerofill bool
-	collation          string
+// SQLType is a parsed column type.
+type SQLType struct {
+	Name string
+	// Sizes holds the numbers in parentheses, and labels the strings.
+	Sizes              []int
+	Labels             []string
+	Unsigned, Zerofill bool
+	Collation          string
 }
 
 // typeKinds maps the name of each known type to the format in which its values are read without loss.
@@ -43,67 +44,68 @@ func atoi(s string) int {
 	return n
 }
 
-// parseType parses a type, and ignores the attributes that do not affect values.
-func parseType(s string) *sqlType {
-	tokens := syntax.Scan(s)
-	t := &sqlType{name: strings.Replace(strings.ToLower(tokens.At(0).Text), "geomcollection", "geometrycollection", 1)}
+// ParseType parses a type, and ignores the attributes that do not affect values.
+func ParseType(s string) *SQLType {
+	tokens := Syntax.Scan(s)
+	t := &SQLType{Name: strings.Replace(strings.ToLower(tokens.At(0).Text), "geomcollection", "geometrycollection", 1)}
 	arguments, _ := tokens.Group()
 	for _, a := range arguments {
 		if a.Kind == sqltext.String {
-			t.labels = append(t.labels, a.Text)
+			t.Labels = append(t.Labels, a.Text)
 		} else if a.Kind == sqltext.Word {
-			t.sizes = append(t.sizes, atoi(a.Text))
+			t.Sizes = append(t.Sizes, atoi(a.Text))
 		}
 	}
-	t.unsigned, t.zerofill = tokens.Find("unsigned") < len(tokens), tokens.Find("zerofill") < len(tokens)
-	t.collation = tokens.At(tokens.Find("collate") + 1).Text
+	t.Unsigned, t.Zerofill = tokens.Find("unsigned") < len(tokens), tokens.Find("zerofill") < len(tokens)
+	t.Collation = tokens.At(tokens.Find("collate") + 1).Text
 	return t
 }
 
 // String returns the type as SQL. The name and the collation must be known to be valid.
-func (t *sqlType) String() string {
+func (t *SQLType) String() string {
 	var arguments []string
-	for _, n := range t.sizes {
+	for _, n := range t.Sizes {
 		arguments = append(arguments, strconv.Itoa(n))
 	}
-	for _, label := range t.labels {
-		arguments = append(arguments, string(appendString(nil, []byte(label))))
+	for _, label := range t.Labels {
+		arguments = append(arguments, string(AppendString(nil, []byte(label))))
 	}
-	s := t.name
+	s := t.Name
 	if len(arguments) > 0 {
 		s += "(" + strings.Join(arguments, ",") + ")"
 	}
-	if t.unsigned {
+	if t.Unsigned {
 		s += " unsigned"
 	}
-	if t.zerofill {
+	if t.Zerofill {
 		s += " zerofill"
 	}
-	if t.collation != "" {
-		s += " collate " + t.collation
+	if t.Collation != "" {
+		s += " collate " + t.Collation
 	}
 	return s
 }
 
-func (t *sqlType) kind() tabledef.Kind { return typeKinds[t.name] }
+// Kind returns the kind of the values, or "" for an unknown type.
+func (t *SQLType) Kind() tabledef.Kind { return typeKinds[t.Name] }
 
-// size returns the i-th number in parentheses, or 0.
-func (t *sqlType) size(i int) int {
-	if i < len(t.sizes) {
-		return t.sizes[i]
+// Size returns the i-th number in parentheses, or 0.
+func (t *SQLType) Size(i int) int {
+	if i < len(t.Sizes) {
+		return t.Sizes[i]
 	}
 	return 0
 }
 
-// isString reports whether an index can use a prefix of the values.
-func (t *sqlType) isString() bool { return t.kind() == tabledef.Text || t.kind() == tabledef.Bytes }
+// IsString reports whether an index can use a prefix of the values.
+func (t *SQLType) IsString() bool { return t.Kind() == tabledef.Text || t.Kind() == tabledef.Bytes }
 
-// isOpaque reports whether t is a spatial or vector type, which cannot be compared with a binary string.
-func (t *sqlType) isOpaque() bool {
-	return t.kind() == tabledef.Bytes && !strings.HasSuffix(t.name, "binary") && !strings.HasSuffix(t.name, "blob")
+// IsOpaque reports whether t is a spatial or vector type, which cannot be compared with a binary string.
+func (t *SQLType) IsOpaque() bool {
+	return t.Kind() == tabledef.Bytes && !strings.HasSuffix(t.Name, "binary") && !strings.HasSuffix(t.Name, "blob")
 }
 
-// folds reports whether the collation may treat different strings as equal.
-func (t *sqlType) folds() bool {
-	return t.kind() == tabledef.Text && t.collation != binaryCollation[false] && t.collation != binaryCollation[true]
+// Folds reports whether the collation may treat different strings as equal.
+func (t *SQLType) Folds() bool {
+	return t.Kind() == tabledef.Text && t.Collation != BinaryCollation[false] && t.Collation != BinaryCollation[true]
 }

@@ -8,22 +8,22 @@ import (
 )
 
 // statementTable implements sqlsink.StatementTable.
-type statementTable struct{ *dialect }
+type statementTable struct{ *Dialect }
 
 // Syntax returns the lexical rules of MySQL.
-func (*dialect) Syntax() sqlsink.Syntax { return sqlsink.Syntax{MySQL: true} }
+func (*Dialect) Syntax() sqlsink.Syntax { return sqlsink.Syntax{MySQL: true} }
 
 // StatementTable returns a table that the custom statements write.
-func (d *dialect) StatementTable(name string) sqlsink.StatementTable[*session] {
-	t := &dialect{pool: d.pool, plan: d.plan.WithTable(name), database: d.database}
+func (d *Dialect) StatementTable(name string) sqlsink.StatementTable[*Session] {
+	t := &Dialect{Pool: d.Pool, plan: d.plan.WithTable(name), Database: d.Database}
 	if database, _ := sqlsink.SplitName(name); database != "" {
-		t.database = database
+		t.Database = database
 	}
 	return statementTable{t}
 }
 
 // Columns returns the column names.
-func (t statementTable) Columns(ctx context.Context, s *session) (names []string, obstacle string, err error) {
+func (t statementTable) Columns(ctx context.Context, s *Session) (names []string, obstacle string, err error) {
 	live, err := t.read(ctx, s, t.name())
 	if err != nil {
 		return nil, "", err
@@ -35,12 +35,12 @@ func (t statementTable) Columns(ctx context.Context, s *session) (names []string
 }
 
 // CreateShadow creates the shadow table if it is missing.
-func (t statementTable) CreateShadow(ctx context.Context, s *session) error {
-	return s.run(ctx, t.copyTable()[0])
+func (t statementTable) CreateShadow(ctx context.Context, s *Session) error {
+	return s.Run(ctx, t.copyTable()[0])
 }
 
 // CopyShadow queues the statements that replace the live table's rows.
-func (t statementTable) CopyShadow(ctx context.Context, s *session) error {
+func (t statementTable) CopyShadow(ctx context.Context, s *Session) error {
 	rebuilt, err := t.read(ctx, s, t.name())
 	if err != nil {
 		return err
@@ -51,8 +51,8 @@ func (t statementTable) CopyShadow(ctx context.Context, s *session) error {
 			columns = append(columns, &c)
 		}
 	}
-	live := t.qualified(t.live)
-	s.script.add("delete from " + live)
-	s.script.add(fmt.Sprintf("insert into %s (%s) select %[2]s from %s", live, joinColumns(columns, "?", ", "), t.target()))
+	live := t.Qualified(t.live)
+	s.Script.Add("delete from " + live)
+	s.Script.Add(fmt.Sprintf("insert into %s (%s) select %[2]s from %s", live, joinColumns(columns, "?", ", "), t.target()))
 	return nil
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// maxNameLength is the maximum length of an identifier, in characters.
-const maxNameLength = 64
+// MaxNameLength is the maximum length of an identifier, in characters.
+const MaxNameLength = 64
 
 // table is the catalog's description of a user table. It is immutable once read.
 type table struct {
@@ -40,7 +40,7 @@ type table struct {
 
 type column struct {
 	name, declared string
-	typ            sqlType // declared, parsed
+	typ            SQLType // declared, parsed
 	class          class
 	precision      int // fractional second digits of a time column
 	// scale is the number of fractional digits of a managed column that is widened on demand, and -1 otherwise.
@@ -86,21 +86,21 @@ func (t *table) named(names []string) []*column {
 	return columns
 }
 
-// qualified returns the quoted name of a table in the target table's database.
-func (d *dialect) qualified(name string) string { return quote(d.database) + "." + quote(name) }
+// Qualified returns the quoted name of a table in the target table's database.
+func (d *Dialect) Qualified(name string) string { return Quote(d.Database) + "." + Quote(name) }
 
 // name returns the name of the target table, without its database.
-func (d *dialect) name() string {
+func (d *Dialect) name() string {
 	_, name := sqlsink.SplitName(d.plan.Table)
 	return name
 }
 
 // target returns the quoted, qualified name of the target table.
-func (d *dialect) target() string { return d.qualified(d.name()) }
+func (d *Dialect) target() string { return d.Qualified(d.name()) }
 
 // whereTable returns the WHERE clause that selects the target table in information_schema.
-func (d *dialect) whereTable() string {
-	return " where table_schema = " + text(d.database) + " and table_name = " + text(d.name())
+func (d *Dialect) whereTable() string {
+	return " where table_schema = " + Text(d.Database) + " and table_name = " + Text(d.name())
 }
 
 // checkNames rejects names that are too long or that differ only in case.
@@ -110,15 +110,15 @@ func checkNames(p *sqlsink.Plan, at string) error {
 		return errs.New(errs.Invalid, field+" "+format, args...).With("field", field)
 	}
 	database, name := sqlsink.SplitName(p.Table)
-	if longest := max(len([]rune(database)), len([]rune(name))); longest > maxNameLength {
-		return refuse("table", "has %d characters; names in MySQL have at most %d", longest, maxNameLength)
+	if longest := max(len([]rune(database)), len([]rune(name))); longest > MaxNameLength {
+		return refuse("table", "has %d characters; names in MySQL have at most %d", longest, MaxNameLength)
 	}
 	seen := map[string]bool{}
 	for _, c := range slices.Concat(p.Keys, p.Columns) {
 		folded := strings.ToLower(c.Name)
 		switch {
-		case len([]rune(c.Name)) > maxNameLength:
-			return refuse("columns."+c.Name, "has %d characters; names in MySQL have at most %d", len([]rune(c.Name)), maxNameLength)
+		case len([]rune(c.Name)) > MaxNameLength:
+			return refuse("columns."+c.Name, "has %d characters; names in MySQL have at most %d", len([]rune(c.Name)), MaxNameLength)
 		case seen[folded]:
 			return refuse("columns."+c.Name, "is a duplicate; MySQL column names are case-insensitive")
 		}
@@ -134,7 +134,7 @@ func checkFieldNames(names []string) error {
 		folded := strings.ToLower(name)
 		if !isName(name) || seen[folded] {
 			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: "+
-				"MySQL column names have 1 to %d characters and are case-insensitive", name, maxNameLength))
+				"MySQL column names have 1 to %d characters and are case-insensitive", name, MaxNameLength))
 		}
 		seen[folded] = true
 	}
@@ -142,7 +142,7 @@ func checkFieldNames(names []string) error {
 }
 
 func isName(s string) bool {
-	return s != "" && len([]rune(s)) <= maxNameLength && !strings.Contains(s, "\x00") && !strings.HasSuffix(s, " ")
+	return s != "" && len([]rune(s)) <= MaxNameLength && !strings.Contains(s, "\x00") && !strings.HasSuffix(s, " ")
 }
 
 // The comments that identify managed tables and columns.
@@ -165,9 +165,9 @@ func markIn(comment string) string {
 }
 
 // describe returns the catalog queries for a table.
-func (d *dialect) describe(name string, maria bool) string {
+func (d *Dialect) describe(name string, maria bool) string {
 	at := func(schema, table string) string {
-		return fmt.Sprintf(" where %s = %s and %s = %s", schema, text(d.database), table, text(name))
+		return fmt.Sprintf(" where %s = %s and %s = %s", schema, Text(d.Database), table, Text(name))
 	}
 	usual := at("table_schema", "table_name")
 	checks := "select check_clause from information_schema.check_constraints" + at("constraint_schema", "table_name")
@@ -191,20 +191,20 @@ func (d *dialect) describe(name string, maria bool) string {
 }
 
 // read returns the description of a table in the target table's database.
-func (d *dialect) read(ctx context.Context, s *session, name string) (*table, error) {
-	results, err := s.query(ctx, d.describe(name, s.info.maria))
+func (d *Dialect) read(ctx context.Context, s *Session, name string) (*table, error) {
+	results, err := s.Query(ctx, d.describe(name, s.Info.Maria))
 	if err != nil {
 		return nil, err
 	}
 	return parseTable(results), nil
 }
 
-func parseTable(results []result) *table {
+func parseTable(results []Result) *table {
 	t := &table{triggers: map[string]string{}, unique: map[string][]string{}}
 	if len(results[0]) == 0 {
 		return t
 	}
-	yes := func(row result, i, k int) bool { return row[i][k].String == "1" }
+	yes := func(row Result, i, k int) bool { return row[i][k].String == "1" }
 	t.exists, t.view, t.engine = true, yes(results[0], 0, 0), results[0][0][1].String
 	if at := tableComment.FindStringSubmatch(results[0][0][2].String); at != nil {
 		t.mark = at[1]
@@ -215,7 +215,7 @@ func parseTable(results []result) *table {
 		c := column{name: row[0].String, declared: row[2].String, class: classes[row[1].String], scale: -1}
 		c.required, c.generated, c.notNull = yes(results[1], i, 5), yes(results[1], i, 6), yes(results[1], i, 8)
 		c.precision, _ = strconv.Atoi(row[3].String)
-		c.comment, c.typ = row[7].String, *parseType(c.declared)
+		c.comment, c.typ = row[7].String, *ParseType(c.declared)
 		collation := row[4].String
 		c.folds = collation != "" && collation != "utf8mb4_0900_bin" && collation != "utf8mb4_nopad_bin"
 		if at := columnComment.FindStringSubmatch(row[7].String); at != nil {

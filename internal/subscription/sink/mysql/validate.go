@@ -13,7 +13,7 @@ import (
 
 // validateTable rejects a table whose engine, keys or triggers would prevent an event from being applied atomically and
 // exactly once.
-func (d *dialect) validateTable(ctx context.Context, s *session, t *table) error {
+func (d *Dialect) validateTable(ctx context.Context, s *Session, t *table) error {
 	switch {
 	case !t.exists:
 		return nil
@@ -28,7 +28,7 @@ func (d *dialect) validateTable(ctx context.Context, s *session, t *table) error
 		keys = append(keys, strings.ToLower(k.Name))
 		if c := t.find(k.Name); c != nil && (c.class == float || strings.HasPrefix(c.declared, "bit")) {
 			return d.configFailure("key column %s has type %s, which does not compare values exactly; "+
-				"use another column or type", quote(k.Name), c.declared)
+				"use another column or type", Quote(k.Name), c.declared)
 		}
 	}
 	t.keyIsPrimary = sameNames(t.unique["PRIMARY"], keys)
@@ -40,7 +40,7 @@ func (d *dialect) validateTable(ctx context.Context, s *session, t *table) error
 	}
 	t.otherUnique = len(t.unique) > 1
 	for name, trigger := range t.triggers {
-		if err := d.checkTransactional(ctx, s, "trigger "+quote(name), trigger); err != nil {
+		if err := d.checkTransactional(ctx, s, "trigger "+Quote(name), trigger); err != nil {
 			return err
 		}
 	}
@@ -48,7 +48,7 @@ func (d *dialect) validateTable(ctx context.Context, s *session, t *table) error
 }
 
 // configFailure returns a failure that an operator must fix in the definition or on the server.
-func (d *dialect) configFailure(format string, args ...any) *subscription.Failure {
+func (d *Dialect) configFailure(format string, args ...any) *subscription.Failure {
 	return &subscription.Failure{Fault: subscription.FaultSink, Table: d.plan.Table, Message: fmt.Sprintf(format, args...)}
 }
 
@@ -68,9 +68,9 @@ func sameNames(index, keys []string) bool {
 }
 
 // checkTransactional rejects a statement that refers to a non-transactional table.
-func (d *dialect) checkTransactional(ctx context.Context, s *session, who, statement string) error {
-	results, err := s.query(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
-		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, text(d.database), engine))
+func (d *Dialect) checkTransactional(ctx context.Context, s *Session, who, statement string) error {
+	results, err := s.Query(ctx, fmt.Sprintf(`select table_name, engine from information_schema.tables
+		where table_schema = %s and table_type = 'BASE TABLE' and engine <> '%s'`, Text(d.Database), engine))
 	if err != nil {
 		return err
 	}
@@ -80,7 +80,7 @@ func (d *dialect) checkTransactional(ctx context.Context, s *session, who, state
 		if alone.MatchString(statement) {
 			return d.configFailure("%s refers to table %s, which uses the non-transactional engine %s; run: "+
 				"ALTER TABLE %[2]s ENGINE=InnoDB",
-				who, d.qualified(name), row[1].String)
+				who, d.Qualified(name), row[1].String)
 		}
 	}
 	return nil

@@ -79,12 +79,12 @@ func (c *column) write(dst []byte, v filter.Result) ([]byte, error) {
 
 // writeDocument appends a JSON document. MySQL's json type needs an expression for numbers that its parser would change.
 func (c *column) writeDocument(dst, doc []byte) ([]byte, error) {
-	if c.typ.name == "json" {
-		for _, token := range jsonTokens(doc) {
+	if c.typ.Name == "json" {
+		for _, token := range JSONTokens(doc) {
 			if first := token[0]; first != '-' && (first < '0' || first > '9') || parsesExactly(token) {
 				continue
 			}
-			dst, err := appendJSON(dst, doc)
+			dst, err := AppendJSON(dst, doc)
 			if err != nil {
 				return nil, sqlsink.Refuse(c.name, err)
 			}
@@ -134,16 +134,16 @@ func (c *column) format(v filter.Result) (string, error) {
 				s = string(b)
 			}
 		}
-		if c.typ.name == "binary" && len(s) < c.typ.size(0) {
+		if c.typ.Name == "binary" && len(s) < c.typ.Size(0) {
 			return "", errPadded
 		}
 	case uuid:
 		return strings.ToLower(s), nil
 	case plain:
-		if c.typ.name == "varchar" {
-			return s, sqlsink.CheckSpaces(s, c.typ.size(0))
+		if c.typ.Name == "varchar" {
+			return s, sqlsink.CheckSpaces(s, c.typ.Size(0))
 		}
-		if limit := maxTextBytes[c.typ.name]; limit > 0 && len(s) > limit && strings.HasSuffix(s, " ") {
+		if limit := maxTextBytes[c.typ.Name]; limit > 0 && len(s) > limit && strings.HasSuffix(s, " ") {
 			return "", fmt.Errorf("the string, including its trailing spaces, exceeds the column's limit of %d bytes", limit)
 		}
 	}
@@ -158,7 +158,7 @@ func (c *column) formatNumber(v filter.Result) (string, error) {
 	switch {
 	case v.Kind == filter.Bool:
 		v = filter.Result{Kind: filter.Number, Text: map[string]string{"true": "1", "false": "0"}[v.Text]}
-	case c.typ.name == "year" && v.Text == "0000":
+	case c.typ.Name == "year" && v.Text == "0000":
 		return "0", nil
 	}
 	n, err := sqlsink.ReadNumber(v)
@@ -169,23 +169,23 @@ func (c *column) formatNumber(v filter.Result) (string, error) {
 		s := sqlsink.Integer(v)
 		if !wholeDigit.MatchString(s) {
 			return "", errWhole
-		} else if c.typ.name == "year" && len(s) <= 2 && s != "0" {
+		} else if c.typ.Name == "year" && len(s) <= 2 && s != "0" {
 			return "", errYear
-		} else if c.typ.name == "bit" && strings.HasPrefix(n.String(), "-") { // bit(64) would store the two's complement
+		} else if c.typ.Name == "bit" && strings.HasPrefix(n.String(), "-") { // bit(64) would store the two's complement
 			return "", errNegative
 		}
 		return s, nil
 	}
-	scale := c.typ.size(1)
+	scale := c.typ.Size(1)
 	if c.class == decimal {
 		return v.Text, n.CheckScale(scale)
 	}
 	bits := 64
-	if c.typ.name == "float" {
+	if c.typ.Name == "float" {
 		bits = 32
 	}
 	f, err := n.Float(bits, v.Computed)
-	if err == nil && len(c.typ.sizes) == 2 && roundToScale(f, scale) != f {
+	if err == nil && len(c.typ.Sizes) == 2 && roundToScale(f, scale) != f {
 		err = n.CheckScale(scale)
 	}
 	return v.Text, err
@@ -208,7 +208,7 @@ func (c *column) checkLabels(names ...string) error {
 		return r
 	}
 	for _, name := range names {
-		if !slices.Contains(c.typ.labels, name) && !slices.Contains(c.typ.labels, strings.Map(shown, name)) {
+		if !slices.Contains(c.typ.Labels, name) && !slices.Contains(c.typ.Labels, strings.Map(shown, name)) {
 			return errLabel
 		}
 	}

@@ -35,12 +35,12 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	if guard == nil {
 		guard = &column{name: w.plan.Version}
 	}
-	gone, mark := w.qualified(deleted), text(w.mark())
+	gone, mark := w.Qualified(deleted), Text(w.mark())
 	// locks until the transaction ends
 	turn := "insert into %s values (%s, %s, '', '') on duplicate key update version = version"
-	results, err := w.session.query(ctx, strings.Join([]string{
+	results, err := w.session.Query(ctx, strings.Join([]string{
 		fmt.Sprintf(turn, gone, mark, hash("")),
-		fmt.Sprintf("select %s, %s from %s where %s", joinColumns(w.keys, "?", ", "), quote(guard.name), w.target(), w.in(keys)),
+		fmt.Sprintf("select %s, %s from %s where %s", joinColumns(w.keys, "?", ", "), Quote(guard.name), w.target(), w.in(keys)),
 		fmt.Sprintf("select `key`, version from %s where mark = %s and hash in (%s)",
 			gone, mark, strings.Join(hashes, ", ")),
 	}, "; "))
@@ -75,14 +75,14 @@ func (w *writer) recordDeletions(changes []*sqlsink.Change) {
 	if w.plan.Version == "" {
 		return
 	}
-	gone, mark := w.qualified(deleted), text(w.mark())
+	gone, mark := w.Qualified(deleted), Text(w.mark())
 	for _, c := range changes {
 		key := sqlsink.KeyText(c.Key)
 		if c.Write {
-			w.session.script.add(fmt.Sprintf("delete from %s where mark = %s and hash = %s", gone, mark, hash(key)))
+			w.session.Script.Add(fmt.Sprintf("delete from %s where mark = %s and hash = %s", gone, mark, hash(key)))
 		} else {
-			w.session.script.add(fmt.Sprintf("insert into %s values (%s, %s, %s, %s) on duplicate key update version = values(version)",
-				gone, mark, hash(key), text(key), text(c.Version.String())))
+			w.session.Script.Add(fmt.Sprintf("insert into %s values (%s, %s, %s, %s) on duplicate key update version = values(version)",
+				gone, mark, hash(key), Text(key), Text(c.Version.String())))
 		}
 	}
 }

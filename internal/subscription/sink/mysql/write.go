@@ -15,16 +15,16 @@ import (
 
 // writer implements sqlsink.Writer by queuing statements on a session.
 type writer struct {
-	*dialect
-	session *session
+	*Dialect
+	session *Session
 	table   *table
 	keys    []*column
 	// columns is parallel to the batch's columns.
 	columns []*column
 }
 
-func (d *dialect) writer(s *session, t *table, columns []string) *writer {
-	return &writer{dialect: d, session: s, table: t, keys: t.named(d.plan.KeyNames()), columns: t.named(columns)}
+func (d *Dialect) writer(s *Session, t *table, columns []string) *writer {
+	return &writer{Dialect: d, session: s, table: t, keys: t.named(d.plan.KeyNames()), columns: t.named(columns)}
 }
 
 // shape is a sqlsink.Shape with the descriptions of its columns.
@@ -67,7 +67,7 @@ func (w *writer) DeleteSiblings(_ context.Context, parents []sqlsink.Parent) err
 		if err := w.fits(len(statement)); err != nil {
 			return err
 		}
-		w.session.script.add(statement)
+		w.session.Script.Add(statement)
 	}
 	return nil
 }
@@ -111,7 +111,7 @@ func (w *writer) lacks(s *shape) bool {
 func joinColumns(columns []*column, format, between string) string {
 	parts := make([]string, len(columns))
 	for i, c := range columns {
-		parts[i] = strings.ReplaceAll(format, "?", quote(c.name))
+		parts[i] = strings.ReplaceAll(format, "?", Quote(c.name))
 	}
 	return strings.Join(parts, between)
 }
@@ -135,11 +135,11 @@ func (w *writer) row(dst []byte, s *shape, c *sqlsink.Change) (_ []byte, err err
 // fits rejects a row that exceeds the server's packet limit on its own.
 func (w *writer) fits(bytes int) error {
 	const others = 64 << 10 // reserved for the other statements
-	if bytes+others < w.session.info.packet {
+	if bytes+others < w.session.Info.packet {
 		return nil
 	}
 	return &subscription.Failure{Fault: subscription.FaultEvent, Code: "1153", Message: fmt.Sprintf(
-		"the row has %d bytes, but the server's max_allowed_packet is %d; raise that setting", bytes, w.session.info.packet)}
+		"the row has %d bytes, but the server's max_allowed_packet is %d; raise that setting", bytes, w.session.Info.packet)}
 }
 
 // upsert writes rows with multi-row INSERT ... ON DUPLICATE KEY UPDATE statements.
@@ -157,9 +157,9 @@ func (w *writer) upsert(s *shape) error {
 func (w *writer) sameRow() string {
 	same := make([]string, len(w.keys))
 	for i, c := range w.keys { // not joinColumns, whose format must not contain the table's name
-		same[i] = fmt.Sprintf("%s.%s = values(%[2]s)", w.target(), quote(c.name))
+		same[i] = fmt.Sprintf("%s.%s = values(%[2]s)", w.target(), Quote(c.name))
 	}
-	name := quote(w.keys[0].name)
+	name := Quote(w.keys[0].name)
 	was := w.target() + "." + name
 	return fmt.Sprintf("%[1]s = if(%[2]s or 9223372036854775807 + length(values(%[1]s)) + 1 > 0, %[3]s, %[3]s)", name, strings.Join(same, " and "), was)
 }
@@ -182,13 +182,13 @@ func (w *writer) insert(s *shape, tail string) error {
 		if err := w.fits(len(now) - begin); err != nil {
 			return err
 		}
-		if len(now) > w.session.script.limit && begin > len(head) { // move the last row to a new statement
+		if len(now) > w.session.Script.Limit && begin > len(head) { // move the last row to a new statement
 			last := string(now[begin+1:])
-			w.session.script.add(string(now[:begin]) + tail)
+			w.session.Script.Add(string(now[:begin]) + tail)
 			now = append(append(now[:0], head...), last...)
 		}
 	}
-	w.session.script.add(string(now) + tail)
+	w.session.Script.Add(string(now) + tail)
 	return nil
 }
 
@@ -233,7 +233,7 @@ func (w *writer) update(s *shape) (err error) {
 	for _, c := range s.changes {
 		set := []byte("update " + w.target() + " set ")
 		for i, at := range s.at {
-			set = append(append(set, quote(others[i].name)...), " = "...)
+			set = append(append(set, Quote(others[i].name)...), " = "...)
 			if set, err = others[i].write(set, c.Values[at]); err != nil {
 				return err
 			}
@@ -242,7 +242,7 @@ func (w *writer) update(s *shape) (err error) {
 		if err := w.fits(len(set)); err != nil {
 			return err
 		}
-		w.session.script.add(string(set[:len(set)-1]) + " where " + w.in([][]string{c.Key}))
+		w.session.Script.Add(string(set[:len(set)-1]) + " where " + w.in([][]string{c.Key}))
 	}
 	return nil
 }
@@ -263,12 +263,12 @@ func (w *writer) lock(ctx context.Context, changes []*sqlsink.Change) (map[strin
 }
 
 // find selects the keys of the existing rows among the changes.
-func (w *writer) find(ctx context.Context, changes []*sqlsink.Change, how string) (result, error) {
+func (w *writer) find(ctx context.Context, changes []*sqlsink.Change, how string) (Result, error) {
 	keys := make([][]string, len(changes))
 	for i, c := range changes {
 		keys[i] = c.Key
 	}
-	results, err := w.session.query(ctx, "select "+joinColumns(w.keys, "?", ", ")+" from "+w.target()+" where "+w.in(keys)+how)
+	results, err := w.session.Query(ctx, "select "+joinColumns(w.keys, "?", ", ")+" from "+w.target()+" where "+w.in(keys)+how)
 	if err != nil {
 		return nil, err
 	}
@@ -281,7 +281,7 @@ func (w *writer) in(keys [][]string) string {
 	var b []byte
 	if len(keys) == 1 {
 		for i, part := range keys[0] {
-			b = w.keys[i].appendKey(append(append(b, quote(w.keys[i].name)...), " = "...), part)
+			b = w.keys[i].appendKey(append(append(b, Quote(w.keys[i].name)...), " = "...), part)
 			b = append(b, " and "...)
 		}
 		return strings.TrimSuffix(string(b), " and ")
@@ -309,11 +309,11 @@ func (w *writer) delete(keys [][]string) {
 	folds := w.folds()
 	for part := range slices.Chunk(keys, maxKeysPerQuery) {
 		if !folds {
-			w.session.script.add("delete from " + w.target() + " where " + w.in(part))
+			w.session.Script.Add("delete from " + w.target() + " where " + w.in(part))
 			continue
 		}
 		for _, key := range part {
-			w.session.script.add("delete from " + w.target() + " where " + w.exactly(key))
+			w.session.Script.Add("delete from " + w.target() + " where " + w.exactly(key))
 		}
 	}
 }
@@ -324,7 +324,7 @@ func (w *writer) exactly(key []string) string {
 	for i, c := range w.keys {
 		if c.folds {
 			const same = " and cast(convert(%s using utf8mb4) as binary) = cast(%s as binary)"
-			condition += fmt.Sprintf(same, quote(c.name), text(key[i]))
+			condition += fmt.Sprintf(same, Quote(c.name), Text(key[i]))
 		}
 	}
 	return condition
@@ -360,7 +360,7 @@ func (w *writer) checkCollisions(ctx context.Context, changes []*sqlsink.Change)
 	for _, c := range written {
 		if !there[sqlsink.Name(c.Key)] {
 			const why = "key %.200q collides with another row's key under the column's collation; change the collation to %s"
-			return sqlsink.Refuse(w.keys[0].name, fmt.Errorf(why, c.Key, binaryCollation[w.session.info.maria]))
+			return sqlsink.Refuse(w.keys[0].name, fmt.Errorf(why, c.Key, BinaryCollation[w.session.Info.Maria]))
 		}
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 
 // This file maps the types of captured columns to PostgreSQL types, for copied columns (copy.go) and for mirrors.
 
-// portableType returns the type for a column of another engine.
-func portableType(t *tabledef.Type) string {
+// PortableType returns the type for a column of another engine.
+func PortableType(t *tabledef.Type) string {
 	switch t.Kind {
 	case tabledef.Int:
 		return integerType(t)
@@ -65,11 +65,12 @@ func integerType(t *tabledef.Type) string {
 	return "numeric(20,0)"
 }
 
-const identifier = `(?:[\pL_][\pL\pN_$]*|"(?:[^"\x00]|"")+")`
+// Identifier is the regular expression for a name, which may be quoted.
+const Identifier = `(?:[\pL_][\pL\pN_$]*|"(?:[^"\x00]|"")+")`
 
 var (
-	// typeSyntax rules out comments, strings and further clauses. The server then checks that the text is a type.
-	typeSyntax = lazy.Regexp(`^` + identifier + `(?:\.` + identifier + `)?(?: [a-z]+|\([\w, -]+\))*(?:\[\])*$`)
-	// objectReference matches the types whose values name objects of the source database.
-	objectReference = regexp.MustCompile(`^reg(?:class|collation|namespace|oper|operator|proc|procedure|role|type)\b`)
+	// TypeSyntax rules out comments, strings and further clauses. The server then checks that the text is a type.
+	TypeSyntax = lazy.Regexp(`^` + Identifier + `(?:\.` + Identifier + `)?(?: [a-z]+|\([\w, -]+\))*(?:\[\])*$`)
+	// ObjectReference matches the types whose values name objects of the source database.
+	ObjectReference = regexp.MustCompile(`^reg(?:class|collation|namespace|oper|operator|proc|procedure|role|type)\b`)
 )

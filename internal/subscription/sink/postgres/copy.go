@@ -10,7 +10,7 @@ import (
 
 // newType is like typeOf, but a column that copies a captured column gets that column's type. It then appends to marks
 // the statement that records this in the new column's comment.
-func (d *dialect) newType(b *sqlsink.Batch, c *sqlsink.Column, seen filter.Kind, marks *[]query) string {
+func (d *Dialect) newType(b *sqlsink.Batch, c *sqlsink.Column, seen filter.Kind, marks *[]Query) string {
 	origin, copied := b.Origin(c.Name)
 	if !copied || c.Type != "" {
 		return typeOf(c, seen)
@@ -19,8 +19,8 @@ func (d *dialect) newType(b *sqlsink.Batch, c *sqlsink.Column, seen filter.Kind,
 	return copyType(origin)
 }
 
-func (d *dialect) markCopy(column string, origin sqlsink.Origin) query {
-	return query{sql: fmt.Sprintf("comment on column %s.%s is '%s'", d.target(), quote(column), origin.Mark(copyType(origin)))}
+func (d *Dialect) markCopy(column string, origin sqlsink.Origin) Query {
+	return Query{SQL: fmt.Sprintf("comment on column %s.%s is '%s'", d.target(), Quote(column), origin.Mark(copyType(origin)))}
 }
 
 // retypeColumn converts a column directly, or else through text. If its values do not fit the new type, it becomes a
@@ -36,11 +36,11 @@ exception when cannot_coerce or data_exception or integrity_constraint_violation
 end`
 
 // retype returns the statements that make the copies of captured columns follow a change of type.
-func (d *dialect) retype(t *table, b *sqlsink.Batch) (all []query) {
+func (d *Dialect) retype(t *table, b *sqlsink.Batch) (all []Query) {
 	for _, c := range t.columns {
 		if origin, changed := b.Retyped(c.name, c.comment, copyType); changed {
-			body := fmt.Sprintf(retypeColumn, d.target(), quote(c.name), copyType(origin))
-			all = append(all, query{sql: "do " + literal(body)}, d.markCopy(c.name, origin))
+			body := fmt.Sprintf(retypeColumn, d.target(), Quote(c.name), copyType(origin))
+			all = append(all, Query{SQL: "do " + Literal(body)}, d.markCopy(c.name, origin))
 		}
 	}
 	return all
@@ -60,10 +60,10 @@ func copyType(origin sqlsink.Origin) string {
 	t := origin.Type()
 	builtIn := !t.UserDefined && (t.Element == nil || !t.Element.UserDefined)
 	switch {
-	case origin.Table.Engine == tabledef.Postgres && builtIn && typeSyntax().MatchString(t.Native) && !objectReference.MatchString(t.Native):
+	case origin.Table.Engine == tabledef.Postgres && builtIn && TypeSyntax().MatchString(t.Native) && !ObjectReference.MatchString(t.Native):
 		return t.Native
 	case t.Kind == tabledef.Array && t.Element != nil:
-		return portableType(t.Element) + "[]"
+		return PortableType(t.Element) + "[]"
 	}
-	return portableType(t)
+	return PortableType(t)
 }

@@ -9,12 +9,12 @@ import (
 )
 
 // parameters returns the parameter types of the custom statements, asking the server if they are not cached.
-func (d *dialect) parameters(ctx context.Context, s *session) (*[][]column, error) {
+func (d *Dialect) parameters(ctx context.Context, s *Session) (*[][]column, error) {
 	if known := d.paramTypes.Load(); known != nil {
 		return known, nil
 	}
 	var all [][]uint32
-	for i, statement := range d.plan.Statements() {
+	for i, statement := range d.Plan.Statements() {
 		of, err := s.Conn.Conn().PgConn().Prepare(ctx, "", statement.SQL, nil)
 		if err != nil {
 			return nil, &failedQuery{err, i + 1}
@@ -31,15 +31,15 @@ func (d *dialect) parameters(ctx context.Context, s *session) (*[][]column, erro
 	return &paramTypes, err
 }
 
-const describeType = "select " + typeColumns + ", t.typtype = 'd' from pg_type t" + joinBaseType + " where t.oid = $1::oid"
+const describeType = "select " + typeColumns + ", t.typtype = 'd' from pg_type t" + JoinBaseType + " where t.oid = $1::oid"
 
 // types looks up the encoding class of each parameter type OID.
-func (d *dialect) types(ctx context.Context, s *session, all [][]uint32) ([][]column, error) {
+func (d *Dialect) types(ctx context.Context, s *Session, all [][]uint32) ([][]column, error) {
 	paramTypes := make([][]column, len(all))
 	for i, oids := range all {
 		paramTypes[i] = make([]column, len(oids))
 		for k, oid := range oids {
-			results, err := s.run(ctx, query{sql: describeType, params: []param{number(oid)}})
+			results, err := s.Run(ctx, Query{SQL: describeType, Params: []Param{number(oid)}})
 			if err != nil {
 				return nil, err
 			}
@@ -57,7 +57,7 @@ func (d *dialect) types(ctx context.Context, s *session, all [][]uint32) ([][]co
 
 // PrepareCalls returns the function that queues the custom statements. It reads their parameter types first if they are
 // not cached.
-func (d *dialect) PrepareCalls(ctx context.Context, s *session) (_ sqlsink.Caller, ended bool, err error) {
+func (d *Dialect) PrepareCalls(ctx context.Context, s *Session) (_ sqlsink.Caller, ended bool, err error) {
 	if err := d.checkBatchRowSecurity(ctx, s); err != nil {
 		return nil, false, err
 	}
@@ -67,27 +67,27 @@ func (d *dialect) PrepareCalls(ctx context.Context, s *session) (_ sqlsink.Calle
 		paramTypes, err = d.parameters(ctx, s)
 	}
 	return func(_ context.Context, w *sqlsink.Work) error {
-		s.queue(query{sql: "select pg_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta statements " + w.Subscription)}})
+		s.Queue(Query{SQL: "select pg_advisory_xact_lock(hashtextextended($1, 0))", Params: []Param{Text("gesta statements " + w.Subscription)}})
 		return queueCalls(s, w.Calls, *paramTypes)
 	}, ended, err
 }
 
 // queueCalls queues custom statements, with each argument encoded for its parameter type.
-func queueCalls(s *session, calls []sqlsink.Call, paramTypes [][]column) error {
+func queueCalls(s *Session, calls []sqlsink.Call, paramTypes [][]column) error {
 	for _, call := range calls {
-		q := query{sql: call.SQL, custom: call.Number() + 1}
+		q := Query{SQL: call.SQL, custom: call.Number() + 1}
 		for i, arg := range call.Args {
 			value, null, err := paramTypes[call.Number()][i].write(arg)
 			if err != nil {
 				return err
 			}
-			p := param{}
+			p := Param{}
 			if !null {
 				p.value = []byte(value)
 			}
-			q.params = append(q.params, p)
+			q.Params = append(q.Params, p)
 		}
-		s.queue(q)
+		s.Queue(q)
 	}
 	return nil
 }

@@ -33,53 +33,53 @@ const managedComment = "Made by Gesta, which adds columns as events bring them u
 
 // create returns the statements that create the table, with the columns whose types are known. It returns nil if the
 // type of a key column is not known yet.
-func (d *dialect) create(b *sqlsink.Batch, seen sqlsink.Kinds) []query {
-	var marks []query
+func (d *Dialect) create(b *sqlsink.Batch, seen sqlsink.Kinds) []Query {
+	var marks []Query
 	var columns, keys []string
-	for _, c := range d.plan.Keys {
+	for _, c := range d.Plan.Keys {
 		of := d.newType(b, &c, seen[c.Name], &marks)
 		if of == "" {
 			return nil
 		}
-		columns, keys = append(columns, quote(c.Name)+" "+of+" not null"), append(keys, quote(c.Name))
+		columns, keys = append(columns, Quote(c.Name)+" "+of+" not null"), append(keys, Quote(c.Name))
 	}
-	others := d.plan.Columns
+	others := d.Plan.Columns
 	for _, name := range seen.Names() {
 		named := func(c sqlsink.Column) bool { return c.Name == name }
-		if !slices.ContainsFunc(d.plan.Keys, named) && !slices.ContainsFunc(others, named) {
+		if !slices.ContainsFunc(d.Plan.Keys, named) && !slices.ContainsFunc(others, named) {
 			// a column derived from event fields
 			others = append(others[:len(others):len(others)], sqlsink.Column{Name: name})
 		}
 	}
 	for _, c := range others {
 		if of := d.newType(b, &c, seen[c.Name], &marks); of != "" {
-			columns = append(columns, quote(c.Name)+" "+of)
+			columns = append(columns, Quote(c.Name)+" "+of)
 		}
 	}
-	return append([]query{
-		{sql: fmt.Sprintf("create table %s (%s, primary key (%s))", d.target(), strings.Join(columns, ", "), strings.Join(keys, ", "))},
-		{sql: fmt.Sprintf("comment on table %s is '%s'", d.target(), managedComment)},
+	return append([]Query{
+		{SQL: fmt.Sprintf("create table %s (%s, primary key (%s))", d.target(), strings.Join(columns, ", "), strings.Join(keys, ", "))},
+		{SQL: fmt.Sprintf("comment on table %s is '%s'", d.target(), managedComment)},
 	}, marks...)
 }
 
 // add returns a statement that adds a batch's new columns. A column without a configured type gets that of the
 // captured column that it copies, or else that of its first value.
-func (d *dialect) add(t *table, b *sqlsink.Batch, seen sqlsink.Kinds) []query {
-	var marks []query
+func (d *Dialect) add(t *table, b *sqlsink.Batch, seen sqlsink.Kinds) []Query {
+	var marks []Query
 	var add []string
 	for _, name := range seen.Names() {
-		if c := d.plan.Column(name); t.find(name) == nil {
-			add = append(add, fmt.Sprintf("add column if not exists %s %s", quote(name), d.newType(b, &c, seen[name], &marks)))
+		if c := d.Plan.Column(name); t.find(name) == nil {
+			add = append(add, fmt.Sprintf("add column if not exists %s %s", Quote(name), d.newType(b, &c, seen[name], &marks)))
 		}
 	}
 	if len(add) == 0 {
 		return nil
 	}
-	return append([]query{{sql: "alter table " + d.target() + " " + strings.Join(add, ", ")}}, marks...)
+	return append([]Query{{SQL: "alter table " + d.target() + " " + strings.Join(add, ", ")}}, marks...)
 }
 
 // EnsureTable creates a missing table if its types do not depend on events.
-func (d *dialect) EnsureTable(ctx context.Context, s *session, loaded *sqlsink.Checkpoint) (err error) {
+func (d *Dialect) EnsureTable(ctx context.Context, s *Session, loaded *sqlsink.Checkpoint) (err error) {
 	if !loaded.Current.Exists {
 		_, err = d.prepare(ctx, s, nil)
 	}
@@ -88,8 +88,8 @@ func (d *dialect) EnsureTable(ctx context.Context, s *session, loaded *sqlsink.C
 
 // Prepare returns the writer for a batch. Unless the cached catalog data is sufficient, it ends the transaction first,
 // because DDL runs before a batch, never within one.
-func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ sqlsink.Writer, ended bool, err error) {
-	if err := checkFieldNames(b.Columns[len(d.plan.Columns):]); err != nil {
+func (d *Dialect) Prepare(ctx context.Context, s *Session, b *sqlsink.Batch) (_ sqlsink.Writer, ended bool, err error) {
+	if err := checkFieldNames(b.Columns[len(d.Plan.Columns):]); err != nil {
 		return nil, false, err
 	}
 	if err := d.checkBatchRowSecurity(ctx, s); err != nil {
@@ -97,7 +97,7 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 	}
 	t := d.known.Load()
 	if t != nil && t.writesJSONNull(b) {
-		results, err := s.run(ctx, d.describe())
+		results, err := s.Run(ctx, d.describe())
 		if err != nil {
 			return nil, false, err
 		}
@@ -117,10 +117,10 @@ func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ 
 
 // prepare creates the table or columns that a batch needs, if permitted, and reads the catalog. If b is nil, it creates
 // the table only if its types do not depend on events.
-func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*table, error) {
+func (d *Dialect) prepare(ctx context.Context, s *Session, b *sqlsink.Batch) (*table, error) {
 	t := d.known.Load()
 	if t == nil || t.oid == "" {
-		results, err := s.run(ctx, d.describe())
+		results, err := s.Run(ctx, d.describe())
 		if err != nil {
 			return nil, err
 		}
@@ -140,11 +140,11 @@ func (d *dialect) prepare(ctx context.Context, s *session, b *sqlsink.Batch) (*t
 	return t, nil
 }
 
-func (d *dialect) neededDDL(t *table, b *sqlsink.Batch) []query {
+func (d *Dialect) neededDDL(t *table, b *sqlsink.Batch) []Query {
 	switch {
 	case d.live != "" && t.oid == "":
 		return d.copyTable()
-	case d.plan.NoCreate || t.oid != "" && b == nil:
+	case d.Plan.NoCreate || t.oid != "" && b == nil:
 		return nil
 	}
 	absent := func(name string) bool { return t.find(name) == nil }
@@ -152,33 +152,33 @@ func (d *dialect) neededDDL(t *table, b *sqlsink.Batch) []query {
 		if !t.managed || !slices.ContainsFunc(b.Columns, absent) {
 			return d.retype(t, b)
 		}
-		return append(d.retype(t, b), d.add(t, b, b.Kinds(d.plan, absent))...)
+		return append(d.retype(t, b), d.add(t, b, b.Kinds(d.Plan, absent))...)
 	}
 	if b == nil {
 		b = &sqlsink.Batch{}
 	}
-	return d.create(b, b.Kinds(d.plan, absent))
+	return d.create(b, b.Kinds(d.Plan, absent))
 }
 
 // runDDL creates or alters the target table in a separate transaction. Workers are serialized, so a later one sees that
 // the table already exists.
-func (d *dialect) runDDL(ctx context.Context, s *session, create bool, change []query) (*table, error) {
-	results, err := s.run(ctx, append(begin(), d.tableLock(), d.describe())...)
+func (d *Dialect) runDDL(ctx context.Context, s *Session, create bool, change []Query) (*table, error) {
+	results, err := s.Run(ctx, append(Begin(), d.tableLock(), d.describe())...)
 	if err != nil {
 		return nil, err
 	}
 	if last := results[len(results)-1]; create && len(last.Rows) > 0 {
 		change = nil
 	}
-	results, err = s.run(ctx, append(change, d.describe(), query{sql: "commit"})...)
+	results, err = s.Run(ctx, append(change, d.describe(), Query{SQL: "commit"})...)
 	if err != nil {
-		return nil, d.addGrantHint(err)
+		return nil, d.AddGrantHint(err)
 	}
 	return parseTable(results[len(change)]), nil
 }
 
 // tableLock returns a statement that takes a transaction-level advisory lock. It serializes DDL on the table, and also
 // writes if the table has a version column.
-func (d *dialect) tableLock() query {
-	return query{sql: "select pg_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta " + d.target())}}
+func (d *Dialect) tableLock() Query {
+	return Query{SQL: "select pg_advisory_xact_lock(hashtextextended($1, 0))", Params: []Param{Text("gesta " + d.target())}}
 }

@@ -1,5 +1,6 @@
 // Package postgres is the PostgreSQL dialect of the SQL sink. Package sqlsink implements the delivery protocol and maps
-// events to row changes. Start with Pools.Open in txsink.go.
+// events to row changes. Start with Pools.Open in txsink.go. The other exported names are for package mirror/postgres,
+// which shares the connections, the checkpoints and the type mapping.
 //
 // # Guarantees
 //

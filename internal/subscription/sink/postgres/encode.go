@@ -107,7 +107,7 @@ func (c *column) scalar(of class, v filter.Result) (string, error) {
 			return s, sqlsink.CheckSpaces(s, c.modifier-typmodHeader)
 		}
 	case identifierName, singleByte:
-		if len(s) > maxNameLength || of == singleByte && len(s) > 1 && !octalByte.MatchString(s) {
+		if len(s) > MaxNameLength || of == singleByte && len(s) > 1 && !octalByte.MatchString(s) {
 			return "", errTruncated
 		}
 	case bytea:
@@ -217,7 +217,8 @@ func (c *column) key(v filter.Result) (string, error) {
 	return s, nil
 }
 
-var escapeElement = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
+// EscapeElement escapes a quoted element of an array literal.
+var EscapeElement = strings.NewReplacer(`\`, `\\`, `"`, `\"`)
 
 // arrayLiteral converts a JSON list to the literal for an array type that is nested the given number of times. A nested
 // list is another dimension, unless the element type can hold a list itself and the declared dimensions are used up.
@@ -250,7 +251,7 @@ func (c *column) arrayLiteral(v filter.Result, arrays, dimensions int) (string, 
 			return "", err
 		}
 		if quoted {
-			s = `"` + escapeElement.Replace(s) + `"`
+			s = `"` + EscapeElement.Replace(s) + `"`
 		}
 		parts = append(parts, s)
 	}
@@ -288,7 +289,7 @@ func (c *column) encodeElements(literal string, arrays int) (_ string, err error
 		if encoded == text {
 			return token
 		}
-		return `"` + escapeElement.Replace(encoded) + `"`
+		return `"` + EscapeElement.Replace(encoded) + `"`
 	})
 	return literal[:start] + elements, err
 }

@@ -39,7 +39,7 @@ func faultOf(e *pgconn.PgError) subscription.Fault {
 }
 
 // Failure classifies an error. If the server is read-only, it also resets the pool's connections.
-func (d *dialect) Failure(err error) error {
+func (d *Dialect) Failure(err error) error {
 	if subscription.Classified(err) {
 		return err
 	}
@@ -47,9 +47,9 @@ func (d *dialect) Failure(err error) error {
 	var dbErr *pgconn.PgError
 	if errors.As(err, &dbErr) {
 		f.Fault, f.Code, f.Table, f.Column = faultOf(dbErr), dbErr.Code, dbErr.TableName, dbErr.ColumnName
-		f.Message = d.pool.secrets.Redact(errorText(dbErr))
+		f.Message = d.pool.secrets.Redact(ErrorText(dbErr))
 	}
-	if f.Code == "42703" && d.plan.Open { // a single bad event may name an unknown column
+	if f.Code == "42703" && d.Plan.Open { // a single bad event may name an unknown column
 		f.Fault = subscription.FaultUnclear
 	}
 	if f.Code == "25006" {
@@ -57,7 +57,7 @@ func (d *dialect) Failure(err error) error {
 	}
 	var at *failedQuery
 	if errors.As(err, &at) && at.custom > 0 {
-		f.Message = d.plan.Statements()[at.custom-1].Field + ": " + f.Message
+		f.Message = d.Plan.Statements()[at.custom-1].Field + ": " + f.Message
 	}
 	return f
 }
@@ -71,7 +71,8 @@ func reason(err error) string {
 	return strings.ReplaceAll(err.Error(), "\n", "; ")
 }
 
-func errorText(e *pgconn.PgError) string {
+// ErrorText returns the message, detail and hint of a server error.
+func ErrorText(e *pgconn.PgError) string {
 	parts, detail := []string{e.Message}, e.Detail
 	if e.Code == "23502" || e.Code == "23514" && e.ConstraintName != "" { // the detail would quote the whole row
 		detail = ""
@@ -91,15 +92,15 @@ func outcomeUnknown(err error) bool {
 	return !errors.As(err, &dbErr) || dbErr.SeverityUnlocalized == "FATAL" || dbErr.SeverityUnlocalized == "PANIC"
 }
 
-// addGrantHint adds the required GRANT statement to a permission error.
-func (d *dialect) addGrantHint(err error) error {
+// AddGrantHint adds the required GRANT statement to a permission error.
+func (d *Dialect) AddGrantHint(err error) error {
 	var dbErr *pgconn.PgError
 	if errors.As(err, &dbErr) && dbErr.Code == "42501" {
-		schema, _ := sqlsink.SplitName(d.plan.Table)
+		schema, _ := sqlsink.SplitName(d.Plan.Table)
 		if schema == "" {
 			schema = "public"
 		}
-		dbErr.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", quote(schema), quote(d.pool.user))
+		dbErr.Hint = fmt.Sprintf("to grant access, run: GRANT USAGE, CREATE ON SCHEMA %s TO %s", Quote(schema), Quote(d.pool.user))
 	}
 	return err
 }

@@ -10,11 +10,11 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-var _ sqlsink.ForeignKeyEnforcer[*session] = (*dialect)(nil)
+var _ sqlsink.ForeignKeyEnforcer[*Session] = (*Dialect)(nil)
 
 // ForeignKeys returns the foreign keys of all schemas.
-func (d *dialect) ForeignKeys(ctx context.Context, s *session) (target string, all []sqlsink.ForeignKey, _ error) {
-	results, err := s.run(ctx, query{sql: "select to_regclass($1)::text", params: []param{text(d.target())}}, query{sql: `
+func (d *Dialect) ForeignKeys(ctx context.Context, s *Session) (target string, all []sqlsink.ForeignKey, _ error) {
+	results, err := s.Run(ctx, Query{SQL: "select to_regclass($1)::text", Params: []Param{Text(d.target())}}, Query{SQL: `
 		select conname, conrelid::regclass::text, confrelid::regclass::text, confdeltype not in ('a', 'r'),
 			(select bool_and(attnotnull) from pg_attribute where attrelid = conrelid and attnum = any(conkey)),
 			confupdtype not in ('a', 'r') and not (select indisprimary from pg_index where indexrelid = conindid)
@@ -30,7 +30,7 @@ func (d *dialect) ForeignKeys(ctx context.Context, s *session) (target string, a
 }
 
 // ViolatedForeignKey returns the constraint of a foreign_key_violation or restrict_violation.
-func (*dialect) ViolatedForeignKey(err error) string {
+func (*Dialect) ViolatedForeignKey(err error) string {
 	var dbErr *pgconn.PgError
 	if errors.As(err, &dbErr) && (dbErr.Code == "23503" || dbErr.Code == "23001") {
 		return dbErr.ConstraintName
@@ -40,8 +40,8 @@ func (*dialect) ViolatedForeignKey(err error) string {
 
 // SuspendForeignKeys sets session_replication_role, unless that would change which of the user's triggers and rules
 // fire. Deferrable unique and exclusion constraints are implemented as triggers, so they count too.
-func (d *dialect) SuspendForeignKeys(ctx context.Context, s *session) error {
-	result, err := s.flush(ctx, query{params: []param{text(d.target())}, sql: `
+func (d *Dialect) SuspendForeignKeys(ctx context.Context, s *Session) error {
+	result, err := s.Flush(ctx, Query{Params: []Param{Text(d.target())}, SQL: `
 		select set_config('session_replication_role', 'replica', true)
 		from (select $1::regclass::oid || array(select relid::oid from pg_partition_tree($1::regclass)) oids) t
 		where not exists (select from pg_trigger where tgrelid = any(oids) and tgenabled in ('O', 'R')
@@ -51,7 +51,7 @@ func (d *dialect) SuspendForeignKeys(ctx context.Context, s *session) error {
 	switch {
 	case errors.As(err, &dbErr) && dbErr.Code == "42501":
 		return sqlsink.CannotSuspendError(fmt.Sprintf("it lacks the privilege; as a superuser of PostgreSQL 15 or later, run: "+
-			"GRANT SET ON PARAMETER session_replication_role TO %s", quote(d.pool.user)))
+			"GRANT SET ON PARAMETER session_replication_role TO %s", Quote(d.pool.user)))
 	case err == nil && len(result.Rows) == 0:
 		return sqlsink.CannotSuspendError("that would also suspend the triggers, rules or deferrable constraints of " + d.target() +
 			"; make the constraints NOT DEFERRABLE, and disable the others or set them to ENABLE ALWAYS")

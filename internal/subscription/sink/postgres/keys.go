@@ -11,10 +11,10 @@ import (
 type keyReader struct{ *writer }
 
 // ReadKeys begins a read-only transaction with a single snapshot.
-func (d *dialect) ReadKeys(ctx context.Context, s *session) (sqlsink.KeyReader, error) {
-	start := begin()
-	start[0].sql = "begin isolation level repeatable read read only"
-	results, err := s.run(ctx, append(start, d.describe())...)
+func (d *Dialect) ReadKeys(ctx context.Context, s *Session) (sqlsink.KeyReader, error) {
+	start := Begin()
+	start[0].SQL = "begin isolation level repeatable read read only"
+	results, err := s.Run(ctx, append(start, d.describe())...)
 	if err != nil {
 		return nil, err
 	}
@@ -36,9 +36,9 @@ func (r keyReader) Find(ctx context.Context, keys [][]string) ([][]string, error
 	return r.selectKeys(ctx, "join "+from+" on "+joinColumns(r.keys, "t.? = n.?", " and "), params)
 }
 
-func (r keyReader) selectKeys(ctx context.Context, clause string, params []param) (keys [][]string, _ error) {
+func (r keyReader) selectKeys(ctx context.Context, clause string, params []Param) (keys [][]string, _ error) {
 	sql := fmt.Sprintf("select %s from %s as t %s", joinColumns(r.keys, "t.?", ", "), r.target(), clause)
-	result, err := r.session.flush(ctx, query{sql: sql, params: params})
+	result, err := r.session.Flush(ctx, Query{SQL: sql, Params: params})
 	if err != nil {
 		return nil, err
 	}

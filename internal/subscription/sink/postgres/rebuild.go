@@ -11,28 +11,28 @@ import (
 )
 
 // Shadow redirects the target to a shadow table in the same schema.
-func (d *dialect) Shadow(name string) {
-	if schema, _ := sqlsink.SplitName(d.plan.Table); schema != "" {
+func (d *Dialect) Shadow(name string) {
+	if schema, _ := sqlsink.SplitName(d.Plan.Table); schema != "" {
 		name = schema + "." + name
 	}
-	d.live, d.plan = d.target(), d.plan.WithTable(name)
+	d.live, d.Plan = d.target(), d.Plan.WithTable(name)
 }
 
 // copyTable returns the statements that create the shadow table. It gains new columns in the same way as the live
 // table.
-func (d *dialect) copyTable() []query {
-	mark := fmt.Sprintf("comment on table %s is %s", d.target(), literal(managedComment))
+func (d *Dialect) copyTable() []Query {
+	mark := fmt.Sprintf("comment on table %s is %s", d.target(), Literal(managedComment))
 	markIfOurs := fmt.Sprintf("begin if obj_description(%s::regclass, 'pg_class') like 'Made by Gesta%%' then execute %s; end if; end",
-		literal(d.live), literal(mark))
-	return []query{
-		{sql: fmt.Sprintf("create table %s (like %s including all)", d.target(), d.live)},
-		{sql: "do " + literal(markIfOurs)},
+		Literal(d.live), Literal(mark))
+	return []Query{
+		{SQL: fmt.Sprintf("create table %s (like %s including all)", d.target(), d.live)},
+		{SQL: "do " + Literal(markIfOurs)},
 	}
 }
 
 // Inspect begins a transaction and describes the live table.
-func (d *dialect) Inspect(ctx context.Context, s *session) (*sqlsink.Relation, error) {
-	results, err := s.run(ctx, append(begin(), query{params: []param{text(d.target())}, sql: `
+func (d *Dialect) Inspect(ctx context.Context, s *Session) (*sqlsink.Relation, error) {
+	results, err := s.Run(ctx, append(Begin(), Query{Params: []Param{Text(d.target())}, SQL: `
 select c.relkind in ('r', 'p'),
 	(select string_agg(quote_ident(tgname), ', ' order by tgname) from pg_trigger where tgrelid = c.oid and not tgisinternal),
 	(select string_agg(distinct conrelid::regclass::text, ', ') from pg_constraint
@@ -46,35 +46,35 @@ from pg_class c where c.oid = to_regclass($1)`})...)
 }
 
 // TryShadow creates a shadow table in the transaction of Inspect, which is never committed.
-func (d *dialect) TryShadow(ctx context.Context, s *session, name string) error {
-	trial := dialect{pool: d.pool, plan: d.plan}
+func (d *Dialect) TryShadow(ctx context.Context, s *Session, name string) error {
+	trial := Dialect{pool: d.pool, Plan: d.Plan}
 	trial.Shadow(name)
-	_, err := s.run(ctx, trial.copyTable()...)
-	return d.addGrantHint(err)
+	_, err := s.Run(ctx, trial.copyTable()...)
+	return d.AddGrantHint(err)
 }
 
 // BlockLive begins a transaction and locks the live checkpoints.
-func (d *dialect) BlockLive(ctx context.Context, s *session, r *subscription.Replacement) (blocked bool, err error) {
-	results, err := s.run(ctx, append(begin(),
-		query{sql: "select pg_try_advisory_xact_lock(hashtextextended($1, 0))", params: []param{text("gesta rebuild " + d.live)}})...)
+func (d *Dialect) BlockLive(ctx context.Context, s *Session, r *subscription.Replacement) (blocked bool, err error) {
+	results, err := s.Run(ctx, append(Begin(),
+		Query{SQL: "select pg_try_advisory_xact_lock(hashtextextended($1, 0))", Params: []Param{Text("gesta rebuild " + d.live)}})...)
 	if err != nil || string(results[len(results)-1].Rows[0][0]) != "t" {
 		return false, err
 	}
 	lock := "select from " + d.qualified(internalTables[0].name) + " where subscription = $1 order by shard, lane for update"
-	_, err = s.run(ctx, query{sql: lock, params: []param{text(r.Live)}})
+	_, err = s.Run(ctx, Query{SQL: lock, Params: []Param{Text(r.Live)}})
 	return err == nil, err
 }
 
 // Switch copies the shadow table's rows and checkpoints, drops it and commits.
-func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replacement) (done bool, err error) {
-	if err := d.checkRowSecurity(ctx, s, d.accesses()); err != nil {
+func (d *Dialect) Switch(ctx context.Context, s *Session, r *subscription.Replacement) (done bool, err error) {
+	if err := d.CheckRowSecurity(ctx, s, d.accesses()); err != nil {
 		return false, err
 	}
-	if d.plan.Custom() {
-		s.queue(d.transferCheckpoints(r, "")...)
+	if d.Plan.Custom() {
+		s.Queue(d.transferCheckpoints(r, "")...)
 		return true, s.Commit(ctx)
 	}
-	results, err := s.run(ctx, describeTable(d.live, d.live), d.describe())
+	results, err := s.Run(ctx, describeTable(d.live, d.live), d.describe())
 	if err != nil {
 		return false, err
 	}
@@ -88,26 +88,26 @@ func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replac
 			return false, err
 		}
 	}
-	s.queue(d.switchOver(live, rebuilt, r)...)
+	s.Queue(d.switchOver(live, rebuilt, r)...)
 	return true, s.Commit(ctx)
 }
 
 // DropShadow drops the shadow table if it exists.
-func (d *dialect) DropShadow(ctx context.Context, s *session) error {
+func (d *Dialect) DropShadow(ctx context.Context, s *Session) error {
 	s.Rollback()
-	_, err := s.run(ctx, append(begin(), query{sql: "drop table if exists " + d.target()}, query{sql: "commit"})...)
+	_, err := s.Run(ctx, append(Begin(), Query{SQL: "drop table if exists " + d.target()}, Query{SQL: "commit"})...)
 	return err
 }
 
 // Progress reads the checkpoints of the live subscription and the rebuild.
-func (d *dialect) Progress(ctx context.Context, s *session, r *subscription.Replacement,
+func (d *Dialect) Progress(ctx context.Context, s *Session, r *subscription.Replacement,
 	lock bool) (*sqlsink.Progress, error) {
 	how := ""
 	if lock {
 		how = " for update"
 	}
-	results, err := s.run(ctx, query{params: []param{text(r.Live), text(r.Rebuilt), number(r.Lanes)},
-		sql: "select subscription, shard, lane, encode(cursor, 'hex'), table_name from " + d.qualified(internalTables[0].name) +
+	results, err := s.Run(ctx, Query{Params: []Param{Text(r.Live), Text(r.Rebuilt), number(r.Lanes)},
+		SQL: "select subscription, shard, lane, encode(cursor, 'hex'), table_name from " + d.qualified(internalTables[0].name) +
 			" where subscription in ($1, $2) and lane < $3 order by subscription, shard, lane" + how})
 	if err != nil {
 		return nil, err
@@ -125,24 +125,24 @@ func (d *dialect) Progress(ctx context.Context, s *session, r *subscription.Repl
 
 // switchOver returns the statements that make the live table equal to the shadow table, transfer the checkpoints and
 // drop the shadow table.
-func (d *dialect) switchOver(live, rebuilt *table, r *subscription.Replacement) []query {
+func (d *Dialect) switchOver(live, rebuilt *table, r *subscription.Replacement) []Query {
 	keys, others, added := d.columnsToCopy(live, rebuilt)
-	var all []query
+	var all []Query
 	for _, c := range added {
-		all = append(all, query{sql: fmt.Sprintf("alter table %s add column %s %s", d.live, quote(c.name), c.declared)})
+		all = append(all, Query{SQL: fmt.Sprintf("alter table %s add column %s %s", d.live, Quote(c.name), c.declared)})
 	}
 	all = append(all, merge(d.live, d.target(), keys, others)...)
-	if deleted := d.qualified(internalTables[1].name); d.plan.Version != "" {
-		oids := []param{text(live.oid), text(rebuilt.oid)}
-		all = append(all, query{sql: "delete from " + deleted + " where table_oid = $1::oid", params: oids[:1]},
-			query{sql: "update " + deleted + " set table_oid = $1::oid where table_oid = $2::oid", params: oids})
+	if deleted := d.qualified(internalTables[1].name); d.Plan.Version != "" {
+		oids := []Param{Text(live.oid), Text(rebuilt.oid)}
+		all = append(all, Query{SQL: "delete from " + deleted + " where table_oid = $1::oid", Params: oids[:1]},
+			Query{SQL: "update " + deleted + " set table_oid = $1::oid where table_oid = $2::oid", Params: oids})
 	}
 	return append(all, d.transferCheckpoints(r, live.oid)...)
 }
 
 // transferCheckpoints returns the statements that end a switch. oid is that of the live table, or "" if there is none.
-func (d *dialect) transferCheckpoints(r *subscription.Replacement, oid string) (all []query) {
-	all = append(all, query{params: []param{text(r.Live), text(r.Rebuilt), text(d.live), text(oid)}, sql: fmt.Sprintf(
+func (d *Dialect) transferCheckpoints(r *subscription.Replacement, oid string) (all []Query) {
+	all = append(all, Query{Params: []Param{Text(r.Live), Text(r.Rebuilt), Text(d.live), Text(oid)}, SQL: fmt.Sprintf(
 		`insert into %s as c (subscription, shard, lane, counter, cursor, table_name, table_oid)
 		select $1, shard, lane, 1, cursor, $3, nullif($4, '')::oid from %[1]s where subscription = $2 and cursor <> ''
 		on conflict (subscription, shard, lane) do update
@@ -153,14 +153,14 @@ func (d *dialect) transferCheckpoints(r *subscription.Replacement, oid string) (
 
 // columnsToCopy returns the columns to copy from the shadow table. added lists those that must first be added to a
 // managed live table.
-func (d *dialect) columnsToCopy(live, rebuilt *table) (keys, others, added []*column) {
+func (d *Dialect) columnsToCopy(live, rebuilt *table) (keys, others, added []*column) {
 	for i := range rebuilt.columns {
 		c := &rebuilt.columns[i]
 		named := func(of sqlsink.Column) bool { return of.Name == c.name }
 		switch {
-		case slices.ContainsFunc(d.plan.Keys, named):
+		case slices.ContainsFunc(d.Plan.Keys, named):
 			keys = append(keys, c)
-		case c.generated || !d.plan.Open && !slices.ContainsFunc(d.plan.Columns, named):
+		case c.generated || !d.Plan.Open && !slices.ContainsFunc(d.Plan.Columns, named):
 		case live.find(c.name) != nil:
 			others = append(others, live.find(c.name))
 		case live.managed:
@@ -172,31 +172,31 @@ func (d *dialect) columnsToCopy(live, rebuilt *table) (keys, others, added []*co
 
 // merge returns statements that make the rows of into equal to those of from. They compare text, because json has no
 // equality operator.
-func merge(into, from string, keys, others []*column) (all []query) {
+func merge(into, from string, keys, others []*column) (all []Query) {
 	same := joinColumns(keys, "t.? = n.?", " and ")
-	all = append(all, query{sql: fmt.Sprintf("delete from %s as t where not exists (select from %s as n where %s)", into, from, same)})
+	all = append(all, Query{SQL: fmt.Sprintf("delete from %s as t where not exists (select from %s as n where %s)", into, from, same)})
 	if set := updatable(others); len(set) > 0 {
-		all = append(all, query{sql: fmt.Sprintf("update %s as t set %s from %s as n where %s and row(%s) is distinct from row(%s)",
+		all = append(all, Query{SQL: fmt.Sprintf("update %s as t set %s from %s as n where %s and row(%s) is distinct from row(%s)",
 			into, joinColumns(set, "? = n.?", ", "), from, same, joinColumns(set, "t.?::text", ", "), joinColumns(set, "n.?::text", ", "))})
 	}
 	columns := slices.Concat(keys, others)
-	return append(all, query{sql: fmt.Sprintf(`insert into %s (%s) overriding system value
+	return append(all, Query{SQL: fmt.Sprintf(`insert into %s (%s) overriding system value
 		select %s from %s as n where not exists (select from %s as t where %s)`,
 		into, joinColumns(columns, "?", ", "), joinColumns(columns, "n.?", ", "), from, into, same)})
 }
 
 // Abandon drops the shadow table.
-func (d *dialect) Abandon(ctx context.Context, s *session, subscription string) error {
-	s.queue(append(begin(), d.dropShadow(subscription, "")...)...)
+func (d *Dialect) Abandon(ctx context.Context, s *Session, subscription string) error {
+	s.Queue(append(Begin(), d.dropShadow(subscription, "")...)...)
 	return s.Commit(ctx)
 }
 
 // dropShadow returns statements that drop the shadow table and pause its checkpoints, so that a late worker cannot
 // recreate it. The rows record which table received the data.
-func (d *dialect) dropShadow(subscription, into string) []query {
-	return []query{
-		{params: []param{text(subscription), text(into)}, sql: "update " + d.qualified(internalTables[0].name) +
+func (d *Dialect) dropShadow(subscription, into string) []Query {
+	return []Query{
+		{Params: []Param{Text(subscription), Text(into)}, SQL: "update " + d.qualified(internalTables[0].name) +
 			" set counter = counter + 1, paused = true, cursor = '', table_name = $2, table_oid = null where subscription = $1"},
-		{sql: "drop table if exists " + d.target()},
+		{SQL: "drop table if exists " + d.target()},
 	}
 }

@@ -14,7 +14,7 @@ import (
 // Diagnose rereads the catalog before a failure is attributed to an event. If the table has changed, the failure
 // becomes transient or ErrMoved, so that the batch is written again. For a single event, it also identifies the column,
 // which the server reports for only a few errors.
-func (d *dialect) Diagnose(ctx context.Context, s *session, w *sqlsink.Work, err error) error {
+func (d *Dialect) Diagnose(ctx context.Context, s *Session, w *sqlsink.Work, err error) error {
 	var f *subscription.Failure
 	if errors.As(err, &f) && f.Code == "57014" && w.Events == 1 {
 		f.Fault = subscription.FaultUnclear // the batch cannot shrink, and the server may be slow in general
@@ -52,7 +52,7 @@ const (
 )
 
 // detectSchemaChange rereads the catalog and compares it with the cache. A replaced table is left for Load to handle.
-func (d *dialect) detectSchemaChange(ctx context.Context, s *session) schemaChange {
+func (d *Dialect) detectSchemaChange(ctx context.Context, s *Session) schemaChange {
 	if paramTypes := d.paramTypes.Swap(nil); paramTypes != nil {
 		if now, err := d.parameters(ctx, s); err == nil && !reflect.DeepEqual(paramTypes, now) {
 			return columnsChanged
@@ -62,7 +62,7 @@ func (d *dialect) detectSchemaChange(ctx context.Context, s *session) schemaChan
 	if known == nil || known.oid == "" {
 		return schemaUnchanged
 	}
-	results, err := s.run(ctx, d.describe())
+	results, err := s.Run(ctx, d.describe())
 	if err != nil {
 		return schemaUnchanged
 	}
@@ -79,7 +79,7 @@ func (d *dialect) detectSchemaChange(ctx context.Context, s *session) schemaChan
 
 // findRejectedColumn returns the column whose value fails with the given SQLSTATE. It has the server convert each value
 // separately.
-func (d *dialect) findRejectedColumn(ctx context.Context, s *session, b *sqlsink.Batch, code string) string {
+func (d *Dialect) findRejectedColumn(ctx context.Context, s *Session, b *sqlsink.Batch, code string) string {
 	t := d.known.Load()
 	if t == nil || len(b.Touches) == 0 {
 		return ""
@@ -93,12 +93,12 @@ func (d *dialect) findRejectedColumn(ctx context.Context, s *session, b *sqlsink
 		if err != nil || null {
 			continue
 		}
-		read := query{sql: "select jsonb_populate_record(null::" + d.target() + ", jsonb_build_object($1::text, $2::text))", params: []param{text(c.name), text(written)}}
+		read := Query{SQL: "select jsonb_populate_record(null::" + d.target() + ", jsonb_build_object($1::text, $2::text))", Params: []Param{Text(c.name), Text(written)}}
 		if c.class == document {
-			read = query{sql: "select $1::text::" + c.declared, params: []param{text(written)}}
+			read = Query{SQL: "select $1::text::" + c.declared, Params: []Param{Text(written)}}
 		}
 		var dbErr *pgconn.PgError
-		if _, err := s.run(ctx, read); errors.As(err, &dbErr) && dbErr.Code == code {
+		if _, err := s.Run(ctx, read); errors.As(err, &dbErr) && dbErr.Code == code {
 			return c.name
 		}
 	}

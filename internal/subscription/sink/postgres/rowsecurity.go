@@ -12,53 +12,53 @@ import (
 // An UPDATE or DELETE silently skips the rows that row-level security hides, and its result is the same as if they did
 // not exist. The sink therefore writes to a table only if its policies cannot hide a row from the sink's role.
 
-// access is a table, as a name for to_regclass, and the policy commands that must not hide any of its rows.
-type access struct{ table, commands string }
+// Access is a table, as a name for to_regclass, and the policy commands that must not hide any of its rows.
+type Access struct{ Table, Commands string }
 
 // The commands, as in pg_policy.polcmd. SELECT policies also apply to UPDATE and DELETE.
 const (
 	updates           = "rw"
 	deletes           = "rd"
-	updatesAndDeletes = "rwd"
+	UpdatesAndDeletes = "rwd"
 )
 
 // changedTable matches the table of an UPDATE, DELETE or MERGE. Other uses of these words yield no existing table.
 var changedTable = lazy.Regexp(`(?i)\b(update|delete\s+from|merge\s+into)\s+(?:only\s+)?(` +
-	identifier + `(?:\s*\.\s*` + identifier + `)?)`)
+	Identifier + `(?:\s*\.\s*` + Identifier + `)?)`)
 
 // accessesOf returns the tables that a custom statement updates or deletes from.
-func accessesOf(statement string) (all []access) {
+func accessesOf(statement string) (all []Access) {
 	for _, at := range changedTable().FindAllStringSubmatch(statement, -1) {
-		commands := map[string]string{"u": updates, "d": deletes, "m": updatesAndDeletes}[strings.ToLower(at[1][:1])]
-		all = append(all, access{at[2], commands})
+		commands := map[string]string{"u": updates, "d": deletes, "m": UpdatesAndDeletes}[strings.ToLower(at[1][:1])]
+		all = append(all, Access{at[2], commands})
 	}
 	return all
 }
 
 // accesses returns the tables that the plan changes. For a rebuild, that is the live table.
-func (d *dialect) accesses() []access {
+func (d *Dialect) accesses() []Access {
 	switch {
-	case d.plan.Table == "":
+	case d.Plan.Table == "":
 		return d.statementAccesses
 	case d.live != "":
-		return []access{{d.live, updatesAndDeletes}}
+		return []Access{{d.live, UpdatesAndDeletes}}
 	}
-	return []access{{d.target(), updatesAndDeletes}}
+	return []Access{{d.target(), UpdatesAndDeletes}}
 }
 
-func accessParams(all []access) []param {
-	var tables, commands textArray
+func accessParams(all []Access) []Param {
+	var tables, commands TextArray
 	for _, a := range all {
-		tables.add(a.table)
-		commands.add(a.commands)
+		tables.Add(a.Table)
+		commands.Add(a.Commands)
 	}
-	return []param{tables.param(), commands.param()}
+	return []Param{tables.Param(), commands.Param()}
 }
 
-// rowSecurityActive returns a query that has a row if any of the tables needs checkRowSecurity. It is cheap enough for
+// RowSecurityActive returns a query that has a row if any of the tables needs CheckRowSecurity. It is cheap enough for
 // every batch.
-func rowSecurityActive(all []access) query {
-	return query{sql: "select from unnest($1) t where row_security_active(to_regclass(t))", params: accessParams(all)[:1]}
+func RowSecurityActive(all []Access) Query {
+	return Query{SQL: "select from unnest($1) t where row_security_active(to_regclass(t))", Params: accessParams(all)[:1]}
 }
 
 // hidingPolicies selects a table and a command for which the role has no unconditional permissive policy, or has a
@@ -74,9 +74,9 @@ where row_security_active(to_regclass(name)) and (
 	) is not true
 limit 1`
 
-// checkRowSecurity sends the queued statements, and fails if row-level security could hide a row of one of the tables.
-func (d *dialect) checkRowSecurity(ctx context.Context, s *session, all []access) error {
-	found, err := s.flush(ctx, query{sql: hidingPolicies, params: accessParams(all)})
+// CheckRowSecurity sends the queued statements, and fails if row-level security could hide a row of one of the tables.
+func (d *Dialect) CheckRowSecurity(ctx context.Context, s *Session, all []Access) error {
+	found, err := s.Flush(ctx, Query{SQL: hidingPolicies, Params: accessParams(all)})
 	if err != nil || len(found.Rows) == 0 {
 		return err
 	}
@@ -86,10 +86,10 @@ func (d *dialect) checkRowSecurity(ctx context.Context, s *session, all []access
 			"sink's role the BYPASSRLS attribute, or a policy FOR ALL with USING (true) and no restrictive policy", table, command)}
 }
 
-// checkBatchRowSecurity is checkRowSecurity for a transaction that has locked its checkpoint.
-func (d *dialect) checkBatchRowSecurity(ctx context.Context, s *session) error {
+// checkBatchRowSecurity is CheckRowSecurity for a transaction that has locked its checkpoint.
+func (d *Dialect) checkBatchRowSecurity(ctx context.Context, s *Session) error {
 	if !s.rowSecurity {
 		return nil
 	}
-	return d.checkRowSecurity(ctx, s, d.accesses())
+	return d.CheckRowSecurity(ctx, s, d.accesses())
 }

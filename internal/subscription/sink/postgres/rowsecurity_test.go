@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink/sqlsinktest"
 )
@@ -20,19 +19,6 @@ func TestRowSecurity(t *testing.T) {
 	upsert := openAs(t, url, `{"table": "t", "upsert": {"id": "key"}, "columns": "data"}`, sqlsinktest.Lane("upsert"))
 	custom := openAs(t, url, `{"statements": {"A": {"sql": "UPDATE public.t SET n = 2 WHERE id = $1", "args": ["key"]}}}`,
 		sqlsinktest.Lane("custom"))
-	mirrored := func() error {
-		s, err := upsert.dialect.Connect(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		defer s.Release()
-		d := &mirrorDialect{dialect: upsert.dialect}
-		table, err := d.Describe(t.Context(), s, mirror.Name{Schema: "public", Table: "t"})
-		if err != nil {
-			t.Fatal(err)
-		}
-		return d.SuspendTriggers(t.Context(), s, []*mirror.Table{table})
-	}
 	upsert.Write(event{"A", "a", `{"n": 1}`})
 	db.exec("alter table t enable row level security") // while the sinks are running
 	for _, step := range []struct{ sql, hidesFromUpsert, hidesFromStatement string }{
@@ -55,7 +41,7 @@ func TestRowSecurity(t *testing.T) {
 				}
 			}
 		}
-		expect(step.hidesFromUpsert, upsert.Reach(t.Context()), upsert.Try(event{"gesta.deleted", "a", ""}), mirrored())
+		expect(step.hidesFromUpsert, upsert.Reach(t.Context()), upsert.Try(event{"gesta.deleted", "a", ""}))
 		expect(step.hidesFromStatement, custom.Reach(t.Context()), custom.Try(event{"A", "a", "{}"}))
 	}
 	if got := db.rows("select * from t"); got != "[]" {
@@ -65,7 +51,7 @@ func TestRowSecurity(t *testing.T) {
 
 func TestAccessesOf(t *testing.T) {
 	got := accessesOf(`with d as (Delete From only "a b".c returning *) merge into m using d on true when matched then do nothing`)
-	if want := []access{{`"a b".c`, deletes}, {"m", updatesAndDeletes}}; !slices.Equal(got, want) {
+	if want := []Access{{`"a b".c`, deletes}, {"m", UpdatesAndDeletes}}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -14,18 +14,18 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription"
 )
 
-// query is a statement with its parameters.
-type query struct {
-	sql    string
-	params []param
+// Query is a statement with its parameters.
+type Query struct {
+	SQL    string
+	Params []Param
 	// custom is the 1-based index of the custom statement, or 0 for a generated one.
 	custom int
 }
 
-// encode returns the parameters as the driver takes them.
-func (q query) encode() (values [][]byte, oids []uint32, formats []int16) {
-	values, oids, formats = make([][]byte, len(q.params)), make([]uint32, len(q.params)), make([]int16, len(q.params))
-	for i, p := range q.params {
+// Encode returns the parameters as the driver takes them.
+func (q Query) Encode() (values [][]byte, oids []uint32, formats []int16) {
+	values, oids, formats = make([][]byte, len(q.Params)), make([]uint32, len(q.Params)), make([]int16, len(q.Params))
+	for i, p := range q.Params {
 		values[i], oids[i] = p.value, p.oid
 		if p.binary {
 			formats[i] = 1
@@ -34,8 +34,8 @@ func (q query) encode() (values [][]byte, oids []uint32, formats []int16) {
 	return values, oids, formats
 }
 
-// param is an encoded parameter value and its type. With OID 0, the server infers the type.
-type param struct {
+// Param is an encoded parameter value and its type. With OID 0, the server infers the type.
+type Param struct {
 	value  []byte
 	oid    uint32
 	binary bool
@@ -46,41 +46,46 @@ const (
 	oidBytea, oidInt8, oidText, oidTexts = 17, 20, 25, 1009
 )
 
-func text(s string) param { return param{value: []byte(s), oid: oidText} }
+// Text returns a parameter of type text.
+func Text(s string) Param { return Param{value: []byte(s), oid: oidText} }
 
-func number[T int | uint32 | uint64 | int64](n T) param {
-	return param{value: strconv.AppendInt(nil, int64(n), 10), oid: oidInt8}
+func number[T int | uint32 | uint64 | int64](n T) Param {
+	return Param{value: strconv.AppendInt(nil, int64(n), 10), oid: oidInt8}
 }
 
-func raw(b []byte) param {
+func raw(b []byte) Param {
 	if b == nil {
 		b = []byte{}
 	}
-	return param{value: b, oid: oidBytea, binary: true}
+	return Param{value: b, oid: oidBytea, binary: true}
 }
 
-// textArray builds a text[] parameter in binary format. Elements may be NULL.
-type textArray struct {
+// TextArray builds a text[] parameter in binary format. Elements may be NULL.
+type TextArray struct {
 	values []byte
 	count  int
 }
 
-func (t *textArray) add(s string) {
+// Add appends an element.
+func (t *TextArray) Add(s string) {
 	t.values = append(binary.BigEndian.AppendUint32(t.values, uint32(len(s))), s...)
 	t.count++
 }
 
-func (t *textArray) addBytes(b []byte) {
+// AddBytes is like Add for a byte slice.
+func (t *TextArray) AddBytes(b []byte) {
 	t.values = append(binary.BigEndian.AppendUint32(t.values, uint32(len(b))), b...)
 	t.count++
 }
 
-func (t *textArray) addNull() {
+// AddNull appends NULL.
+func (t *TextArray) AddNull() {
 	t.values = binary.BigEndian.AppendUint32(t.values, ^uint32(0))
 	t.count++
 }
 
-func (t *textArray) param() param {
+// Param returns the array as a parameter.
+func (t *TextArray) Param() Param {
 	head := make([]byte, 0, 20+len(t.values))
 	dimensions := 1
 	if t.count == 0 {
@@ -92,15 +97,15 @@ func (t *textArray) param() param {
 	if t.count > 0 {
 		head = binary.BigEndian.AppendUint32(binary.BigEndian.AppendUint32(head, uint32(t.count)), 1)
 	}
-	return param{value: append(head, t.values...), oid: oidTexts, binary: true}
+	return Param{value: append(head, t.values...), oid: oidTexts, binary: true}
 }
 
-// session is a connection that runs one transaction at a time.
-type session struct {
+// Session is a connection that runs one transaction at a time.
+type Session struct {
 	*pgxpool.Conn
 	pool *pool
 	// queued holds the statements that are sent together with COMMIT.
-	queued []query
+	queued []Query
 	// rowSecurity is set if row-level security applied to one of the plan's tables when the checkpoint was locked.
 	rowSecurity bool
 }
@@ -113,12 +118,12 @@ type failedQuery struct {
 
 func (f *failedQuery) Unwrap() error { return f.error }
 
-// run sends statements in one pipeline and returns their results. It stops at the first error.
-func (s *session) run(ctx context.Context, all ...query) ([]*pgconn.Result, error) {
+// Run sends statements in one pipeline and returns their results. It stops at the first error.
+func (s *Session) Run(ctx context.Context, all ...Query) ([]*pgconn.Result, error) {
 	pipeline := s.Conn.Conn().PgConn().StartPipeline(ctx)
 	for _, q := range all {
-		values, oids, formats := q.encode()
-		pipeline.SendQueryParams(q.sql, values, oids, formats, nil)
+		values, oids, formats := q.Encode()
+		pipeline.SendQueryParams(q.SQL, values, oids, formats, nil)
 	}
 	results, err := collect(pipeline, all)
 	return results, errors.Join(err, ignoreServer(pipeline.Close()))
@@ -133,7 +138,7 @@ func ignoreServer(err error) error {
 	return err
 }
 
-func collect(pipeline *pgconn.Pipeline, all []query) ([]*pgconn.Result, error) {
+func collect(pipeline *pgconn.Pipeline, all []Query) ([]*pgconn.Result, error) {
 	if err := pipeline.Sync(); err != nil {
 		return nil, err
 	}
@@ -154,30 +159,31 @@ func collect(pipeline *pgconn.Pipeline, all []query) ([]*pgconn.Result, error) {
 	return results, nil
 }
 
-func (s *session) queue(all ...query) { s.queued = append(s.queued, all...) }
+// Queue adds statements to those that the next Flush or Commit sends.
+func (s *Session) Queue(all ...Query) { s.queued = append(s.queued, all...) }
 
-// flush sends the queued statements followed by more, and returns the result of the last one.
-func (s *session) flush(ctx context.Context, more query) (*pgconn.Result, error) {
+// Flush sends the queued statements followed by more, and returns the result of the last one.
+func (s *Session) Flush(ctx context.Context, more Query) (*pgconn.Result, error) {
 	all := append(s.queued, more)
 	s.queued = nil
-	results, err := s.run(ctx, all...)
+	results, err := s.Run(ctx, all...)
 	if err != nil {
 		return nil, err
 	}
 	return results[len(results)-1], nil
 }
 
-// direct sends any queued statements, and returns the driver's connection.
-func (s *session) direct(ctx context.Context) (_ *pgconn.PgConn, err error) {
+// Direct sends any queued statements, and returns the driver's connection.
+func (s *Session) Direct(ctx context.Context) (_ *pgconn.PgConn, err error) {
 	if len(s.queued) > 0 {
-		_, err = s.flush(ctx, query{sql: "select"})
+		_, err = s.Flush(ctx, Query{SQL: "select"})
 	}
 	return s.Conn.Conn().PgConn(), err
 }
 
 // Commit sends the queued statements and COMMIT in one round trip.
-func (s *session) Commit(ctx context.Context) error {
-	result, err := s.flush(ctx, query{sql: "commit"})
+func (s *Session) Commit(ctx context.Context) error {
+	result, err := s.Flush(ctx, Query{SQL: "commit"})
 	switch {
 	case err != nil && outcomeUnknown(err):
 		return fmt.Errorf("%w: %s", subscription.ErrUnknown, s.pool.secrets.Redact(err.Error()))
@@ -193,26 +199,26 @@ func (s *session) Commit(ctx context.Context) error {
 }
 
 // Rollback discards the queued statements and rolls back any open transaction.
-func (s *session) Rollback() {
+func (s *Session) Rollback() {
 	s.queued = nil
 	if c := s.Conn.Conn(); !c.IsClosed() && c.PgConn().TxStatus() != 'I' {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Second)
 		defer cancel()
-		_, _ = s.run(ctx, query{sql: "rollback"}) // the pool closes a connection that is still in a transaction
+		_, _ = s.Run(ctx, Query{SQL: "rollback"}) // the pool closes a connection that is still in a transaction
 	}
 }
 
 // Release returns the connection to the pool.
-func (s *session) Release() {
+func (s *Session) Release() {
 	s.Rollback()
 	s.Conn.Release()
 }
 
-// begin returns the statements that start a transaction and set its local timeouts. A dead leader holds its locks for
+// Begin returns the statements that start a transaction and set its local timeouts. A dead leader holds its locks for
 // at most 30 s. A lock wait fails with its own error before a statement timeout could make the batch look too large.
-func begin() []query {
-	return []query{
-		{sql: "begin isolation level read committed read write"},
-		{sql: "select set_config('idle_in_transaction_session_timeout', '30s', true), set_config('lock_timeout', '10s', true)"},
+func Begin() []Query {
+	return []Query{
+		{SQL: "begin isolation level read committed read write"},
+		{SQL: "select set_config('idle_in_transaction_session_timeout', '30s', true), set_config('lock_timeout', '10s', true)"},
 	}
 }

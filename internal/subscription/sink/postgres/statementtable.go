@@ -8,21 +8,21 @@ import (
 )
 
 // statementTable implements sqlsink.StatementTable.
-type statementTable struct{ *dialect }
+type statementTable struct{ *Dialect }
 
 // Syntax returns the lexical rules of PostgreSQL.
-func (*dialect) Syntax() sqlsink.Syntax { return sqlsink.Syntax{Lowercase: true} }
+func (*Dialect) Syntax() sqlsink.Syntax { return sqlsink.Syntax{Lowercase: true} }
 
 // StatementTable returns a table that the custom statements write.
-func (d *dialect) StatementTable(name string) sqlsink.StatementTable[*session] {
-	return statementTable{&dialect{pool: d.pool, plan: d.plan.WithTable(name)}}
+func (d *Dialect) StatementTable(name string) sqlsink.StatementTable[*Session] {
+	return statementTable{&Dialect{pool: d.pool, Plan: d.Plan.WithTable(name)}}
 }
 
 // Columns returns the column names. It rejects an identity column, because the shadow table would have a sequence of
 // its own.
-func (t statementTable) Columns(ctx context.Context, s *session) (names []string, obstacle string, err error) {
-	results, err := s.run(ctx, query{params: []param{text(t.target())},
-		sql: "select attname, attidentity <> '' from pg_attribute where attrelid = to_regclass($1) and attnum > 0 and not attisdropped"})
+func (t statementTable) Columns(ctx context.Context, s *Session) (names []string, obstacle string, err error) {
+	results, err := s.Run(ctx, Query{Params: []Param{Text(t.target())},
+		SQL: "select attname, attidentity <> '' from pg_attribute where attrelid = to_regclass($1) and attnum > 0 and not attisdropped"})
 	if err != nil {
 		return nil, "", err
 	}
@@ -35,17 +35,17 @@ func (t statementTable) Columns(ctx context.Context, s *session) (names []string
 }
 
 // CreateShadow creates the shadow table if it is missing.
-func (t statementTable) CreateShadow(ctx context.Context, s *session) error {
+func (t statementTable) CreateShadow(ctx context.Context, s *Session) error {
 	_, err := t.runDDL(ctx, s, true, t.copyTable())
 	return err
 }
 
 // CopyShadow queues the statements that replace the live table's rows.
-func (t statementTable) CopyShadow(ctx context.Context, s *session) error {
-	if err := t.checkRowSecurity(ctx, s, t.accesses()); err != nil {
+func (t statementTable) CopyShadow(ctx context.Context, s *Session) error {
+	if err := t.CheckRowSecurity(ctx, s, t.accesses()); err != nil {
 		return err
 	}
-	results, err := s.run(ctx, t.describe())
+	results, err := s.Run(ctx, t.describe())
 	if err != nil {
 		return err
 	}
@@ -55,7 +55,7 @@ func (t statementTable) CopyShadow(ctx context.Context, s *session) error {
 			columns = append(columns, &c)
 		}
 	}
-	s.queue(query{sql: "delete from " + t.live},
-		query{sql: fmt.Sprintf("insert into %s (%s) select %[2]s from %s", t.live, joinColumns(columns, "?", ", "), t.target())})
+	s.Queue(Query{SQL: "delete from " + t.live},
+		Query{SQL: fmt.Sprintf("insert into %s (%s) select %[2]s from %s", t.live, joinColumns(columns, "?", ", "), t.target())})
 	return nil
 }

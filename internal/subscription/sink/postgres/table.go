@@ -13,8 +13,8 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// maxNameLength is the maximum length of an identifier, in bytes. The server silently truncates longer ones.
-const maxNameLength = 63
+// MaxNameLength is the maximum length of an identifier, in bytes. The server silently truncates longer ones.
+const MaxNameLength = 63
 
 // table is the catalog's description of a user table. It is immutable once read.
 type table struct {
@@ -79,23 +79,25 @@ func (t *table) named(names []string) []*column {
 	return columns
 }
 
-func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+// Quote returns a quoted identifier.
+func Quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 var escapeLiteral = strings.NewReplacer(`\`, `\\`, `'`, `''`)
 
-func literal(s string) string { return "E'" + escapeLiteral.Replace(s) + "'" }
+// Literal returns a string literal.
+func Literal(s string) string { return "E'" + escapeLiteral.Replace(s) + "'" }
 
 // qualified returns the quoted name of a table in the target table's schema.
-func (d *dialect) qualified(name string) string {
-	if schema, _ := sqlsink.SplitName(d.plan.Table); schema != "" {
-		return quote(schema) + "." + quote(name)
+func (d *Dialect) qualified(name string) string {
+	if schema, _ := sqlsink.SplitName(d.Plan.Table); schema != "" {
+		return Quote(schema) + "." + Quote(name)
 	}
-	return quote(name)
+	return Quote(name)
 }
 
 // target returns the quoted name of the target table.
-func (d *dialect) target() string {
-	_, name := sqlsink.SplitName(d.plan.Table)
+func (d *Dialect) target() string {
+	_, name := sqlsink.SplitName(d.Plan.Table)
 	return d.qualified(name)
 }
 
@@ -107,8 +109,8 @@ func checkNames(p *sqlsink.Plan, at string) error {
 		all[c.Name] = "columns." + c.Name
 	}
 	for name, field := range all {
-		if len(name) > maxNameLength {
-			return errs.New(errs.Invalid, "%s.%s has %d bytes; names in PostgreSQL have at most %d", at, field, len(name), maxNameLength).With("field", at+"."+field)
+		if len(name) > MaxNameLength {
+			return errs.New(errs.Invalid, "%s.%s has %d bytes; names in PostgreSQL have at most %d", at, field, len(name), MaxNameLength).With("field", at+"."+field)
 		}
 	}
 	return nil
@@ -117,8 +119,8 @@ func checkNames(p *sqlsink.Plan, at string) error {
 // checkFieldNames rejects event fields whose names are not valid column names.
 func checkFieldNames(names []string) error {
 	for _, name := range names {
-		if name == "" || len(name) > maxNameLength || strings.Contains(name, "\x00") || slices.Contains(systemColumns, name) {
-			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: PostgreSQL column names have 1 to %d bytes and must not be system column names", name, maxNameLength))
+		if name == "" || len(name) > MaxNameLength || strings.Contains(name, "\x00") || slices.Contains(systemColumns, name) {
+			return sqlsink.Refuse(name, fmt.Errorf("field %.80q cannot be used as a column: PostgreSQL column names have 1 to %d bytes and must not be system column names", name, MaxNameLength))
 		}
 	}
 	return nil
@@ -148,12 +150,12 @@ select c.oid::text,
 	format_type(a.atttypid, a.atttypmod), a.atttypmod, ` + typeColumns + `
 from pg_class c
 	left join pg_attribute a on a.attrelid = c.oid and a.attnum > 0 and not a.attisdropped
-	left join pg_type t on t.oid = a.atttypid` + joinBaseType + `
+	left join pg_type t on t.oid = a.atttypid` + JoinBaseType + `
 where c.oid = to_regclass($1) order by a.attnum`
 
-// joinBaseType resolves the type t through any number of domains and arrays. base.arrays counts the arrays, base.outer_type
+// JoinBaseType resolves the type t through any number of domains and arrays. base.arrays counts the arrays, base.outer_type
 // is the first type that is not a domain, and base.modifier is the type modifier of a domain.
-const joinBaseType = `
+const JoinBaseType = `
 	left join lateral (
 		with recursive chain(oid, step, arrays, not_null, modifier, outer_type) as (
 			select t.oid, 0, 0, false, -1, t.oid
@@ -179,10 +181,10 @@ func parseType(row [][]byte) column {
 	return c
 }
 
-func (d *dialect) describe() query { return describeTable(d.target(), cmp.Or(d.live, d.target())) }
+func (d *Dialect) describe() Query { return describeTable(d.target(), cmp.Or(d.live, d.target())) }
 
-func describeTable(name, declaredBy string) query {
-	return query{sql: describe, params: []param{text(name), text(declaredBy)}}
+func describeTable(name, declaredBy string) Query {
+	return Query{SQL: describe, Params: []Param{Text(name), Text(declaredBy)}}
 }
 
 func parseTable(r *pgconn.Result) *table {

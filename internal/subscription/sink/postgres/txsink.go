@@ -4,7 +4,6 @@ import (
 	"context"
 	"sync/atomic"
 
-	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -12,17 +11,17 @@ import (
 
 // TxSink writes a subscription's events to a database. It may be used by several lanes concurrently.
 type TxSink struct {
-	*sqlsink.Sink[*session]
-	dialect *dialect
+	*sqlsink.Sink[*Session]
+	dialect *Dialect
 }
 
 var _ subscription.Rebuilder = (*TxSink)(nil)
 
-// dialect implements sqlsink.Dialect for one subscription.
-type dialect struct {
+// Dialect implements sqlsink.Dialect for one subscription.
+type Dialect struct {
 	pool    *pool
 	release func()
-	plan    *sqlsink.Plan
+	Plan    *sqlsink.Plan
 	// known caches the catalog's description of the target table.
 	known atomic.Pointer[table]
 	// paramTypes caches the parameter types that the server inferred for the custom statements.
@@ -30,23 +29,21 @@ type dialect struct {
 	// live is the quoted name of the live table while the target is a shadow table, and "" otherwise.
 	live string
 	// statementAccesses lists the tables that the custom statements change.
-	statementAccesses []access
+	statementAccesses []Access
 }
 
-// Open returns the sink for a subscription. url is the database URL with its secrets resolved. The sink connects on
-// first use. An error means that the definition is invalid.
+// Open returns the sink for a subscription that is not a mirror. url is the database URL with its secrets resolved. The
+// sink connects on first use. An error means that the definition is invalid.
 func (p *Pools) Open(s *resource.Subscription, url string) (subscription.TxSink, error) {
-	d, err := p.openDialect(s, url)
-	switch {
-	case err != nil:
+	d, err := p.OpenDialect(s, url)
+	if err != nil {
 		return nil, err
-	case s.To.Postgres.Mirror:
-		return mirror.New(&s.To.Postgres.Table, &mirrorDialect{dialect: d}), nil
 	}
-	return &TxSink{sqlsink.New(d.plan, d), d}, nil
+	return &TxSink{sqlsink.New(d.Plan, d), d}, nil
 }
 
-func (p *Pools) openDialect(s *resource.Subscription, url string) (*dialect, error) {
+// OpenDialect is like Open, but returns the dialect, on which a mirror builds. The caller must close it.
+func (p *Pools) OpenDialect(s *resource.Subscription, url string) (*Dialect, error) {
 	const at = "to.postgres"
 	to := s.To.Postgres
 	plan, err := sqlsink.Compile(&to.Table, at, s.WithState)
@@ -60,11 +57,11 @@ func (p *Pools) openDialect(s *resource.Subscription, url string) (*dialect, err
 	if err != nil {
 		return nil, err
 	}
-	var accesses []access
+	var accesses []Access
 	for _, statement := range plan.Statements() {
 		accesses = append(accesses, accessesOf(statement.SQL)...)
 	}
-	return &dialect{pool: of, plan: plan, statementAccesses: accesses, release: func() {
+	return &Dialect{pool: of, Plan: plan, statementAccesses: accesses, release: func() {
 		if p.pools.Release(url) {
 			of.Close()
 		}
@@ -72,22 +69,22 @@ func (p *Pools) openDialect(s *resource.Subscription, url string) (*dialect, err
 }
 
 // Close releases the reference to the connection pool.
-func (d *dialect) Close() { d.release() }
+func (d *Dialect) Close() { d.release() }
 
 // Connect acquires a connection from the pool.
-func (d *dialect) Connect(ctx context.Context) (*session, error) {
+func (d *Dialect) Connect(ctx context.Context) (*Session, error) {
 	c, err := d.pool.Acquire(ctx)
-	return &session{Conn: c, pool: d.pool}, err
+	return &Session{Conn: c, pool: d.pool}, err
 }
 
-// user returns the role in the URL.
-func (d *dialect) user() string { return d.pool.user }
+// User returns the role in the URL.
+func (d *Dialect) User() string { return d.pool.user }
 
 // ClearCache discards the cached catalog data.
-func (d *dialect) ClearCache() {
+func (d *Dialect) ClearCache() {
 	d.known.Store(nil)
 	d.paramTypes.Store(nil)
 }
 
 // Name returns the target table's name as configured, and quoted.
-func (d *dialect) Name() (configured, quoted string) { return d.plan.Table, d.target() }
+func (d *Dialect) Name() (configured, quoted string) { return d.Plan.Table, d.target() }

@@ -14,7 +14,7 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 	if w.table.oid == "" {
 		return nil, nil // the write reports the missing table
 	}
-	results, err := w.session.run(ctx, w.versionQueries(keys)...)
+	results, err := w.session.Run(ctx, w.versionQueries(keys)...)
 	if err != nil {
 		return nil, err
 	}
@@ -37,14 +37,14 @@ func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sql
 }
 
 // versionQueries returns the lock, the query for existing rows and the query for deleted rows.
-func (w *writer) versionQueries(keys [][]string) []query {
-	var names textArray
+func (w *writer) versionQueries(keys [][]string) []Query {
+	var names TextArray
 	for _, key := range keys {
-		names.add(sqlsink.KeyText(key))
+		names.Add(sqlsink.KeyText(key))
 	}
-	version := "t." + quote(w.plan.Version) + "::text"
-	if c := w.table.find(w.plan.Version); c != nil && (c.class == instant || c.class == zonedInstant) {
-		version = "(extract(epoch from t." + quote(w.plan.Version) + ") * 1000000)::text"
+	version := "t." + Quote(w.Plan.Version) + "::text"
+	if c := w.table.find(w.Plan.Version); c != nil && (c.class == instant || c.class == zonedInstant) {
+		version = "(extract(epoch from t." + Quote(w.Plan.Version) + ") * 1000000)::text"
 	}
 	sent := keyRows(w.keys, keys)
 	from, params := sent.fromClause()
@@ -56,32 +56,32 @@ func (w *writer) versionQueries(keys [][]string) []query {
 		strings.Join(key, ", "), version, w.target(), from, joinColumns(w.keys, "t.? = n.?", " and "))
 	deleted := "select key, version::text from " + w.qualified(internalTables[1].name) +
 		" where table_oid = $1::oid and key = any($2)"
-	return []query{
+	return []Query{
 		w.tableLock(),
-		{sql: existing, params: params},
-		{sql: deleted, params: []param{text(w.table.oid), names.param()}},
+		{SQL: existing, Params: params},
+		{SQL: deleted, Params: []Param{Text(w.table.oid), names.Param()}},
 	}
 }
 
 // recordDeletions returns statements that store the versions of deleted rows and remove the entries of rows that exist
 // again.
-func (w *writer) recordDeletions(changes []*sqlsink.Change) []query {
-	if w.plan.Version == "" {
+func (w *writer) recordDeletions(changes []*sqlsink.Change) []Query {
+	if w.Plan.Version == "" {
 		return nil
 	}
-	var gone, versions, back textArray
+	var gone, versions, back TextArray
 	for _, c := range changes {
 		if c.Write {
-			back.add(sqlsink.KeyText(c.Key))
+			back.Add(sqlsink.KeyText(c.Key))
 		} else {
-			gone.add(sqlsink.KeyText(c.Key))
-			versions.add(c.Version.String())
+			gone.Add(sqlsink.KeyText(c.Key))
+			versions.Add(c.Version.String())
 		}
 	}
 	deleted := w.qualified(internalTables[1].name)
-	return []query{
-		{sql: "delete from " + deleted + " where table_oid = $1::oid and key = any($2)", params: []param{text(w.table.oid), back.param()}},
-		{sql: "insert into " + deleted + " select $1::oid, k, v::numeric from unnest($2, $3) as u(k, v) on conflict (table_oid, key) do update set version = excluded.version",
-			params: []param{text(w.table.oid), gone.param(), versions.param()}},
+	return []Query{
+		{SQL: "delete from " + deleted + " where table_oid = $1::oid and key = any($2)", Params: []Param{Text(w.table.oid), back.Param()}},
+		{SQL: "insert into " + deleted + " select $1::oid, k, v::numeric from unnest($2, $3) as u(k, v) on conflict (table_oid, key) do update set version = excluded.version",
+			Params: []Param{Text(w.table.oid), gone.Param(), versions.Param()}},
 	}
 }

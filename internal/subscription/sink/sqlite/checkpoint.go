@@ -19,22 +19,22 @@ const whereLane = " where subscription = ?1 and shard = ?2 and lane = ?3"
 func laneArgs(lane subscription.Lane) []any { return []any{lane.Subscription, lane.Shard, lane.Number} }
 
 // LoadCheckpoint takes the file's write lock and returns the lane's row, creating it if necessary.
-func (d *dialect) LoadCheckpoint(ctx context.Context, s *session, lane subscription.Lane) (*sqlsink.Checkpoint, error) {
-	if err := s.begin(ctx); err != nil {
+func (d *Dialect) LoadCheckpoint(ctx context.Context, s *Session, lane subscription.Lane) (*sqlsink.Checkpoint, error) {
+	if err := s.Begin(ctx); err != nil {
 		return nil, err
 	}
 	const ensure = "insert into gesta_cursors (subscription, shard, lane) values (?, ?, ?) on conflict do nothing"
-	if _, err := s.tx.ExecContext(ctx, ensure, laneArgs(lane)...); err != nil {
+	if _, err := s.Tx.ExecContext(ctx, ensure, laneArgs(lane)...); err != nil {
 		return nil, err
 	}
 	r, mark := &sqlsink.Checkpoint{}, sql.NullString{}
-	row := s.tx.QueryRowContext(ctx, "select counter, cursor, paused, mark, table_name is not null from gesta_cursors"+whereLane, laneArgs(lane)...)
+	row := s.Tx.QueryRowContext(ctx, "select counter, cursor, paused, mark, table_name is not null from gesta_cursors"+whereLane, laneArgs(lane)...)
 	if err := row.Scan(&r.Counter, &r.Cursor, &r.Paused, &mark, &r.Saved); err != nil {
 		return nil, err
 	}
 	r.Stored = sqlsink.TableID{Exists: mark.Valid, Mark: mark.String}
 	if d.plan.Table != "" {
-		t, err := d.describe(ctx, s.tx)
+		t, err := d.describe(ctx, s.Tx)
 		if err != nil {
 			return nil, err
 		}
@@ -45,7 +45,7 @@ func (d *dialect) LoadCheckpoint(ctx context.Context, s *session, lane subscript
 }
 
 // LockCheckpoint calls meanwhile before it takes the file's write lock, so that lanes map their events in parallel.
-func (d *dialect) LockCheckpoint(ctx context.Context, s *session, lane subscription.Lane,
+func (d *Dialect) LockCheckpoint(ctx context.Context, s *Session, lane subscription.Lane,
 	meanwhile func()) (*sqlsink.Checkpoint, error) {
 	meanwhile()
 	if err := d.file.await(ctx, lane.Subscription); err != nil {
@@ -55,37 +55,37 @@ func (d *dialect) LockCheckpoint(ctx context.Context, s *session, lane subscript
 }
 
 // SaveCheckpoint writes the checkpoint at the end of a batch, which may have created the table.
-func (d *dialect) SaveCheckpoint(ctx context.Context, s *session, lane subscription.Lane, _ *sqlsink.Checkpoint,
+func (d *Dialect) SaveCheckpoint(ctx context.Context, s *Session, lane subscription.Lane, _ *sqlsink.Checkpoint,
 	next []byte) error {
 	const save = "update gesta_cursors set counter = counter + 1, cursor = ?4, table_name = ?5, mark = ?6" + whereLane
 	mark := sql.NullString{String: s.target.Mark, Valid: s.target.Exists}
-	_, err := s.tx.ExecContext(ctx, save, append(laneArgs(lane), append([]byte{}, next...), d.plan.Table, mark)...)
+	_, err := s.Tx.ExecContext(ctx, save, append(laneArgs(lane), append([]byte{}, next...), d.plan.Table, mark)...)
 	return err
 }
 
 // ResetCheckpoint moves the checkpoint to the start.
-func (*dialect) ResetCheckpoint(ctx context.Context, s *session, lane subscription.Lane) error {
+func (*Dialect) ResetCheckpoint(ctx context.Context, s *Session, lane subscription.Lane) error {
 	const reset = "update gesta_cursors set counter = counter + 1, cursor = x'', table_name = null, mark = null" + whereLane
-	_, err := s.tx.ExecContext(ctx, reset, laneArgs(lane)...)
+	_, err := s.Tx.ExecContext(ctx, reset, laneArgs(lane)...)
 	return err
 }
 
 // PauseCheckpoint takes the file's write lock and sets or clears the pause flag.
-func (d *dialect) PauseCheckpoint(ctx context.Context, s *session, lane subscription.Lane, paused bool) error {
+func (d *Dialect) PauseCheckpoint(ctx context.Context, s *Session, lane subscription.Lane, paused bool) error {
 	if _, err := d.LoadCheckpoint(ctx, s, lane); err != nil {
 		return err
 	}
 	const pause = "update gesta_cursors set counter = counter + 1, paused = ?4" + whereLane + " and (paused or ?4)"
-	_, err := s.tx.ExecContext(ctx, pause, append(laneArgs(lane), paused)...)
+	_, err := s.Tx.ExecContext(ctx, pause, append(laneArgs(lane), paused)...)
 	return err
 }
 
 // ListCheckpoints returns the cursors of all subscriptions for a shard.
-func (*dialect) ListCheckpoints(ctx context.Context, s *session, shard uint32) (map[subscription.Lane][]byte, error) {
-	if err := s.begin(ctx); err != nil {
+func (*Dialect) ListCheckpoints(ctx context.Context, s *Session, shard uint32) (map[subscription.Lane][]byte, error) {
+	if err := s.Begin(ctx); err != nil {
 		return nil, err
 	}
-	found, err := s.tx.QueryContext(ctx, "select subscription, lane, cursor from gesta_cursors where shard = ?", shard)
+	found, err := s.Tx.QueryContext(ctx, "select subscription, lane, cursor from gesta_cursors where shard = ?", shard)
 	if err != nil {
 		return nil, err
 	}

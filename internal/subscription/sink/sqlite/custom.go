@@ -22,11 +22,11 @@ func checkSingleStatement(s *sqlsink.Statement) error {
 }
 
 // PrepareCalls returns the function that runs the custom statements.
-func (d *dialect) PrepareCalls(_ context.Context, s *session) (_ sqlsink.Caller, ended bool, err error) {
+func (d *Dialect) PrepareCalls(_ context.Context, s *Session) (_ sqlsink.Caller, ended bool, err error) {
 	return func(ctx context.Context, w *sqlsink.Work) error { return d.runCalls(ctx, s, w.Calls) }, false, nil
 }
 
-func (d *dialect) runCalls(ctx context.Context, s *session, calls []sqlsink.Call) error {
+func (d *Dialect) runCalls(ctx context.Context, s *Session, calls []sqlsink.Call) error {
 	plain := &column{}
 	for _, call := range calls {
 		args := make([]any, len(call.Args))
@@ -44,9 +44,9 @@ func (d *dialect) runCalls(ctx context.Context, s *session, calls []sqlsink.Call
 }
 
 // tryCalls has SQLite compile each custom statement with its number of arguments.
-func (d *dialect) tryCalls(ctx context.Context, s *session) error {
+func (d *Dialect) tryCalls(ctx context.Context, s *Session) error {
 	for _, statement := range d.plan.Statements() {
-		found, err := s.tx.QueryContext(ctx, "explain "+statement.SQL, make([]any, statement.Args())...)
+		found, err := s.Tx.QueryContext(ctx, "explain "+statement.SQL, make([]any, statement.Args())...)
 		if err != nil {
 			return inStatement(statement, failure(err, false))
 		}

@@ -1,5 +1,6 @@
 // Package sqlite is the SQLite dialect of the SQL sink. Package sqlsink implements the delivery protocol and maps events
-// to row changes. Start with Files.Open in txsink.go.
+// to row changes. Start with Files.Open in txsink.go. Dialect, Session and the SQL helpers are exported for package
+// mirror/sqlite.
 //
 // # Guarantees
 //
@@ -14,18 +15,10 @@
 // Code in the same process must read a file through Files.Reader. File locks belong to the process, so closing a handle
 // of a second SQLite library would release the locks of this one.
 //
-// # Mirror
-//
-// The files mirror*.go implement mirror.Dialect. Mirrored tables are not STRICT, so that their columns can have
-// descriptive types. A value is converted according to the affinity of its column, and rejected if SQLite would change
-// it. Changes that ALTER TABLE lacks edit the CREATE statement and copy the table. Triggers that write to mirrored
-// tables are dropped and recreated within each transaction.
-//
 // # Internal tables
 //
 //	gesta_cursors   one row per lane: counter, checkpoint, pause flag and target table
 //	gesta_deleted   keys and versions of deleted rows, for tables with a version column
-//	gesta_tables    one row per mirrored table
 //	gesta_columns   every column ever created in a managed table, so that a dropped one is not recreated
 //	gesta_purge     exists while a purge is pending
 //

@@ -57,7 +57,7 @@ func commitFailure(err error) error {
 }
 
 // Failure classifies an error. If the columns are derived from event fields, a single bad event may name an unknown one.
-func (d *dialect) Failure(err error) error { return failure(err, d.plan.Open) }
+func (d *Dialect) Failure(err error) error { return failure(err, d.plan.Open) }
 
 // Diagnose returns err, because the schema cannot have changed during the batch.
-func (*dialect) Diagnose(_ context.Context, _ *session, _ *sqlsink.Work, err error) error { return err }
+func (*Dialect) Diagnose(_ context.Context, _ *Session, _ *sqlsink.Work, err error) error { return err }

@@ -12,11 +12,11 @@ import (
 type keyReader struct{ *writer }
 
 // ReadKeys begins a transaction, which excludes all other writers.
-func (d *dialect) ReadKeys(ctx context.Context, s *session) (sqlsink.KeyReader, error) {
-	if err := s.begin(ctx); err != nil {
+func (d *Dialect) ReadKeys(ctx context.Context, s *Session) (sqlsink.KeyReader, error) {
+	if err := s.Begin(ctx); err != nil {
 		return nil, err
 	}
-	t, err := d.describe(ctx, s.tx)
+	t, err := d.describe(ctx, s.Tx)
 	if err != nil || !t.exists {
 		return nil, err
 	}
@@ -25,7 +25,7 @@ func (d *dialect) ReadKeys(ctx context.Context, s *session) (sqlsink.KeyReader, 
 
 // List returns the keys of up to limit rows.
 func (r keyReader) List(ctx context.Context, limit int) ([][]string, error) {
-	found, err := r.session.tx.QueryContext(ctx, r.selectKeys()+" limit ?", limit)
+	found, err := r.session.Tx.QueryContext(ctx, r.selectKeys()+" limit ?", limit)
 	if err != nil {
 		return nil, err
 	}
@@ -34,7 +34,7 @@ func (r keyReader) List(ctx context.Context, limit int) ([][]string, error) {
 
 // Find returns the keys of the rows that have one of the given keys.
 func (r keyReader) Find(ctx context.Context, keys [][]string) (all [][]string, _ error) {
-	lookup, err := r.session.tx.PrepareContext(ctx, r.selectKeys()+" where "+joinColumns(r.keys, "? = %", " and "))
+	lookup, err := r.session.Tx.PrepareContext(ctx, r.selectKeys()+" where "+joinColumns(r.keys, "? = %", " and "))
 	if err != nil {
 		return nil, err
 	}
@@ -53,7 +53,7 @@ func (r keyReader) Find(ctx context.Context, keys [][]string) (all [][]string, _
 }
 
 func (r keyReader) selectKeys() string {
-	return fmt.Sprintf("select %s from %s", joinColumns(r.keys, "quote(?)", " || ',' || "), quote(r.plan.Table))
+	return fmt.Sprintf("select %s from %s", joinColumns(r.keys, "quote(?)", " || ',' || "), Quote(r.plan.Table))
 }
 
 func appendKeys(keys [][]string, found *sql.Rows) ([][]string, error) {

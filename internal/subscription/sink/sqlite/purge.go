@@ -32,8 +32,8 @@ type erasingKey struct{}
 // erasing returns a context whose transactions request a purge.
 func erasing(ctx context.Context) context.Context { return context.WithValue(ctx, erasingKey{}, true) }
 
-// erasingIfRemoves is like erasing, if one of the events deletes a stream.
-func erasingIfRemoves(ctx context.Context, events []subscription.Event) context.Context {
+// ErasingIfRemoves is like erasing, if one of the events deletes a stream.
+func ErasingIfRemoves(ctx context.Context, events []subscription.Event) context.Context {
 	if slices.ContainsFunc(events, func(e subscription.Event) bool { return e.Removes() }) {
 		return erasing(ctx)
 	}
@@ -42,7 +42,7 @@ func erasingIfRemoves(ctx context.Context, events []subscription.Event) context.
 
 // Commit writes a batch, and purges the file afterwards if the batch deletes a stream.
 func (s *TxSink) Commit(ctx context.Context, lane subscription.Lane, known subscription.Row, next []byte, events []subscription.Event) error {
-	return s.Sink.Commit(erasingIfRemoves(ctx, events), lane, known, next, events)
+	return s.Sink.Commit(ErasingIfRemoves(ctx, events), lane, known, next, events)
 }
 
 // purger purges one file in the background.

@@ -15,19 +15,19 @@ import (
 
 // Shadow redirects the target to a shadow table. Custom statements have no live table, so a placeholder marks their
 // switch in the checkpoint rows.
-func (d *dialect) Shadow(name string) {
+func (d *Dialect) Shadow(name string) {
 	d.live, d.plan = cmp.Or(d.plan.Table, "(statements)"), d.plan.WithTable(name)
 }
 
 // copyTable creates the shadow table. The live table's indexes and triggers are not copied, so they apply only during
 // the switch.
-func (d *dialect) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
+func (d *Dialect) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 	live, err := describe(ctx, tx, d.live)
 	if err != nil {
 		return nil, err
 	}
 	if !live.exists {
-		return nil, &subscription.Failure{Fault: subscription.FaultSink, Table: d.live, Message: "no such table: " + quote(d.live)}
+		return nil, &subscription.Failure{Fault: subscription.FaultSink, Table: d.live, Message: "no such table: " + Quote(d.live)}
 	}
 	var strict bool
 	const ofTable = "select strict from pragma_table_list where schema = 'main' and name = ? collate nocase"
@@ -47,33 +47,33 @@ func (d *dialect) copyTable(ctx context.Context, tx *sql.Tx) (*table, error) {
 	}
 	var parts, keys []string
 	for _, c := range live.columns {
-		part := quote(c.name) + " " + c.declared
+		part := Quote(c.name) + " " + c.declared
 		if d.hasColumn(d.plan.Keys, c.name) {
-			part, keys = part+" not null", append(keys, quote(c.name))
+			part, keys = part+" not null", append(keys, Quote(c.name))
 		} else if c.jsonNull {
 			part += " not null default 'null'" // stores a null as the live table does
 		}
 		parts = append(parts, part)
 	}
 	parts = append(parts, "primary key ("+strings.Join(keys, ", ")+")")
-	create := fmt.Sprintf("create table %s (%s%s)%s", quote(d.plan.Table), mark, strings.Join(parts, ", "), options)
+	create := fmt.Sprintf("create table %s (%s%s)%s", Quote(d.plan.Table), mark, strings.Join(parts, ", "), options)
 	if _, err := tx.ExecContext(ctx, create); err != nil {
 		return nil, err
 	}
 	return d.describe(ctx, tx)
 }
 
-func (d *dialect) hasColumn(columns []sqlsink.Column, name string) bool {
+func (d *Dialect) hasColumn(columns []sqlsink.Column, name string) bool {
 	return slices.ContainsFunc(columns, func(c sqlsink.Column) bool { return strings.EqualFold(c.Name, name) })
 }
 
 // Inspect begins a transaction and describes the live table.
-func (d *dialect) Inspect(ctx context.Context, s *session) (*sqlsink.Relation, error) {
-	if err := s.begin(ctx); err != nil {
+func (d *Dialect) Inspect(ctx context.Context, s *Session) (*sqlsink.Relation, error) {
+	if err := s.Begin(ctx); err != nil {
 		return nil, err
 	}
 	t := &sqlsink.Relation{}
-	err := s.tx.QueryRowContext(ctx, `select type = 'table',
+	err := s.Tx.QueryRowContext(ctx, `select type = 'table',
 		(select coalesce(group_concat(name, ', '), '') from sqlite_schema where type = 'trigger' and tbl_name = s.name)
 		from sqlite_schema s where type in ('table', 'view') and name = ? collate nocase`,
 		d.plan.Table).Scan(&t.BaseTable, &t.Triggers)
@@ -84,65 +84,65 @@ func (d *dialect) Inspect(ctx context.Context, s *session) (*sqlsink.Relation, e
 }
 
 // TryShadow creates a shadow table in the transaction of Inspect, which is never committed.
-func (d *dialect) TryShadow(ctx context.Context, s *session, name string) error {
+func (d *Dialect) TryShadow(ctx context.Context, s *Session, name string) error {
 	trial := *d
 	trial.Shadow(name)
-	_, err := trial.copyTable(ctx, s.tx)
+	_, err := trial.copyTable(ctx, s.Tx)
 	return err
 }
 
 // BlockLive makes the live subscription's batches wait. It cannot use the file's lock, which the rebuild needs to catch
 // up.
-func (d *dialect) BlockLive(_ context.Context, s *session, r *subscription.Replacement) (blocked bool, err error) {
+func (d *Dialect) BlockLive(_ context.Context, s *Session, r *subscription.Replacement) (blocked bool, err error) {
 	s.unblock = d.file.hold(r.Live)
 	return true, nil
 }
 
 // Switch copies the shadow table's rows and checkpoints, drops it and commits.
-func (d *dialect) Switch(ctx context.Context, s *session, r *subscription.Replacement) (done bool, err error) {
+func (d *Dialect) Switch(ctx context.Context, s *Session, r *subscription.Replacement) (done bool, err error) {
 	ctx = erasing(ctx) // a rebuild is the remedy for rows that a tombstone cannot identify
 	if d.plan.Custom() {
-		if err := d.transferCheckpoints(ctx, s.tx, r, sql.NullString{}); err != nil {
+		if err := d.transferCheckpoints(ctx, s.Tx, r, sql.NullString{}); err != nil {
 			return false, err
 		}
 		return true, s.Commit(ctx)
 	}
-	live, err := describe(ctx, s.tx, d.live)
+	live, err := describe(ctx, s.Tx, d.live)
 	if err != nil {
 		return false, err
 	}
-	rebuilt, err := d.describe(ctx, s.tx)
+	rebuilt, err := d.describe(ctx, s.Tx)
 	if err != nil {
 		return false, err
 	}
-	if err := d.switchOver(ctx, s.tx, live, rebuilt, r); err != nil {
+	if err := d.switchOver(ctx, s.Tx, live, rebuilt, r); err != nil {
 		return false, err
 	}
 	return true, s.Commit(ctx)
 }
 
 // DropShadow drops the shadow table if it exists.
-func (d *dialect) DropShadow(ctx context.Context, s *session) error {
+func (d *Dialect) DropShadow(ctx context.Context, s *Session) error {
 	s.Rollback()
-	if err := s.begin(ctx); err != nil {
+	if err := s.Begin(ctx); err != nil {
 		return err
 	}
-	if _, err := s.tx.ExecContext(ctx, "drop table if exists "+quote(d.plan.Table)); err != nil {
+	if _, err := s.Tx.ExecContext(ctx, "drop table if exists "+Quote(d.plan.Table)); err != nil {
 		return err
 	}
 	return s.Commit(ctx)
 }
 
 // Progress reads the checkpoints of the live subscription and the rebuild.
-func (d *dialect) Progress(ctx context.Context, s *session, r *subscription.Replacement,
+func (d *Dialect) Progress(ctx context.Context, s *Session, r *subscription.Replacement,
 	lock bool) (*sqlsink.Progress, error) {
-	if err := s.begin(ctx); err != nil {
+	if err := s.Begin(ctx); err != nil {
 		return nil, err
 	}
 	if !lock {
 		defer s.Rollback()
 	}
-	found, err := s.tx.QueryContext(ctx, `select subscription, shard || '/' || lane, cursor, coalesce(table_name, '') from gesta_cursors
+	found, err := s.Tx.QueryContext(ctx, `select subscription, shard || '/' || lane, cursor, coalesce(table_name, '') from gesta_cursors
 		where subscription in (?, ?) and lane < ?`, r.Live, r.Rebuilt, r.Lanes)
 	if err != nil {
 		return nil, err
@@ -161,12 +161,12 @@ func (d *dialect) Progress(ctx context.Context, s *session, r *subscription.Repl
 }
 
 // switchOver makes the live table equal to the shadow table, transfers the checkpoints and drops the shadow table.
-func (d *dialect) switchOver(ctx context.Context, tx *sql.Tx, live, rebuilt *table, r *subscription.Replacement) error {
+func (d *Dialect) switchOver(ctx context.Context, tx *sql.Tx, live, rebuilt *table, r *subscription.Replacement) error {
 	keys, others, err := d.columnsToCopy(ctx, tx, live, rebuilt)
 	if err != nil {
 		return err
 	}
-	for _, text := range merge(quote(d.live), quote(d.plan.Table), keys, others) {
+	for _, text := range merge(Quote(d.live), Quote(d.plan.Table), keys, others) {
 		if _, err := tx.ExecContext(ctx, text); err != nil {
 			return err
 		}
@@ -182,7 +182,7 @@ func (d *dialect) switchOver(ctx context.Context, tx *sql.Tx, live, rebuilt *tab
 }
 
 // transferCheckpoints ends a switch. mark is that of the live table, if there is one.
-func (d *dialect) transferCheckpoints(ctx context.Context, tx *sql.Tx, r *subscription.Replacement, mark sql.NullString) error {
+func (d *Dialect) transferCheckpoints(ctx context.Context, tx *sql.Tx, r *subscription.Replacement, mark sql.NullString) error {
 	_, err := tx.ExecContext(ctx, `insert into gesta_cursors as c (subscription, shard, lane, counter, cursor, table_name, mark)
 		select ?1, shard, lane, 1, cursor, ?3, ?4 from gesta_cursors where subscription = ?2 and cursor <> x''
 		on conflict (subscription, shard, lane) do update
@@ -195,7 +195,7 @@ func (d *dialect) transferCheckpoints(ctx context.Context, tx *sql.Tx, r *subscr
 }
 
 // columnsToCopy returns the columns to copy from the shadow table. It adds missing ones to a managed live table.
-func (d *dialect) columnsToCopy(ctx context.Context, tx *sql.Tx, live, rebuilt *table) (keys, others []*column, err error) {
+func (d *Dialect) columnsToCopy(ctx context.Context, tx *sql.Tx, live, rebuilt *table) (keys, others []*column, err error) {
 	for i := range rebuilt.columns {
 		c := &rebuilt.columns[i]
 		switch {
@@ -208,7 +208,7 @@ func (d *dialect) columnsToCopy(ctx context.Context, tx *sql.Tx, live, rebuilt *
 			}
 		case live.mark != "":
 			others = append(others, c)
-			if _, err := tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", quote(d.live), quote(c.name), c.declared)); err != nil {
+			if _, err := tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", Quote(d.live), Quote(c.name), c.declared)); err != nil {
 				return nil, nil, err
 			}
 			if _, err := tx.ExecContext(ctx, "insert into gesta_columns values (?, ?) on conflict do nothing", live.mark, c.name); err != nil {
@@ -233,11 +233,11 @@ func merge(into, from string, keys, others []*column) (all []string) {
 }
 
 // Abandon drops the shadow table.
-func (d *dialect) Abandon(ctx context.Context, s *session, sub string) error {
-	if err := s.begin(ctx); err != nil {
+func (d *Dialect) Abandon(ctx context.Context, s *Session, sub string) error {
+	if err := s.Begin(ctx); err != nil {
 		return err
 	}
-	if err := d.dropShadow(ctx, s.tx, sub, ""); err != nil {
+	if err := d.dropShadow(ctx, s.Tx, sub, ""); err != nil {
 		return err
 	}
 	return s.Commit(ctx)
@@ -245,12 +245,12 @@ func (d *dialect) Abandon(ctx context.Context, s *session, sub string) error {
 
 // dropShadow drops the shadow table and pauses its checkpoints, so that a late worker cannot recreate it. The rows
 // record which table received the data.
-func (d *dialect) dropShadow(ctx context.Context, tx *sql.Tx, sub, into string) error {
+func (d *Dialect) dropShadow(ctx context.Context, tx *sql.Tx, sub, into string) error {
 	_, err := tx.ExecContext(ctx, `update gesta_cursors set counter = counter + 1, paused = 1, cursor = x'', table_name = ?2, mark = null
 		where subscription = ?1`, sub, into)
 	if err != nil {
 		return err
 	}
-	_, err = tx.ExecContext(ctx, "drop table if exists "+quote(d.plan.Table))
+	_, err = tx.ExecContext(ctx, "drop table if exists "+Quote(d.plan.Table))
 	return err
 }

@@ -7,89 +7,89 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// session uses the file's only connection. It holds the connection from begin until Rollback or Release, so that no
+// Session uses the file's only connection. It holds the connection from Begin until Rollback or Release, so that no
 // other writer of this process can run between a commit and the session's next transaction.
-type session struct {
+type Session struct {
 	file *file
-	conn *sql.Conn
-	tx   *sql.Tx
+	Conn *sql.Conn
+	Tx   *sql.Tx
 	// statements caches the transaction's prepared statements.
 	statements map[string]*sql.Stmt
 	// target is the table that the checkpoint will belong to.
 	target sqlsink.TableID
 	// unblock resumes the live subscription that BlockLive has blocked, or is nil.
 	unblock func()
-	// suspended holds the statements that recreate the triggers that a mirror has dropped in this transaction. It is nil
+	// Suspended holds the statements that recreate the triggers that a mirror has dropped in this transaction. It is nil
 	// until the mirror has examined the triggers.
-	suspended []string
-	// reader is set instead of conn if the session only reads.
-	reader *sql.DB
+	Suspended []string
+	// Reader is set instead of Conn if the session only reads.
+	Reader *sql.DB
 }
 
-// begin takes the file's write lock and creates the internal tables if they are missing.
-func (s *session) begin(ctx context.Context) (err error) {
-	if s.conn == nil {
-		if s.conn, err = s.file.connect(ctx); err != nil {
+// Begin takes the file's write lock and creates the internal tables if they are missing.
+func (s *Session) Begin(ctx context.Context) (err error) {
+	if s.Conn == nil {
+		if s.Conn, err = s.file.connect(ctx); err != nil {
 			return failure(err, false)
 		}
 	}
-	if s.tx, err = s.conn.BeginTx(ctx, nil); err != nil {
+	if s.Tx, err = s.Conn.BeginTx(ctx, nil); err != nil {
 		return failure(err, false)
 	}
-	s.statements, s.suspended = map[string]*sql.Stmt{}, nil
-	_, err = s.tx.ExecContext(ctx, internalDDL)
+	s.statements, s.Suspended = map[string]*sql.Stmt{}, nil
+	_, err = s.Tx.ExecContext(ctx, internalDDL)
 	return err
 }
 
 // Commit commits the transaction.
-func (s *session) Commit(ctx context.Context) error {
-	if err := s.restoreTriggers(ctx); err != nil {
+func (s *Session) Commit(ctx context.Context) error {
+	if err := s.RestoreTriggers(ctx); err != nil {
 		return err
 	}
 	if ctx.Value(erasingKey{}) != nil {
-		if err := s.file.purger.request(ctx, s.tx); err != nil {
+		if err := s.file.purger.request(ctx, s.Tx); err != nil {
 			return err
 		}
 	}
 	s.file.idle.Reset(idleAfter)
-	return commitFailure(s.tx.Commit())
+	return commitFailure(s.Tx.Commit())
 }
 
 // Rollback rolls back any open transaction, and frees the connection for other sessions.
-func (s *session) Rollback() {
-	if s.tx != nil {
-		_ = s.tx.Rollback() // fails if the transaction has ended
+func (s *Session) Rollback() {
+	if s.Tx != nil {
+		_ = s.Tx.Rollback() // fails if the transaction has ended
 	}
-	if s.conn != nil {
-		_ = s.conn.Close()
+	if s.Conn != nil {
+		_ = s.Conn.Close()
 	}
-	s.tx, s.conn = nil, nil
+	s.Tx, s.Conn = nil, nil
 }
 
 // Release ends the session.
-func (s *session) Release() {
+func (s *Session) Release() {
 	s.Rollback()
 	if s.unblock != nil {
 		s.unblock()
 	}
-	if s.reader != nil {
-		_ = s.reader.Close()
+	if s.Reader != nil {
+		_ = s.Reader.Close()
 	}
 }
 
-// exec executes statements without arguments.
-func (s *session) exec(ctx context.Context, statements ...string) error {
+// Exec executes statements without arguments.
+func (s *Session) Exec(ctx context.Context, statements ...string) error {
 	for _, statement := range statements {
-		if _, err := s.tx.ExecContext(ctx, statement); err != nil {
+		if _, err := s.Tx.ExecContext(ctx, statement); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// restoreTriggers recreates the suspended triggers.
-func (s *session) restoreTriggers(ctx context.Context) error {
-	statements := s.suspended
-	s.suspended = nil
-	return s.exec(ctx, statements...)
+// RestoreTriggers recreates the suspended triggers.
+func (s *Session) RestoreTriggers(ctx context.Context) error {
+	statements := s.Suspended
+	s.Suspended = nil
+	return s.Exec(ctx, statements...)
 }

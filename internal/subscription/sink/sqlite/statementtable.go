@@ -10,28 +10,28 @@ import (
 )
 
 // statementTable implements sqlsink.StatementTable.
-type statementTable struct{ *dialect }
+type statementTable struct{ *Dialect }
 
 // Syntax returns the lexical rules of SQLite, which ignores case in all names.
-func (*dialect) Syntax() sqlsink.Syntax { return sqlsink.Syntax{Lowercase: true} }
+func (*Dialect) Syntax() sqlsink.Syntax { return sqlsink.Syntax{Lowercase: true} }
 
 // StatementTable returns a table that the custom statements write.
-func (d *dialect) StatementTable(name string) sqlsink.StatementTable[*session] {
+func (d *Dialect) StatementTable(name string) sqlsink.StatementTable[*Session] {
 	_, name = sqlsink.SplitName(name) // the only schema is main
-	return statementTable{&dialect{files: d.files, file: d.file, plan: d.plan.WithTable(name)}}
+	return statementTable{&Dialect{files: d.files, file: d.file, plan: d.plan.WithTable(name)}}
 }
 
 // Columns returns the column names. It rejects a virtual table, and one that a foreign key references.
-func (t statementTable) Columns(ctx context.Context, s *session) (names []string, obstacle string, err error) {
+func (t statementTable) Columns(ctx context.Context, s *Session) (names []string, obstacle string, err error) {
 	var found sql.NullString
-	err = s.tx.QueryRowContext(ctx, `select coalesce(
+	err = s.Tx.QueryRowContext(ctx, `select coalesce(
 		(select 'is a virtual table' from pragma_table_list where type = 'virtual' and name = ?1 collate nocase),
 		(select 'is referenced by a foreign key of ' || s.name from sqlite_schema s, pragma_foreign_key_list(s.name) k
 			where s.type = 'table' and k."table" = ?1 collate nocase))`, t.plan.Table).Scan(&found)
 	if err != nil || found.Valid {
 		return nil, found.String, err
 	}
-	live, err := t.describe(ctx, s.tx)
+	live, err := t.describe(ctx, s.Tx)
 	if err != nil {
 		return nil, "", err
 	}
@@ -42,17 +42,17 @@ func (t statementTable) Columns(ctx context.Context, s *session) (names []string
 }
 
 // CreateShadow creates the shadow table and its indexes from the live table's definitions.
-func (t statementTable) CreateShadow(ctx context.Context, s *session) error {
-	if err := s.begin(ctx); err != nil {
+func (t statementTable) CreateShadow(ctx context.Context, s *Session) error {
+	if err := s.Begin(ctx); err != nil {
 		return err
 	}
 	defer s.Rollback()
-	all, err := t.shadowDDL(ctx, s.tx)
+	all, err := t.shadowDDL(ctx, s.Tx)
 	if err != nil {
 		return err
 	}
 	for _, create := range all {
-		if _, err := s.tx.ExecContext(ctx, create); err != nil {
+		if _, err := s.Tx.ExecContext(ctx, create); err != nil {
 			return err
 		}
 	}
@@ -73,21 +73,21 @@ func (t statementTable) shadowDDL(ctx context.Context, tx *sql.Tx) (all []string
 			return nil, err
 		}
 		tokens := sqltext.Syntax{}.Scan(definition)
-		index := fmt.Sprintf("index if not exists %s on ", quote(fmt.Sprint(t.plan.Table, "_index_", len(all))))
+		index := fmt.Sprintf("index if not exists %s on ", Quote(fmt.Sprint(t.plan.Table, "_index_", len(all))))
 		kind := "table if not exists "
 		if tokens.At(1).Is("unique") {
 			kind = "unique " + index
 		} else if tokens.At(1).Is("index") {
 			kind = index
 		}
-		all = append(all, "create "+kind+quote(t.plan.Table)+" "+definition[tokens.At(tokens.Find("(")).Start:])
+		all = append(all, "create "+kind+Quote(t.plan.Table)+" "+definition[tokens.At(tokens.Find("(")).Start:])
 	}
 	return all, found.Err()
 }
 
 // CopyShadow replaces the live table's rows.
-func (t statementTable) CopyShadow(ctx context.Context, s *session) error {
-	rebuilt, err := t.describe(ctx, s.tx)
+func (t statementTable) CopyShadow(ctx context.Context, s *Session) error {
+	rebuilt, err := t.describe(ctx, s.Tx)
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (t statementTable) CopyShadow(ctx context.Context, s *session) error {
 			columns = append(columns, &c)
 		}
 	}
-	_, err = s.tx.ExecContext(ctx, fmt.Sprintf("delete from %s; insert into %[1]s (%s) select %[2]s from %s",
-		quote(t.live), joinColumns(columns, "?", ", "), quote(t.plan.Table)))
+	_, err = s.Tx.ExecContext(ctx, fmt.Sprintf("delete from %s; insert into %[1]s (%s) select %[2]s from %s",
+		Quote(t.live), joinColumns(columns, "?", ", "), Quote(t.plan.Table)))
 	return err
 }

@@ -27,7 +27,7 @@ type table struct {
 type column struct {
 	name     string
 	declared string // the declared type
-	affinity affinity
+	affinity Affinity
 	// converts is set if the column stores numeric text as a number.
 	converts bool
 	// required is set if an insert must supply a value. generated is set if SQLite computes it.
@@ -58,14 +58,16 @@ func (t *table) named(names []string) []*column {
 	return columns
 }
 
-func quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+// Quote returns a quoted identifier.
+func Quote(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
 
 var (
-	markOf = regexp.MustCompile(`/\* made by Gesta: (\w+) \*/`)
+	// MarkOf matches the mark in a managed table's definition.
+	MarkOf = regexp.MustCompile(`/\* made by Gesta: (\w+) \*/`)
 	checks = regexp.MustCompile(`(?i)\bcheck\s*\(`)
 )
 
-func (d *dialect) describe(ctx context.Context, tx *sql.Tx) (*table, error) {
+func (d *Dialect) describe(ctx context.Context, tx *sql.Tx) (*table, error) {
 	return describe(ctx, tx, d.plan.Table)
 }
 
@@ -79,7 +81,7 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 		return nil, err
 	}
 	t.exists, t.strict = true, triggers > 0 || checks.MatchString(declared)
-	if at := markOf.FindStringSubmatch(declared); at != nil {
+	if at := MarkOf.FindStringSubmatch(declared); at != nil {
 		t.mark = at[1]
 	}
 	found, err := tx.QueryContext(ctx, `select name, type, "notnull" and dflt_value is null and hidden = 0, hidden > 1,
@@ -95,11 +97,11 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 		if err := found.Scan(&c.name, &c.declared, &c.required, &c.generated, &c.jsonNull, &verbatim); err != nil {
 			return nil, err
 		}
-		c.affinity = affinityOf(c.declared)
+		c.affinity = AffinityOf(c.declared)
 		if c.declared == "" {
-			c.affinity = blob
+			c.affinity = Blob
 		}
-		c.converts = c.affinity != text && c.affinity != blob && !verbatim
+		c.converts = c.affinity != Text && c.affinity != Blob && !verbatim
 		t.columns = append(t.columns, c)
 	}
 	return t, found.Err()
@@ -109,7 +111,7 @@ func describe(ctx context.Context, tx *sql.Tx, name string) (*table, error) {
 func typeOf(c *sqlsink.Column) string {
 	switch {
 	case c.Type != "":
-		return strictTypes[affinityOf(c.Type)]
+		return StrictTypes[AffinityOf(c.Type)]
 	case c.Whole:
 		return "integer"
 	case c.Kind == filter.Text, c.Kind == filter.Time, c.Kind == filter.JSON:
@@ -119,19 +121,19 @@ func typeOf(c *sqlsink.Column) string {
 }
 
 // EnsureTable creates the table or adds newly configured columns, if permitted.
-func (d *dialect) EnsureTable(ctx context.Context, s *session, _ *sqlsink.Checkpoint) error {
-	if err := s.begin(ctx); err != nil {
+func (d *Dialect) EnsureTable(ctx context.Context, s *Session, _ *sqlsink.Checkpoint) error {
+	if err := s.Begin(ctx); err != nil {
 		return err
 	}
-	if _, err := d.prepare(ctx, s.tx, nil); err != nil {
+	if _, err := d.prepare(ctx, s.Tx, nil); err != nil {
 		return err
 	}
 	return s.Commit(ctx)
 }
 
 // Prepare returns the writer for a batch. Any DDL is part of the batch's transaction.
-func (d *dialect) Prepare(ctx context.Context, s *session, b *sqlsink.Batch) (_ sqlsink.Writer, ended bool, err error) {
-	t, err := d.prepare(ctx, s.tx, b.Columns)
+func (d *Dialect) Prepare(ctx context.Context, s *Session, b *sqlsink.Batch) (_ sqlsink.Writer, ended bool, err error) {
+	t, err := d.prepare(ctx, s.Tx, b.Columns)
 	if err != nil {
 		return nil, false, err
 	}
@@ -146,7 +148,7 @@ func (t *table) stores(name string) sqlsink.Stores {
 }
 
 // prepare creates the table, or adds the columns that are new in the definition or the batch, if permitted.
-func (d *dialect) prepare(ctx context.Context, tx *sql.Tx, names []string) (*table, error) {
+func (d *Dialect) prepare(ctx context.Context, tx *sql.Tx, names []string) (*table, error) {
 	if err := checkFieldNames(names); err != nil {
 		return nil, err
 	}
@@ -189,7 +191,7 @@ func (d *dialect) prepare(ctx context.Context, tx *sql.Tx, names []string) (*tab
 
 // add records a column in gesta_columns and creates it if it is missing. A column that was recorded earlier has been
 // dropped by the user and is not recreated.
-func (d *dialect) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Column) (added bool, err error) {
+func (d *Dialect) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Column) (added bool, err error) {
 	noted, err := tx.ExecContext(ctx, "insert into gesta_columns values (?, ?) on conflict do nothing", t.mark, c.Name)
 	if err != nil || t.find(c.Name) != nil {
 		return false, err
@@ -197,7 +199,7 @@ func (d *dialect) add(ctx context.Context, tx *sql.Tx, t *table, c *sqlsink.Colu
 	if n, err := noted.RowsAffected(); n == 0 || err != nil {
 		return false, err
 	}
-	_, err = tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", quote(d.plan.Table), quote(c.Name), typeOf(c)))
+	_, err = tx.ExecContext(ctx, fmt.Sprintf("alter table %s add column %s %s", Quote(d.plan.Table), Quote(c.Name), typeOf(c)))
 	return true, err
 }
 
@@ -214,30 +216,30 @@ func checkFieldNames(names []string) error {
 	return nil
 }
 
-func (d *dialect) create() string {
+func (d *Dialect) create() string {
 	var columns, keys []string
 	for _, c := range d.plan.Keys {
 		of := typeOf(&c)
 		if of == "any" {
 			of = "text"
 		}
-		columns, keys = append(columns, quote(c.Name)+" "+of+" not null"), append(keys, quote(c.Name))
+		columns, keys = append(columns, Quote(c.Name)+" "+of+" not null"), append(keys, Quote(c.Name))
 	}
 	for _, c := range d.plan.Columns {
-		columns = append(columns, quote(c.Name)+" "+typeOf(&c))
+		columns = append(columns, Quote(c.Name)+" "+typeOf(&c))
 	}
-	return fmt.Sprintf("create table %s ( /* made by Gesta: %s */ %s, primary key (%s)) strict", quote(d.plan.Table), rand.Text(), strings.Join(columns, ", "), strings.Join(keys, ", "))
+	return fmt.Sprintf("create table %s ( /* made by Gesta: %s */ %s, primary key (%s)) strict", Quote(d.plan.Table), rand.Text(), strings.Join(columns, ", "), strings.Join(keys, ", "))
 }
 
 // checkKeys rejects a table whose key column would convert the values that it is given.
-func (d *dialect) checkKeys(t *table) error {
+func (d *Dialect) checkKeys(t *table) error {
 	for _, k := range d.plan.Keys {
 		c := t.find(k.Name)
-		if c == nil || t.mark != "" || c.affinity == text || c.affinity == blob || c.affinity == integer && (k.Whole || k.Type != "") {
+		if c == nil || t.mark != "" || c.affinity == Text || c.affinity == Blob || c.affinity == Integer && (k.Whole || k.Type != "") {
 			continue
 		}
 		return &subscription.Failure{Fault: subscription.FaultSink, Table: d.plan.Table, Column: k.Name, Message: fmt.Sprintf(
-			"key column %s is not a text column, so SQLite would treat 007 as 7; change it to text, or specify an integer key with {value: …, type: integer}", quote(k.Name))}
+			"key column %s is not a text column, so SQLite would treat 007 as 7; change it to text, or specify an integer key with {value: …, type: integer}", Quote(k.Name))}
 	}
 	return nil
 }

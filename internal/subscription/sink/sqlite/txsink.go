@@ -7,7 +7,6 @@ import (
 	"io/fs"
 	"os"
 
-	"github.com/gesta-db/gesta/internal/mirror"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
@@ -15,14 +14,14 @@ import (
 
 // TxSink writes a subscription's events to a file. It may be used by several lanes, whose batches are serialized.
 type TxSink struct {
-	*sqlsink.Sink[*session]
-	dialect *dialect
+	*sqlsink.Sink[*Session]
+	dialect *Dialect
 }
 
 var _ subscription.Rebuilder = (*TxSink)(nil)
 
-// dialect implements sqlsink.Dialect for one subscription.
-type dialect struct {
+// Dialect implements sqlsink.Dialect for one subscription.
+type Dialect struct {
 	files *Files
 	file  *file
 	plan  *sqlsink.Plan
@@ -30,8 +29,18 @@ type dialect struct {
 	live string
 }
 
-// Open returns the sink for a subscription. An error means that the definition is invalid or the directory is unusable.
+// Open returns the sink for a subscription that is not a mirror. An error means that the definition is invalid or the
+// directory is unusable.
 func (f *Files) Open(s *resource.Subscription) (subscription.TxSink, error) {
+	d, err := f.OpenDialect(s)
+	if err != nil {
+		return nil, err
+	}
+	return &TxSink{sqlsink.New(d.plan, d), d}, nil
+}
+
+// OpenDialect is like Open, but returns the dialect, on which a mirror builds. The caller must close it.
+func (f *Files) OpenDialect(s *resource.Subscription) (*Dialect, error) {
 	to := s.To.SQLite
 	plan, err := sqlsink.Compile(&to.Table, "to.sqlite", s.WithState)
 	if err != nil {
@@ -46,19 +55,16 @@ func (f *Files) Open(s *resource.Subscription) (subscription.TxSink, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &dialect{files: f, file: of, plan: plan}
-	if to.Mirror {
-		return &mirrorSink{mirror.New[*session](&to.Table, mirrorDialect{d}), d}, nil
-	}
-	return &TxSink{sqlsink.New(plan, d), d}, nil
+	return &Dialect{files: f, file: of, plan: plan}, nil
 }
 
 // Peek returns the lane's row without creating or writing anything. If the file does not exist, the row is empty.
 func (s *TxSink) Peek(ctx context.Context, lane subscription.Lane) (subscription.Row, error) {
-	return s.dialect.peek(ctx, lane)
+	return s.dialect.Peek(ctx, lane)
 }
 
-func (d *dialect) peek(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
+// Peek implements TxSink.Peek.
+func (d *Dialect) Peek(ctx context.Context, lane subscription.Lane) (row subscription.Row, err error) {
 	if _, err := os.Stat(d.file.path); errors.Is(err, fs.ErrNotExist) {
 		return row, nil
 	}
@@ -76,36 +82,36 @@ func (d *dialect) peek(ctx context.Context, lane subscription.Lane) (row subscri
 }
 
 // Close releases the reference to the file.
-func (d *dialect) Close() { d.files.release(d.file) }
+func (d *Dialect) Close() { d.files.release(d.file) }
 
 // Connect returns a session. It does not wait for the file's connection until a transaction begins.
-func (d *dialect) Connect(context.Context) (*session, error) { return &session{file: d.file}, nil }
+func (d *Dialect) Connect(context.Context) (*Session, error) { return &Session{file: d.file}, nil }
 
 // ConnectReader opens the file read-only.
-func (d *dialect) ConnectReader(context.Context) (*session, error) {
+func (d *Dialect) ConnectReader(context.Context) (*Session, error) {
 	if _, err := os.Stat(d.file.path); errors.Is(err, fs.ErrNotExist) {
 		return nil, &subscription.Failure{Fault: subscription.FaultSink,
 			Message: "file " + d.file.name + " does not exist on this node; wait until the subscription has started"}
 	}
 	db, err := d.files.Reader(d.file.name)
-	return &session{file: d.file, reader: db}, err
+	return &Session{file: d.file, Reader: db}, err
 }
 
 // ClearCache does nothing, because the schema is read in every transaction.
-func (*dialect) ClearCache() {}
+func (*Dialect) ClearCache() {}
 
 // Name returns the target table's name as configured, and quoted.
-func (d *dialect) Name() (configured, quoted string) { return d.plan.Table, quote(d.plan.Table) }
+func (d *Dialect) Name() (configured, quoted string) { return d.plan.Table, Quote(d.plan.Table) }
 
 // Check creates any missing tables and compiles the statements of a batch, in a transaction that is never committed.
-func (d *dialect) Check(ctx context.Context, s *session) error {
-	if err := s.begin(ctx); err != nil {
+func (d *Dialect) Check(ctx context.Context, s *Session) error {
+	if err := s.Begin(ctx); err != nil {
 		return err
 	}
 	if d.plan.Custom() {
 		return d.tryCalls(ctx, s)
 	}
-	t, err := d.prepare(ctx, s.tx, nil)
+	t, err := d.prepare(ctx, s.Tx, nil)
 	if err != nil {
 		return err
 	}

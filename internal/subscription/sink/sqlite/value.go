@@ -12,19 +12,20 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/sink/sqlsink"
 )
 
-// affinity is a column's SQLite type affinity.
-type affinity uint8
+// Affinity is a column's SQLite type affinity.
+type Affinity uint8
 
+// The affinities.
 const (
-	anything affinity = iota // ANY, NUMERIC and similar types
-	integer
-	float
-	text
-	blob
+	Anything Affinity = iota // ANY, NUMERIC and similar types
+	Integer
+	Float
+	Text
+	Blob
 )
 
-// affinityOf returns the affinity of a declared type, following SQLite's rules.
-func affinityOf(declared string) affinity {
+// AffinityOf returns the affinity of a declared type, following SQLite's rules.
+func AffinityOf(declared string) Affinity {
 	declared = strings.ToUpper(declared)
 	has := func(parts ...string) bool {
 		for _, part := range parts {
@@ -36,19 +37,19 @@ func affinityOf(declared string) affinity {
 	}
 	switch {
 	case has("INT"):
-		return integer
+		return Integer
 	case has("CHAR", "CLOB", "TEXT"):
-		return text
+		return Text
 	case has("BLOB"):
-		return blob
+		return Blob
 	case has("REAL", "FLOA", "DOUB"):
-		return float
+		return Float
 	}
-	return anything
+	return Anything
 }
 
-// strictTypes maps each affinity to the type that is used in STRICT tables.
-var strictTypes = map[affinity]string{anything: "any", integer: "integer", float: "real", text: "text", blob: "blob"}
+// StrictTypes maps each affinity to the type that is used in STRICT tables.
+var StrictTypes = map[Affinity]string{Anything: "any", Integer: "integer", Float: "real", Text: "text", Blob: "blob"}
 
 // sortable is a fixed-width time layout that sorts as text and that SQLite's date functions accept.
 const sortable = "2006-01-02T15:04:05.000000Z"
@@ -69,27 +70,27 @@ func (c *column) write(v filter.Result) (any, error) {
 	case filter.Bytes:
 		return []byte(v.Text), nil
 	case filter.Bool:
-		if c.affinity != text {
+		if c.affinity != Text {
 			return v.Text == "true", nil
 		}
 	case filter.Time:
 		return sqlsink.FormatTime(v.Text, sortable), nil
 	case filter.Number:
-		if c.converts || c.affinity == anything && v.Computed { // as text, a long result would not sort as a number
+		if c.converts || c.affinity == Anything && v.Computed { // as text, a long result would not sort as a number
 			return c.convert(v)
-		} else if c.affinity == anything {
+		} else if c.affinity == Anything {
 			return number(v.Text), nil
 		}
 	case filter.Text:
-		if c.converts && numeric.MatchString(v.Text) {
+		if c.converts && Numeric.MatchString(v.Text) {
 			return c.convert(v)
 		}
 	}
 	return v.Text, nil
 }
 
-// numeric matches the text that a column with numeric affinity converts to a number.
-var numeric = regexp.MustCompile(`^\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$`)
+// Numeric matches the text that a column with numeric affinity converts to a number.
+var Numeric = regexp.MustCompile(`^\s*[-+]?(\d+\.?\d*|\.\d+)([eE][-+]?\d+)?\s*$`)
 
 var errNoInteger = errors.New("the column requires an integer of at most 64 bits; use round(x) in the expression to round a fraction")
 
@@ -99,9 +100,9 @@ func (c *column) convert(v filter.Result) (any, error) {
 	if err != nil {
 		return nil, sqlsink.Refuse(c.name, err)
 	}
-	if whole, ok := n.Int64(); ok && c.affinity != float {
+	if whole, ok := n.Int64(); ok && c.affinity != Float {
 		return whole, nil
-	} else if c.affinity == integer {
+	} else if c.affinity == Integer {
 		return nil, sqlsink.Refuse(c.name, errNoInteger)
 	}
 	f, err := n.Float(64, v.Computed)
@@ -122,8 +123,8 @@ func number(digits string) any {
 	return digits
 }
 
-// exactDigits is the number of decimal digits that a float64 always preserves.
-const exactDigits = 15
+// ExactDigits is the number of decimal digits that a float64 always preserves.
+const ExactDigits = 15
 
 // key returns the text of a key value. An integer column accepts only canonical integers, because 007 would collide
 // with 7.
@@ -133,11 +134,11 @@ func (c *column) key(v filter.Result) (string, error) {
 	case nil:
 		return "", err
 	case string:
-		if c.affinity != integer {
+		if c.affinity != Integer {
 			return value, nil
 		}
 	case int64:
-		if s := strconv.FormatInt(value, 10); c.affinity != integer || v.Kind == filter.Number || s == v.Text {
+		if s := strconv.FormatInt(value, 10); c.affinity != Integer || v.Kind == filter.Number || s == v.Text {
 			return s, nil
 		}
 	case []byte:

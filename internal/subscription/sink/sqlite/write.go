@@ -14,8 +14,8 @@ import (
 
 // writer implements sqlsink.Writer. It writes one row at a time, with one prepared statement per set of columns.
 type writer struct {
-	*dialect
-	session *session
+	*Dialect
+	session *Session
 	table   *table
 	keys    []*column
 	// columns is parallel to the batch's columns.
@@ -24,19 +24,19 @@ type writer struct {
 	upserts map[string]*upsert
 }
 
-func (d *dialect) writer(s *session, t *table, columns []string) *writer {
-	w := &writer{dialect: d, session: s, table: t, keys: t.named(d.plan.KeyNames()), columns: t.named(columns)}
-	w.remove = fmt.Sprintf("delete from %s where %s", quote(d.plan.Table), joinColumns(w.keys, "? = %", " and "))
+func (d *Dialect) writer(s *Session, t *table, columns []string) *writer {
+	w := &writer{Dialect: d, session: s, table: t, keys: t.named(d.plan.KeyNames()), columns: t.named(columns)}
+	w.remove = fmt.Sprintf("delete from %s where %s", Quote(d.plan.Table), joinColumns(w.keys, "? = %", " and "))
 	w.upserts = map[string]*upsert{}
 	return w
 }
 
 // run executes a statement, preparing it once per transaction.
-func (d *dialect) run(ctx context.Context, s *session, text string, args ...any) (sql.Result, error) {
+func (d *Dialect) run(ctx context.Context, s *Session, text string, args ...any) (sql.Result, error) {
 	statement := s.statements[text]
 	if statement == nil {
 		var err error
-		if statement, err = s.tx.PrepareContext(ctx, text); err != nil {
+		if statement, err = s.Tx.PrepareContext(ctx, text); err != nil {
 			return nil, d.Failure(err)
 		}
 		s.statements[text] = statement
@@ -62,8 +62,8 @@ func (w *writer) DeleteMatching(ctx context.Context, names []string, keys [][]st
 	columns := w.table.named(names)
 	for part := range slices.Chunk(keys, clearBatchSize) {
 		one := "(" + joinColumns(columns, "%", ", ") + ")"
-		text := fmt.Sprintf("delete from %s where (%s) in (values %s)", quote(w.plan.Table), joinColumns(columns, "?", ", "), strings.Repeat(one+", ", len(part)-1)+one)
-		if _, err := w.session.tx.ExecContext(ctx, text, anyOf(slices.Concat(part...))...); err != nil {
+		text := fmt.Sprintf("delete from %s where (%s) in (values %s)", Quote(w.plan.Table), joinColumns(columns, "?", ", "), strings.Repeat(one+", ", len(part)-1)+one)
+		if _, err := w.session.Tx.ExecContext(ctx, text, anyOf(slices.Concat(part...))...); err != nil {
 			return failure(err, true)
 		}
 	}
@@ -77,8 +77,8 @@ func (w *writer) DeleteSiblings(ctx context.Context, parents []sqlsink.Parent) e
 		return nil
 	}
 	n := len(parents[0].Key)
-	lookup, err := w.session.tx.PrepareContext(ctx, fmt.Sprintf("select %s from %s where %s",
-		joinColumns(w.keys[n:], "coalesce(cast(? as text), '')", ", "), quote(w.plan.Table), joinColumns(w.keys[:n], "? = %", " and ")))
+	lookup, err := w.session.Tx.PrepareContext(ctx, fmt.Sprintf("select %s from %s where %s",
+		joinColumns(w.keys[n:], "coalesce(cast(? as text), '')", ", "), Quote(w.plan.Table), joinColumns(w.keys[:n], "? = %", " and ")))
 	if err != nil {
 		return w.Failure(err)
 	}
@@ -138,11 +138,11 @@ func (w *writer) Apply(ctx context.Context, changes []*sqlsink.Change) error {
 // Versions reads the versions of existing and deleted rows.
 func (w *writer) Versions(ctx context.Context, keys [][]string) (map[string]*sqlsink.Version, error) {
 	known := map[string]*sqlsink.Version{}
-	row, err := w.session.tx.PrepareContext(ctx, fmt.Sprintf("select %s from %s where %s", quote(w.plan.Version), quote(w.plan.Table), joinColumns(w.keys, "? = %", " and ")))
+	row, err := w.session.Tx.PrepareContext(ctx, fmt.Sprintf("select %s from %s where %s", Quote(w.plan.Version), Quote(w.plan.Table), joinColumns(w.keys, "? = %", " and ")))
 	if err != nil {
 		return nil, err
 	}
-	gone, err := w.session.tx.PrepareContext(ctx, "select version from gesta_deleted where mark = ? and key = ?")
+	gone, err := w.session.Tx.PrepareContext(ctx, "select version from gesta_deleted where mark = ? and key = ?")
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +200,7 @@ type upsert struct {
 }
 
 func (w *writer) newUpsert(set []*column) *upsert {
-	table, all := quote(w.plan.Table), slices.Concat(set, w.keys)
+	table, all := Quote(w.plan.Table), slices.Concat(set, w.keys)
 	conflict, change := "nothing", joinColumns(w.keys, "? = ?", ", ")
 	if len(set) > 0 {
 		change = joinColumns(set, "? = %", ", ")
@@ -278,7 +278,7 @@ func joinColumns(columns []*column, format, between string) string {
 	parts := make([]string, len(columns))
 	for i, c := range columns {
 		name, value, _ := strings.Cut(format, "%")
-		parts[i] = strings.ReplaceAll(name, "?", quote(c.name))
+		parts[i] = strings.ReplaceAll(name, "?", Quote(c.name))
 		if strings.Contains(format, "%") {
 			parts[i] += "?" + value
 		}
@@ -287,7 +287,7 @@ func joinColumns(columns []*column, format, between string) string {
 }
 
 // tryWrite has SQLite compile the statements of a batch.
-func (d *dialect) tryWrite(ctx context.Context, s *session, t *table) error {
+func (d *Dialect) tryWrite(ctx context.Context, s *Session, t *table) error {
 	var names []string
 	for _, c := range d.plan.Columns {
 		names = append(names, c.Name)
@@ -295,7 +295,7 @@ func (d *dialect) tryWrite(ctx context.Context, s *session, t *table) error {
 	w := d.writer(s, t, names)
 	u := w.newUpsert(w.columns)
 	for _, text := range []string{u.update, u.insert, w.remove} {
-		if _, err := s.tx.PrepareContext(ctx, text); err != nil {
+		if _, err := s.Tx.PrepareContext(ctx, text); err != nil {
 			return err
 		}
 	}

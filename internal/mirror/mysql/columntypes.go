@@ -1,0 +1,69 @@
+package mysql
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	"github.com/gesta-db/gesta/internal/subscription"
+	sink "github.com/gesta-db/gesta/internal/subscription/sink/mysql"
+)
+
+// ColumnTypes maps the columns of a definition to types.
+func (d *dialect) ColumnTypes(ctx context.Context, s *sink.Session, def *tabledef.Table) ([]string, error) {
+	if err := checkNameCharacters(def); err != nil {
+		return nil, err
+	}
+	server := d.server.Load()
+	types, err := server.ColumnTypes(def)
+	for i := 0; i < len(types) && err == nil; i++ {
+		var ambiguous bool
+		t := sink.ParseType(types[i])
+		if ambiguous, err = hasEqualLabels(ctx, s, t); ambiguous {
+			t.Collation = sink.BinaryCollation[server.Maria]
+			types[i] = t.String()
+		}
+	}
+	return types, err
+}
+
+func exceedsUTF8MB3(name string) bool {
+	return strings.ContainsFunc(name, func(r rune) bool { return r > 0xffff })
+}
+
+// checkNameCharacters fails if a name has a character outside of utf8mb3, which MySQL would replace with a question mark.
+func checkNameCharacters(def *tabledef.Table) error {
+	failure := func(column, name string) error {
+		return &subscription.Failure{Fault: subscription.FaultSink, Table: def.QualifiedName(), Column: column,
+			Message: "the name " + name + " has a character above U+FFFF, which the target does not allow in names; " +
+				"leave the table out of the subscription's topics"}
+	}
+	if exceedsUTF8MB3(def.QualifiedName()) {
+		return failure("", def.QualifiedName())
+	}
+	for _, c := range def.Columns {
+		if exceedsUTF8MB3(c.Name) {
+			return failure(c.Name, c.Name)
+		}
+	}
+	return nil
+}
+
+// hasEqualLabels reports whether two labels of an ENUM or SET are equal under its collation. Only a non-strict session
+// can create such a type, and the server stores the first of those labels in place of the others.
+func hasEqualLabels(ctx context.Context, s *sink.Session, t *sink.SQLType) (bool, error) {
+	if len(t.Labels) < 2 {
+		return false, nil
+	}
+	charset, _, _ := strings.Cut(t.Collation, "_")
+	weights := make([]string, len(t.Labels))
+	for i, label := range t.Labels {
+		weights[i] = fmt.Sprintf("hex(weight_string(convert(%s using %s) collate %s))", sink.Text(label), sink.Quote(charset), sink.Quote(t.Collation))
+	}
+	results, err := s.Query(ctx, "select concat_ws(',', "+strings.Join(weights, ", ")+")")
+	if err != nil {
+		return false, err
+	}
+	return sink.HasDuplicates(strings.Split(results[0][0][0].String, ",")), nil
+}

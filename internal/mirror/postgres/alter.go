@@ -1,0 +1,124 @@
+package postgres
+
+import (
+	"context"
+	"fmt"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/mirror"
+	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
+)
+
+// ensureSchema queues the creation of a schema if it is missing. CREATE SCHEMA IF NOT EXISTS would need a privilege
+// even if the schema exists.
+func ensureSchema(ctx context.Context, s *sink.Session, name string) error {
+	result, err := s.Flush(ctx, sink.Query{SQL: "select from pg_namespace where nspname = $1", Params: []sink.Param{sink.Text(name)}})
+	if err == nil && len(result.Rows) == 0 {
+		s.Queue(sink.Query{SQL: "create schema " + sink.Quote(name)})
+	}
+	return err
+}
+
+func quoteAll(names []string) string {
+	quoted := make([]string, len(names))
+	for i, name := range names {
+		quoted[i] = sink.Quote(name)
+	}
+	return strings.Join(quoted, ", ")
+}
+
+// CreateTable implements mirror.Schema.
+func (d *dialect) CreateTable(ctx context.Context, s *sink.Session, t *mirror.Table) error {
+	if err := ensureSchema(ctx, s, t.Name.Schema); err != nil {
+		return err
+	}
+	parts := make([]string, len(t.Columns))
+	for i, c := range t.Columns {
+		if parts[i] = sink.Quote(c.Name) + " " + c.Type; c.NotNull {
+			parts[i] += " not null"
+		}
+	}
+	if len(t.Key) > 0 {
+		parts = append(parts, "primary key ("+quoteAll(t.Key)+")")
+	}
+	err := exec(ctx, s, fmt.Sprintf("create table %s (%s)", quoteName(t.Name), strings.Join(parts, ", ")))
+	return addHint(err, "42501", "create the schema if it is missing, then run: GRANT USAGE, CREATE ON SCHEMA %s TO %s",
+		sink.Quote(t.Name.Schema), sink.Quote(d.User()))
+}
+
+// Alter implements mirror.Schema.
+func (d *dialect) Alter(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) error {
+	return addHint(alterMirrored(ctx, s, t, step), "42501",
+		"to let the mirror follow schema changes, make role %s the owner of table %s and its enum types",
+		sink.Quote(d.User()), quoteName(t.Name))
+}
+
+func alterMirrored(ctx context.Context, s *sink.Session, t *mirror.Table, step mirror.Step) error {
+	table, column := "alter table "+quoteName(t.Name), sink.Quote(step.Column)
+	alterColumn := table + " alter column " + column
+	switch step.Op {
+	case mirror.AddColumn:
+		return exec(ctx, s, table+" add column "+column+" "+step.Type)
+	case mirror.RenameColumn:
+		return exec(ctx, s, table+" rename column "+column+" to "+sink.Quote(step.To))
+	case mirror.RetypeColumn:
+		return addHint(convert(ctx, s, alterColumn+" type "+step.Type, " using "+column+"::text::"+step.Type), "0A000",
+			"drop the dependent object in the target, and create it again after the mirror has altered the column")
+	case mirror.ResetColumn:
+		if !t.Column(step.Column).Identity {
+			s.Queue(sink.Query{SQL: alterColumn + " drop default"})
+		}
+		return exec(ctx, s, alterColumn+" type "+step.Type+" using null")
+	case mirror.SetNotNull:
+		return exec(ctx, s, alterColumn+" set not null")
+	case mirror.DropNotNull:
+		s.Queue(sink.Query{SQL: alterColumn + " drop identity if exists"}) // an identity column cannot be nullable
+		return exec(ctx, s, alterColumn+" drop not null")
+	case mirror.DropColumn:
+		return dependentsHint(exec(ctx, s, table+" drop column "+column))
+	case mirror.DropKey:
+		result, err := s.Flush(ctx, sink.Query{Params: []sink.Param{sink.Text(t.ID.Mark)},
+			SQL: "select conname from pg_constraint where conrelid = $1::oid and contype = 'p'"})
+		if err != nil || len(result.Rows) == 0 {
+			return err
+		}
+		return dependentsHint(exec(ctx, s, table+" drop constraint "+sink.Quote(string(result.Rows[0][0]))))
+	case mirror.AddKey:
+		return exec(ctx, s, table+" add primary key ("+quoteAll(step.Names)+")")
+	case mirror.AddLabels:
+		for _, label := range step.Names {
+			s.Queue(addLabel(columnTypeOf(t.Column(step.Column)).Base, label, ""))
+		}
+		return nil
+	case mirror.DropTable:
+		return dependentsHint(exec(ctx, s, "drop table "+quoteName(t.Name)))
+	}
+	return fmt.Errorf("unknown schema change %d", step.Op)
+}
+
+func dependentsHint(err error) error {
+	return addHint(err, "2BP01", "drop the dependent objects in the target")
+}
+
+func addLabel(enum, label, place string) sink.Query {
+	return sink.Query{SQL: "alter type " + enum + " add value if not exists " + sink.Literal(label) + place}
+}
+
+// convert changes a column's type. It tries the server's own cast first, which often needs no rewrite of the table and
+// never truncates a string.
+func convert(ctx context.Context, s *sink.Session, alter, viaText string) error {
+	s.Queue(sink.Query{SQL: "savepoint convert"})
+	for _, using := range []string{"", viaText} {
+		err := exec(ctx, s, alter+using)
+		code := sqlState(err)
+		noCast := code == "42804" || code == "42846"
+		// 55P04 means that a value is an enum label that this transaction has added.
+		if !noCast && !invalidValue(err) && !strings.HasPrefix(code, "23") && code != "55P04" {
+			return err
+		}
+		if s.Queue(sink.Query{SQL: "rollback to savepoint convert"}); !noCast {
+			break
+		}
+	}
+	return mirror.ErrConversion
+}

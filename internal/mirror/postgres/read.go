@@ -1,0 +1,70 @@
+package postgres
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strconv"
+	"strings"
+
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
+)
+
+// selectRows returns the statement for q. Its first column is the index of the row's key.
+func selectRows(q *mirror.Query) (sink.Query, error) {
+	columns := expand(q.Columns, "t.{name}", ", ")
+	if q.Keys != nil {
+		from, params, err := rowParams(q.Keys)
+		return sink.Query{Params: params, SQL: fmt.Sprintf("select n.i - 1, %s from %s join %s t on %s",
+			columns, from, only(q.Table), sameKey(q.Keys))}, err
+	}
+	sql := fmt.Sprintf("select 0, %s from %s t", columns, only(q.Table))
+	if q.NullIn != nil {
+		sql += " where t." + sink.Quote(q.NullIn.Name) + " is not distinct from null" // IS NULL also matches a row of NULLs
+		var order []string
+		for _, name := range q.Table.Key {
+			order = append(order, "t."+sink.Quote(name)+" desc")
+		}
+		if order != nil {
+			sql += " order by " + strings.Join(order, ", ")
+		}
+		sql += " limit 1"
+	}
+	return sink.Query{SQL: sql}, nil
+}
+
+// Read streams the result of one statement.
+func (*dialect) Read(ctx context.Context, s *sink.Session, q *mirror.Query, yield func(int, tabledef.Row) error) error {
+	statement, err := selectRows(q)
+	if err != nil {
+		return err
+	}
+	conn, err := s.Direct(ctx)
+	if err != nil {
+		return err
+	}
+	codecs := make([]*codec, len(q.Columns))
+	for i, f := range q.Columns {
+		codecs[i] = newCodec(f, q.Engine)
+	}
+	values, oids, formats := statement.Encode()
+	result := conn.ExecParams(ctx, statement.SQL, values, oids, formats, nil)
+	row := make(tabledef.Row, len(q.Columns))
+	for err == nil && result.NextRow() {
+		for i, v := range result.Values()[1:] {
+			if row[i] = nil; v != nil {
+				row[i] = codecs[i].decode(v)
+			}
+		}
+		index, _ := strconv.Atoi(string(result.Values()[0]))
+		err = yield(index, row)
+	}
+	_, closeErr := result.Close()
+	if q.Keys != nil && invalidValue(closeErr) {
+		closeErr = diagnose(ctx, s, q.Keys, closeErr)
+		s.Queue(sink.Query{SQL: "begin read only"}, textFormats) // a reader continues without the invalid key
+	}
+	return cmp.Or(err, closeErr)
+}

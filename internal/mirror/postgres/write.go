@@ -1,0 +1,300 @@
+package postgres
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/jackc/pgx/v5/pgconn"
+
+	"github.com/gesta-db/gesta/internal/mirror"
+	"github.com/gesta-db/gesta/internal/mirror/tabledef"
+	sink "github.com/gesta-db/gesta/internal/subscription/sink/postgres"
+)
+
+// minCopyRows is the number of rows from which COPY outweighs its additional round trips.
+const minCopyRows = 64
+
+// encodeRows calls f for each value of r in the text format, row by row. NULL is nil.
+func encodeRows(r *mirror.Rows, f func(column int, value []byte)) error {
+	codecs := make([]*codec, len(r.Columns))
+	for i, field := range r.Columns {
+		codecs[i] = newCodec(field, r.Engine)
+	}
+	for n, row := range r.Values {
+		for i, v := range row {
+			if v != nil {
+				var err error
+				if v, err = codecs[i].encode(v); err != nil {
+					if errors.Is(err, errNUL) && r.Table != nil {
+						err = fmt.Errorf("%w; in the target, run: ALTER TABLE %s ALTER %s TYPE bytea USING convert_to(%[3]s::text, 'UTF8')",
+							err, quoteName(r.Table.Name), sink.Quote(r.Columns[i].Name))
+					}
+					return &mirror.ValueError{Row: n, Column: i, Reason: err.Error()}
+				}
+			}
+			f(i, v)
+		}
+	}
+	return nil
+}
+
+// rowParams returns one text array per column, and a FROM item named n that has them as the columns c0, c1 and so on,
+// followed by their position i.
+func rowParams(r *mirror.Rows) (from string, params []sink.Param, err error) {
+	arrays := make([]sink.TextArray, len(r.Columns))
+	err = encodeRows(r, func(i int, v []byte) {
+		if a := &arrays[i]; v == nil {
+			a.AddNull()
+		} else {
+			a.AddBytes(v)
+		}
+	})
+	for i := range arrays {
+		params = append(params, arrays[i].Param())
+	}
+	return fmt.Sprintf("unnest(%s) with ordinality n(%s, i)", expand(r.Columns, "${number}", ", "),
+		expand(r.Columns, "c{index}", ", ")), params, err
+}
+
+// expand joins one copy of a template per column. {value} is the column's value in the FROM item of rowParams, and
+// {stored} is that value as the column would store it.
+func expand(columns []mirror.Field, template, separator string) string {
+	return expandFrom(columns, 0, template, separator)
+}
+
+// expandFrom is like expand, but leaves out the columns before first.
+func expandFrom(columns []mirror.Field, first int, template, separator string) string {
+	var parts []string
+	for i := first; i < len(columns); i++ {
+		c := columns[i]
+		parts = append(parts, strings.NewReplacer("{name}", sink.Quote(c.Name), "{index}", fmt.Sprint(i), "{number}", fmt.Sprint(i+1),
+			"{value}", fmt.Sprintf("n.c%d::%s", i, columnTypeOf(c.Column).Cast),
+			"{stored}", fmt.Sprintf("n.c%d::%s", i, c.Type)).Replace(template))
+	}
+	return strings.Join(parts, separator)
+}
+
+func sameKey(r *mirror.Rows) string { return expand(r.Columns[:r.Keys], "t.{name} = {value}", " and ") }
+
+// execRows runs a statement that reads r from the FROM item that it is given.
+func execRows(ctx context.Context, s *sink.Session, r *mirror.Rows, statement func(from string) string) error {
+	from, params, err := rowParams(r)
+	if err != nil {
+		return err
+	}
+	_, err = s.Flush(ctx, sink.Query{SQL: statement(from), Params: params})
+	return diagnose(ctx, s, r, err)
+}
+
+// invalidValue reports whether the server may have rejected a value's text. Some types report that as a syntax error.
+func invalidValue(err error) bool {
+	code := sqlState(err)
+	return strings.HasPrefix(code, "22") || code == "42601"
+}
+
+// diagnose finds the value that caused a failed write, because the server names neither its row nor, in general, its
+// column. It rolls the transaction back.
+func diagnose(ctx context.Context, s *sink.Session, r *mirror.Rows, err error) error {
+	if !invalidValue(err) {
+		return addHint(addHint(err, "23505", staleRowHint), "23P01", staleRowHint)
+	}
+	s.Rollback()
+	for i := range r.Columns {
+		column := columnOf(r, i)
+		var cause *pgconn.PgError
+		all := column.Values
+		fails := func(last int) bool {
+			column.Values = all[:last+1]
+			from, params, _ := rowParams(column) // the values were encoded before
+			_, err := s.Run(ctx, textFormats, sink.Query{Params: params,
+				SQL: "select count(" + expand(column.Columns, "{stored}", "") + ") from " + from})
+			return invalidValue(err) && errors.As(err, &cause)
+		}
+		if fails(len(all) - 1) {
+			row := sort.Search(len(all)-1, fails)
+			return &mirror.ValueError{Row: row, Column: i, Reason: sink.ErrorText(cause) +
+				"; change the column in the target to a type that can store the value, such as text"}
+		}
+	}
+	return err
+}
+
+const staleRowHint = "if the source satisfies this constraint, the other row is stale; " +
+	"drop the constraint in the target until the mirror has caught up"
+
+// Clear uses DELETE, because TRUNCATE fails on a table that a foreign key refers to, and makes the table appear empty
+// to concurrent transactions.
+func (*dialect) Clear(_ context.Context, s *sink.Session, t *mirror.Table) error {
+	s.Queue(sink.Query{SQL: "delete from " + only(t)})
+	return nil
+}
+
+func insertStatement(r *mirror.Rows, from string) string {
+	return fmt.Sprintf("insert into %s (%s) overriding system value select %s from %s", quoteName(r.Table.Name),
+		expand(r.Columns, "{name}", ", "), expand(r.Columns, "{value}", ", "), from)
+}
+
+// Insert implements mirror.Data.
+func (*dialect) Insert(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
+	if err := checkExact(ctx, s, r); err != nil {
+		return err
+	}
+	if len(r.Values) < minCopyRows {
+		return execRows(ctx, s, r, func(from string) string { return insertStatement(r, from) })
+	}
+	return diagnose(ctx, s, r, copyRows(ctx, s, r))
+}
+
+// copyEscapes holds the letter that follows the backslash for each byte that COPY needs escaped.
+var copyEscapes = [256]byte{'\\': '\\', '\t': 't', '\n': 'n', '\r': 'r'}
+
+func copyRows(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
+	size := 0
+	for _, row := range r.Values {
+		for _, v := range row {
+			size += len(v) + len(`\N,`)
+		}
+	}
+	data := make([]byte, 0, size)
+	err := encodeRows(r, func(column int, v []byte) {
+		if v == nil {
+			data = append(data, `\N`...)
+		}
+		start := 0
+		for i, b := range v {
+			if copyEscapes[b] != 0 {
+				data, start = append(append(data, v[start:i]...), '\\', copyEscapes[b]), i+1
+			}
+		}
+		if data = append(append(data, v[start:]...), '\t'); column == len(r.Columns)-1 {
+			data[len(data)-1] = '\n'
+		}
+	})
+	if err != nil {
+		return err
+	}
+	conn, err := s.Direct(ctx)
+	if err == nil {
+		_, err = conn.CopyFrom(ctx, bytes.NewReader(data),
+			fmt.Sprintf("copy %s (%s) from stdin", quoteName(r.Table.Name), expand(r.Columns, "{name}", ", ")))
+	}
+	return err
+}
+
+// Upsert uses COPY if the rows turn out to be new, as in an initial load.
+func (*dialect) Upsert(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
+	if err := checkExact(ctx, s, r); err != nil {
+		return err
+	}
+	if r.New && len(r.Values) >= minCopyRows {
+		if done, err := copyIfNew(ctx, s, r); done || err != nil {
+			return diagnose(ctx, s, r, err)
+		}
+	}
+	// The key is set as well, because equal keys can be spelled differently.
+	settable := slices.DeleteFunc(slices.Clone(r.Columns), func(f mirror.Field) bool { return f.Identity })
+	action := "nothing"
+	if len(settable) > 0 {
+		action = "update set " + expand(settable, "{name} = excluded.{name}", ", ")
+	}
+	return execRows(ctx, s, r, func(from string) string {
+		return fmt.Sprintf("%s on conflict (%s) do %s", insertStatement(r, from), expand(r.Columns[:r.Keys], "{name}", ", "), action)
+	})
+}
+
+// copyIfNew copies the rows unless one of them exists. Probing the first and the last avoids most failed attempts,
+// which the server would log.
+func copyIfNew(ctx context.Context, s *sink.Session, r *mirror.Rows) (done bool, err error) {
+	ends := &mirror.Rows{Engine: r.Engine, Columns: r.Columns[:r.Keys], Keys: r.Keys,
+		Values: []tabledef.Row{r.Values[0][:r.Keys], r.Values[len(r.Values)-1][:r.Keys]}}
+	from, params, err := rowParams(ends)
+	if err != nil {
+		return false, nil // the upsert reports it for the right row
+	}
+	s.Queue(sink.Query{SQL: "savepoint copy"})
+	found, err := s.Flush(ctx, sink.Query{Params: params, SQL: fmt.Sprintf(
+		"select from %s, lateral (select from %s t where %s limit 1) t", from, only(r.Table), sameKey(ends))})
+	if err != nil {
+		return false, err
+	}
+	if len(found.Rows) == 0 {
+		if err = copyRows(ctx, s, r); sqlState(err) == "23505" {
+			s.Queue(sink.Query{SQL: "rollback to savepoint copy"})
+		} else if done = true; err != nil {
+			return false, err
+		}
+	}
+	s.Queue(sink.Query{SQL: "release savepoint copy"})
+	return done, nil
+}
+
+// Update implements mirror.Data.
+func (*dialect) Update(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
+	if err := checkExact(ctx, s, r); err != nil {
+		return err
+	}
+	return execRows(ctx, s, r, func(from string) string {
+		return fmt.Sprintf("update %s t set %s from %s where %s", only(r.Table),
+			expandFrom(r.Columns, r.Keys, "{name} = {value}", ", "), from, sameKey(r))
+	})
+}
+
+// Delete implements mirror.Data.
+func (d *dialect) Delete(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
+	statement := func(where string) func(string) string {
+		return func(from string) string {
+			return fmt.Sprintf("delete from %s t using %s where %s", only(r.Table), from, where)
+		}
+	}
+	if !r.Exact {
+		return execRows(ctx, s, r, statement(sameKey(r)))
+	}
+	indexed := statement(sameKey(r) + " and " + expand(r.Columns, `t.{name}::text = {stored}::text collate "C"`, " and "))
+	unchecked := func(f mirror.Field) bool { return f.Source.Kind == tabledef.Other || f.Source.Kind == tabledef.Array }
+	if !slices.ContainsFunc(r.Columns, unchecked) {
+		return execRows(ctx, s, r, indexed)
+	}
+	// After a change of type, only the server knows whether a former key is a valid value. If it is not, no row has it.
+	from, params, err := rowParams(r)
+	if err != nil {
+		return err
+	}
+	s.Queue(sink.Query{SQL: "savepoint keys"})
+	_, err = s.Flush(ctx, sink.Query{SQL: indexed(from), Params: params})
+	if err != nil && !invalidValue(err) {
+		return err
+	} else if err != nil {
+		s.Queue(sink.Query{SQL: "rollback to savepoint keys"})
+	}
+	if s.Queue(sink.Query{SQL: "release savepoint keys"}); err == nil || len(r.Values) == 1 {
+		return nil
+	}
+	for half := range slices.Chunk(r.Values, (len(r.Values)+1)/2) {
+		part := *r
+		part.Values = half
+		if err := d.Delete(ctx, s, &part); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// DeleteOne compares rows as text, because some types have no equality operator. It scans the table once.
+func (*dialect) DeleteOne(ctx context.Context, s *sink.Session, r *mirror.Rows) error {
+	return execRows(ctx, s, r, func(from string) string {
+		return fmt.Sprintf(`
+			with wanted as materialized (select row(%s)::text collate "C" as content, count(*) as copies from %s group by 1),
+			found as materialized (
+				select t.tableoid as relation, t.ctid as place, copies, row_number() over (partition by w.content) as copy
+				from %s t join wanted w on row(%s)::text collate "C" = w.content)
+			delete from %[3]s t using found f
+			where t.ctid = any(array(select place from found where copy <= copies))
+				and t.tableoid = f.relation and t.ctid = f.place and f.copy <= f.copies`,
+			expand(r.Columns, "{stored}", ", "), from, only(r.Table), expand(r.Columns, "t.{name}", ", "))
+	})
+}
