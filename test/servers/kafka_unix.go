@@ -5,8 +5,8 @@ package servers
 import (
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 )
@@ -29,7 +29,8 @@ func StartKafka(settings ...string) (k *Kafka, err error) {
 	if err := checkTier(); err != nil {
 		return nil, err
 	}
-	if found, _ := filepath.Glob(filepath.Join(kafkaJars, "kafka_*.jar")); len(found) == 0 {
+	jars, _ := filepath.Glob(filepath.Join(kafkaJars, "kafka_*.jar"))
+	if len(jars) == 0 {
 		return nil, missing("Kafka")
 	}
 	k = &Kafka{}
@@ -40,7 +41,7 @@ func StartKafka(settings ...string) (k *Kafka, err error) {
 		return nil, err
 	}
 	for range 5 {
-		if err = k.configure(settings); err != nil {
+		if err = k.configure(jars[0], settings); err != nil {
 			break
 		}
 		if err = k.Start(); err == nil {
@@ -52,7 +53,7 @@ func StartKafka(settings ...string) (k *Kafka, err error) {
 }
 
 // configure writes the configuration with two free ports and formats the data directory.
-func (k *Kafka) configure(settings []string) error {
+func (k *Kafka) configure(jar string, settings []string) error {
 	port, err := freePort()
 	if err != nil {
 		return err
@@ -84,12 +85,9 @@ group.initial.rebalance.delay.ms=0
 	if err := os.RemoveAll(filepath.Join(k.dir, "data")); err != nil {
 		return err
 	}
-	format := exec.Command("java", append(javaFlags, "kafka.tools.StorageTool", "format", "-t", "Z2VzdGEtdGVzdHMtb25seQ", "-c", file)...)
-	format.Dir, format.SysProcAttr = k.dir, &syscall.SysProcAttr{Credential: k.credential}
-	if out, err := format.CombinedOutput(); err != nil {
-		return fmt.Errorf("cannot format the broker's data directory: %w: %s", err, out)
-	}
-	return nil
+	// The result does not depend on the ports or the settings.
+	args := slices.Concat(javaFlags, []string{"kafka.tools.StorageTool", "format", "-t", "Z2VzdGEtdGVzdHMtb25seQ", "-c", filepath.Base(file)})
+	return initialize(k.dir, jar, args, func() error { return run(k.credential, k.dir, "java", args...) })
 }
 
 // javaFlags reduce JVM startup time, which matters for short-lived processes.

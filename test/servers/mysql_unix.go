@@ -36,12 +36,12 @@ const mysqlDir = "/usr/local/lib/mysql-9.6.0"
 var mysqls = map[string]mysqlPrograms{
 	"mysql": {
 		server: mysqlDir + "/bin/mysqld", client: mysqlDir + "/bin/mysql",
-		initialize: []string{mysqlDir + "/bin/mysqld", "--no-defaults", "--initialize-insecure", "--basedir=" + mysqlDir, "--datadir="},
+		initialize: []string{mysqlDir + "/bin/mysqld", "--no-defaults", "--initialize-insecure", "--basedir=" + mysqlDir},
 		settings:   []string{"--basedir=" + mysqlDir, "--mysqlx=OFF", "--performance-schema=OFF", "--gtid-mode=ON", "--enforce-gtid-consistency=ON"},
 	},
 	"mariadb": {
 		server: "/usr/sbin/mariadbd", client: "/usr/bin/mariadb",
-		initialize: []string{"/usr/bin/mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal", "--skip-test-db", "--datadir="},
+		initialize: []string{"/usr/bin/mariadb-install-db", "--no-defaults", "--auth-root-authentication-method=normal", "--skip-test-db"},
 		settings:   []string{"--binlog-format=ROW", "--binlog-row-image=FULL", "--gtid-strict-mode=ON", "--debug-no-sync"},
 	},
 }
@@ -77,7 +77,10 @@ func StartMySQL(kind string, settings ...string) (*MySQL, error) {
 }
 
 func (m *MySQL) create() (err error) {
-	if err := initialize(m.credential, m.dir, m.programs.server, m.programs.initialize...); err != nil {
+	command := m.programs.initialize
+	if err := initialize(m.dir, m.programs.server, command, func() error {
+		return run(m.credential, m.dir, command[0], append(slices.Clone(command[1:]), "--datadir="+m.data())...)
+	}); err != nil {
 		return err
 	}
 	// Without this file, MySQL generates a server UUID that differs from the template's.

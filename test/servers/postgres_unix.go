@@ -101,8 +101,10 @@ func postgresPrograms() string {
 }
 
 func (p *Postgres) initialize() error {
-	return initialize(p.credential, p.dir, filepath.Join(p.bin, "postgres"),
-		filepath.Join(p.bin, "initdb"), "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync", "--pgdata=")
+	args := []string{"-D", "data", "-U", "postgres", "-A", "trust", "-E", "UTF8", "--no-locale", "--no-sync"}
+	return initialize(p.dir, filepath.Join(p.bin, "postgres"), args, func() error {
+		return run(p.credential, p.dir, filepath.Join(p.bin, "initdb"), args...)
+	})
 }
 
 // Start restarts the server on the same port after Kill or Halt.

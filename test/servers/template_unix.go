@@ -10,15 +10,10 @@ import (
 	"syscall"
 )
 
-// initialize creates the data directory dir/data for a server executable. command is the program that initializes a
-// data directory, and its last argument is completed with the directory's path.
-//
-// That program takes seconds, so its result is cached as a template, which later calls in any process copy.
-func initialize(credential *syscall.Credential, dir, server string, command ...string) error {
-	data, last := filepath.Join(dir, "data"), len(command)-1
-	create := func() error {
-		return run(credential, dir, command[0], append(command[1:last:last], command[last]+data)...)
-	}
+// initialize makes the data directory dir/data for the server in the given file. create runs a command that takes
+// seconds, so its result is cached as a template, which later calls with the same command copy, in any process.
+func initialize(dir, server string, command []string, create func() error) error {
+	data := filepath.Join(dir, "data")
 	template, unlock, err := lockTemplate(server, command)
 	if err != nil { // no usable cache directory
 		return create()
