@@ -48,11 +48,14 @@ type database struct {
 	url  string
 }
 
-// each runs a test on both products.
+// each runs a test on both products concurrently. It does not use t.Parallel, because tests on the same server must not
+// overlap: they share its binlog and its settings.
 func each(t *testing.T, test func(t *testing.T, d *database)) {
+	var all sync.WaitGroup
 	for _, kind := range kinds {
-		t.Run(kind, func(t *testing.T) { test(t, databaseOn(t, kind)) })
+		all.Go(func() { t.Run(kind, func(t *testing.T) { test(t, databaseOn(t, kind)) }) })
 	}
+	all.Wait()
 }
 
 func databaseOn(t testing.TB, kind string) *database {

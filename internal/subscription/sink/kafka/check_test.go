@@ -61,6 +61,7 @@ func TestCheck(t *testing.T) {
 
 // TestPermissions grants ACLs one by one and checks that each missing permission is named.
 func TestPermissions(t *testing.T) {
+	t.Parallel()
 	b, err := servers.StartKafka(secured...)
 	servers.Need(t, err)
 	defer b.Stop()

@@ -60,6 +60,7 @@ func TestFirstDeliveryIsOneBatch(t *testing.T) {
 
 // TestQuota checks that throttling by the brokers does not cause a failure.
 func TestQuota(t *testing.T) {
+	t.Parallel() // only with TestPermissions, which has its own broker: the quota applies to all sinks
 	k, topic := shared(t), fresh()
 	s := k.open("topic: " + topic + ", compression: none")
 	quota := func(remove bool) {
