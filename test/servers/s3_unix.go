@@ -3,17 +3,14 @@
 package servers
 
 import (
-	"fmt"
-	"net"
 	"os"
 	"path/filepath"
 	"syscall"
-	"time"
 )
 
-const versitygwPath = "/usr/local/lib/versitygw-1.8.0/versitygw"
+const minioPath = "/usr/local/lib/minio-2025.01.20/bin/minio"
 
-// S3 is a running versitygw with one empty bucket.
+// S3 is a running MinIO server with one empty bucket.
 type S3 struct {
 	// Endpoint is an http URL.
 	Endpoint, Region, Bucket     string
@@ -28,8 +25,8 @@ func StartS3() (*S3, error) {
 	if err := checkTier(); err != nil {
 		return nil, err
 	}
-	if !exists(versitygwPath) {
-		return nil, missing("versitygw")
+	if !exists(minioPath) {
+		return nil, missing("MinIO")
 	}
 	credential, err := unprivilegedUser()
 	if err != nil {
@@ -47,12 +44,8 @@ func StartS3() (*S3, error) {
 }
 
 func (s *S3) start(credential *syscall.Credential) error {
-	bucket := filepath.Join(s.dir, s.Bucket)
-	err := os.Mkdir(bucket, 0o755)
-	if err == nil && credential != nil {
-		err = os.Chown(bucket, int(credential.Uid), int(credential.Gid))
-	}
-	if err != nil {
+	data := filepath.Join(s.dir, "data")
+	if err := run(credential, s.dir, "mkdir", "-p", filepath.Join(data, s.Bucket)); err != nil {
 		return err
 	}
 	port, err := freePort()
@@ -61,20 +54,10 @@ func (s *S3) start(credential *syscall.Credential) error {
 	}
 	addr := "127.0.0.1:" + port
 	s.Endpoint = "http://" + addr
-	s.process, err = start(credential, addr, versitygwPath, "--port", addr, "--access", s.AccessKeyID, "--secret", s.SecretAccessKey, "posix", s.dir)
-	if err != nil {
-		return err
-	}
-	// The server prints its address before it listens.
-	for deadline := time.Now().Add(processTimeout); ; time.Sleep(10 * time.Millisecond) {
-		conn, err := net.Dial("tcp", addr)
-		if err == nil {
-			return conn.Close()
-		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("versitygw does not listen: %w: %s", err, s.process.log.String())
-		}
-	}
+	// The server prints its address once it serves requests. It would otherwise also look for updates on the internet.
+	s.process, err = start(credential, "API: "+s.Endpoint, "env", "HOME="+s.dir, "MINIO_UPDATE=off", "MINIO_BROWSER=off",
+		"MINIO_ROOT_USER="+s.AccessKeyID, "MINIO_ROOT_PASSWORD="+s.SecretAccessKey, minioPath, "server", "--address", addr, data)
+	return err
 }
 
 // Stop stops the server and deletes its data.
