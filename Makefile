@@ -13,10 +13,9 @@ ONLY      ?=
 VULNDB    ?= https://vuln.go.dev
 PLATFORMS := linux/amd64 linux/arm64 darwin/amd64 darwin/arm64 windows/amd64
 
-# Every tier builds with the same flags, so that they all share one set of compiled packages.
-export CGO_ENABLED := 0
 PACKAGE_TIMEOUT = 30m
-TEST = go run -trimpath ./test/testrun -trimpath -vet=off -count=1 -timeout $(PACKAGE_TIMEOUT)
+VET = off
+TEST = go run ./test/testrun -vet=$(VET) -count=1 -timeout $(PACKAGE_TIMEOUT)
 
 # Packages that kill, freeze and partition real processes. They depend on timing, so they run one at a time.
 CHAOS := /test/chaos
@@ -42,35 +41,49 @@ unexport GOROOT
 endif
 endif
 
-# grpcnotrace omits gRPC's debug pages. Their templates would keep the linker from removing unused methods.
-# Profile-guided optimization compiles every package again, so it is disabled for tests.
-COMMA := ,
-PGO ?= $(if $(filter build demo release bench bench-compare bench-console,$(MAKECMDGOALS)),auto,off)
-GIVEN_FLAGS := $(shell PATH='$(PATH)'; go env GOFLAGS 2>/dev/null)
-GIVEN_TAGS  := $(lastword $(filter -tags=%,$(GIVEN_FLAGS)))
-TAGS        := $(if $(findstring grpcnotrace,$(GIVEN_TAGS)),$(GIVEN_TAGS),$(if $(GIVEN_TAGS),$(GIVEN_TAGS)$(COMMA),-tags=)grpcnotrace)
-export GOFLAGS := $(filter-out -tags=% -pgo=%,$(GIVEN_FLAGS)) $(TAGS) -pgo=$(PGO)
+# Releases and benchmarks are fully optimized. All other targets share one set of packages that compile about twice as
+# fast: without the profile or DWARF, and with inlining only where the tests measure allocations or spend their time.
+# docs/decisions/0035-build-optimizations.md explains the flags.
+PROFILED  := release bench bench-compare bench-console
+OPTIMIZED := $(PROFILED) pgo test-release deploy release-test
+INLINED   := std google.golang.org/protobuf/... google.golang.org/grpc/... go.etcd.io/raft/... \
+  $(patsubst %,github.com/gesta-db/gesta/%/...,api $(addprefix internal/,base event seglog index replica shard))
+QUICK_FLAGS := '-gcflags=all=-dwarf=false -l' $(INLINED:%=-gcflags=%=-dwarf=false) \
+  '-gcflags=github.com/goccy/go-json/...=-dwarf=false -l -N' '-toolexec=env GOGC=400 GOMEMLIMIT=1500MiB'
+PGO ?= $(if $(filter $(PROFILED),$(MAKECMDGOALS)),auto,off)
+
+# The flags travel in the environment, so that the programs that tests build use the same compiled packages.
+ifeq ($(origin GIVEN_GOFLAGS),undefined)
+export GIVEN_GOFLAGS := $(shell PATH='$(PATH)'; go env GOFLAGS 2>/dev/null)
+endif
+COMMA      := ,
+GIVEN_TAGS := $(lastword $(filter -tags=%,$(GIVEN_GOFLAGS)))
+export CGO_ENABLED := 0
+export GOFLAGS := $(if $(filter $(OPTIMIZED),$(MAKECMDGOALS))$(filter-out off,$(PGO)),,$(QUICK_FLAGS)) $(GIVEN_GOFLAGS) \
+  -trimpath -pgo=$(PGO) $(if $(GIVEN_TAGS),$(GIVEN_TAGS)$(COMMA),-tags=)grpcnotrace
 
 # The race detector needs a C compiler. Without one, the same tests run without it and print a note.
 HAVE_CC := $(shell PATH='$(PATH)'; command -v "$$(go env CC | cut -d' ' -f1)" 2>/dev/null)
 RACE_TEST = $(if $(HAVE_CC),CGO_ENABLED=1 $(TEST) -race,echo "NOTE: no C compiler found; testing without the race detector" >&2; $(TEST))
 RACE_PACKAGES = $$(go list $(SLOWEST_FIRST) | grep -vE '$(NO_RACE)|$(CHAOS)|$(SIMULATOR)')
 
-TOOLS := bin/tools/buf
-BUF   := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
+STATICCHECK := bin/tools/staticcheck
+PROTO_TOOLS := bin/tools/buf bin/tools/protoc-gen-go bin/tools/protoc-gen-go-grpc
+BUF         := PATH="$(CURDIR)/bin/tools:$$PATH" bin/tools/buf
+BUF_VERSION := 1.57.2
 
 .DEFAULT_GOAL := help
 .PHONY: help build demo test test-all test-race test-sdk test-simulations test-integration test-chaos format-check lint lint-go lint-sdk
 .PHONY: console lint-console test-console screenshots bench-console
-.PHONY: unit deploy vulnerabilities soak generate
+.PHONY: unit test-openapi test-release deploy vulnerabilities soak generate
 .PHONY: baseline release release-test test-bench bench bench-compare pgo mutate fuzz soak-hostile clean
 .NOTPARALLEL:
 
 help: ## list the targets
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-17s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
-build: ## build bin/gesta (PGO=off compiles faster)
-	go build -trimpath -ldflags '$(LDFLAGS)' -o bin/ ./cmd/gesta
+build: ## build bin/gesta quickly (PGO=auto optimizes it for production)
+	@tools/build -ldflags '$(LDFLAGS)' -o bin/ ./cmd/gesta
 
 console: ## bundle the web console into internal/server/console/dist, which is committed; needs Node
 	tools/console build
@@ -84,27 +97,33 @@ demo: build ## start a node, import a sample history and query it (ARGS=--exit s
 
 # The quick tests mostly wait for timers, so more packages run at once than there are cores.
 test: PACKAGE_TIMEOUT = 10m
-test: format-check ## run the quick tests: a few minutes, no root, no external servers
-	go vet -trimpath ./...
-	$(TEST) -short -p 4 $$(go list ./... | grep -vE '$(CHAOS)')
+test: VET = all
+test: format-check ## run the quick tests and go vet: a few minutes, no root, no external servers
+	@echo "compiling and testing; each package is listed when it has passed"
+	@$(TEST) -short -p 4 $$(go list ./... | grep -vE '$(CHAOS)')
+	go vet .$(CHAOS)/...
 
 # The background targets never wait for a clock. At the lowest priority, they use the CPU time that the other tests leave idle.
-BACKGROUND := lint-go test-simulations deploy
-FOREGROUND := lint-sdk lint-console test-bench test-sdk test-console test-integration test-chaos release-test
+BACKGROUND := lint-go test-simulations test-bench test-openapi
+FOREGROUND := lint-sdk lint-console test-sdk test-console test-integration test-chaos
 
-test-all: test $(TOOLS) ## run every test; needs root and tools/servers
+test-all: test ## run every test except the release tier; needs root and tools/servers
 	@nice -n 19 $(MAKE) --no-print-directory $(BACKGROUND) >bin/background.log 2>&1 & \
 	  trap 'kill $$!' INT TERM; \
 	  $(MAKE) --no-print-directory $(FOREGROUND); failed=$$?; \
 	  wait $$! || failed=1; cat bin/background.log; exit $$failed
 
+test-release: deploy release-test ## run the release tier: deployment files and release artifacts; needs root and `tools/servers release`
+
 test-race: ## run the quick tests of the concurrent packages under the race detector
 	$(RACE_TEST) -short $(RACE_PACKAGES)
 
-test-bench: $(TOOLS) ## lint and test the benchmark driver, which is a separate module; needs Linux
-	go vet -C bench/peers -trimpath ./...
-	cd bench/peers && GOFLAGS="$$(go env GOFLAGS) -trimpath" ../../bin/tools/staticcheck ./...
-	go test -C bench/peers -trimpath -vet=off -count=1 ./internal/...
+test-bench: $(STATICCHECK) ## lint and test the benchmark driver, which is a separate module; needs Linux
+	go test -C bench/peers -vet=all -count=1 ./internal/... ./run
+	cd bench/peers && ../../$(STATICCHECK) ./internal/... ./run
+
+test-openapi: ## check the HTTP API against its OpenAPI description
+	go test -C deploy/openapi -vet=all -count=1 ./...
 
 test-sdk: build ## run the Python and TypeScript SDKs' own tests; needs Python and Node
 	PATH="$(CURDIR)/bin:$$PATH" tools/sdk test
@@ -112,9 +131,12 @@ test-sdk: build ## run the Python and TypeScript SDKs' own tests; needs Python a
 test-console: build ## drive the web console in a browser; needs Node and Chromium
 	tools/console test
 
+# The integration tests keep their files in memory if there is room. The quick tests and the chaos tests use the disk.
+MEMORY_DIR = $(shell [ "$$(df -Pk /dev/shm 2>/dev/null | awk 'NR == 2 { print $$4 }')" -gt 12000000 ] 2>/dev/null && ! grep -q ' /dev/shm .*noexec' /proc/mounts && echo /dev/shm)
+
 # Tests of clusters and external servers spend much of their time waiting, so a third package uses the idle CPU time.
 test-integration: ## test clusters, real databases, Kafka, docs, examples and upgrades
-	@failed=0; \
+	@failed=0; export TMPDIR="$(or $(MEMORY_DIR),$(TMPDIR))"; \
 	  $(TEST) $$(go list $(SLOWEST_FIRST) | grep -E '$(NO_RACE)') || failed=1; \
 	  $(RACE_TEST) -p 3 $(RACE_PACKAGES) || failed=1; \
 	  exit $$failed
@@ -135,12 +157,12 @@ format-check:
 
 lint: lint-go lint-sdk lint-console ## check formatting, vet, staticcheck, go.mod, generated code, protocol compatibility, the SDKs and the console
 
-lint-go: format-check $(TOOLS)
+lint-go: format-check $(STATICCHECK) $(PROTO_TOOLS)
 	go mod tidy -diff
-	go vet -trimpath ./...
+	go vet ./...
 	GOOS=darwin go vet ./internal/base/vfs
 	GOOS=windows go vet ./internal/base/vfs
-	GOFLAGS="$$(go env GOFLAGS) -trimpath" bin/tools/staticcheck ./...
+	$(STATICCHECK) ./...
 	$(BUF) lint
 	$(BUF) breaking api --against api/baseline.binpb
 	@rm -rf bin/.generated && mkdir -p bin/.generated && $(BUF) generate -o bin/.generated
@@ -153,14 +175,12 @@ lint-sdk:
 lint-console: build
 	tools/console lint
 
-# These tests are separate modules with large dependencies. If those cannot be downloaded, the tests are skipped with a note.
-deploy: ## validate the Helm chart, the image, the Compose file and openapi.yaml
-	@for at in deploy deploy/openapi; do \
-	  if why=$$(go list -C $$at -deps -test ./... 2>&1 >/dev/null); then go vet -C $$at ./... && go test -C $$at -count=1 ./... || exit 1; \
-	  else echo "NOTE: $$at was not tested because its dependencies are unavailable: $$why" >&2; fi; done
+deploy: ## validate the Helm chart, the image and the Compose file, and vet the servers of the benchmarks
+	go test -C deploy -vet=all -count=1 -timeout 30m ./...
+	go vet -C bench/peers ./...
 
 # Not part of any test tier: the vulnerability database changes daily, so the same code could pass and then fail.
-vulnerabilities: $(TOOLS) ## run govulncheck (VULNDB=URL selects another database)
+vulnerabilities: bin/tools/govulncheck ## run govulncheck (VULNDB=URL selects another database)
 	@if why=$$(bin/tools/govulncheck -db '$(VULNDB)' -mode query -format json example.com@v1.0.0 2>&1 >/dev/null); \
 	  then bin/tools/govulncheck -db '$(VULNDB)' ./...; \
 	  else echo "NOTE: nothing was checked because the vulnerability database is unreachable: $$why" >&2; fi
@@ -172,11 +192,11 @@ soak: ## run the simulators, then the CDC test, with new seeds for SOAK (1h) eac
 mutate: ## run mutation tests: check that the simulator detects injected bugs (ONLY=regexp)
 	go test ./test/sim/mutations -run '^TestMutations$$' -mutate -only '$(ONLY)' -timeout 0 -v
 
-generate: $(TOOLS) ## generate the Go code and the SDKs' stubs from the .proto files
+generate: $(PROTO_TOOLS) ## generate the Go code and the SDKs' stubs from the .proto files
 	$(BUF) generate
 	PATH="$(CURDIR)/bin/tools:$$PATH" tools/sdk generate
 
-baseline: $(TOOLS) ## record a release for the compatibility tests (RELEASE=TAG)
+baseline: bin/tools/buf ## record a release for the compatibility tests (RELEASE=TAG)
 	$(BUF) build api --exclude-source-info -o api/baseline.binpb
 	go test -count=1 -timeout 30m ./test/compat -run '^TestRecord$$' -record '$(RELEASE)'
 
@@ -202,11 +222,11 @@ bench-console: build ## measure the console's time to the first rows, and its he
 	tools/console bench $(ARGS)
 
 bench-compare: ## compare the main paths with the last release; fails if one is over 10 % slower (ARGS='-base REV -only REGEXP')
-	go build -trimpath -o bin/bench/ ./bench/compare
+	go build -o bin/bench/ ./bench/compare
 	@bin/bench/compare $(ARGS)
 
 pgo: ## record the profile for profile-guided optimization from a mixed workload
-	go run -trimpath ./bench/profile cmd/gesta/default.pgo
+	go run ./bench/profile cmd/gesta/default.pgo
 
 fuzz: ## run every fuzz target for FUZZTIME (30s)
 	@set -e; for pkg in $$(go list -f '{{.Dir}}' ./...); do grep -qs '^func Fuzz' $$pkg/*_test.go || continue; \
@@ -216,6 +236,14 @@ fuzz: ## run every fuzz target for FUZZTIME (30s)
 clean: ## remove build output
 	rm -rf bin dist
 
-$(TOOLS): tools/go.mod tools/go.sum
-	go build -C tools -trimpath -o ../bin/tools/ tool
-	@touch $(TOOLS)
+bin/tools/%: tools/go.mod tools/go.sum
+	go build -C tools -o ../bin/tools/ $$(go list -C tools tool | grep '/$*$$')
+	@touch $@
+
+# Compiling buf takes minutes, so it is installed from its publisher's npm package.
+bin/tools/buf: bin/.buf/$(BUF_VERSION)
+	mkdir -p bin/tools && cp $</node_modules/@bufbuild/buf-*/bin/buf $@
+
+bin/.buf/$(BUF_VERSION):
+	npm install --prefix $@.tmp --no-audit --no-fund --ignore-scripts --loglevel=error @bufbuild/buf@$(BUF_VERSION)
+	mv $@.tmp $@
