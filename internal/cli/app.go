@@ -16,6 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/node"
 )
 
 // commands is the root of the command-line grammar.
@@ -97,14 +98,12 @@ func groupSubcommands(k *kong.Kong) error {
 
 // app holds the state of one invocation of the CLI.
 type app struct {
-	World
+	Env
 	ctx             context.Context
 	timeoutGiven    bool                   // --timeout was given explicitly
 	addrGiven       bool                   // --addr was given on the command line
 	onUnreachable   func(why string)       // called after each failed attempt to reach a server; may be nil
 	unreadableToken atomic.Pointer[string] // path of an admin token file that the user cannot read, if one was found
-	// derivedSecrets supplies the secrets that a compatibility mode defines; see redact.Store.
-	derivedSecrets func(name string) (value string, defined bool, err error)
 }
 
 // exitPanic carries an exit code out of the parser as a panic value. The parser would otherwise exit the process.
@@ -121,13 +120,13 @@ func Main(args []string, w World) int {
 
 // Run is like Main, but cancels the command when ctx is done instead of on a signal.
 func Run(ctx context.Context, args []string, w World) (code int) {
-	a := &app{World: w, ctx: ctx}
+	a := &app{Env: w.Env, ctx: ctx}
 	defer func() {
 		if e, ok := recover().(exitPanic); ok {
 			code = int(e)
 		}
 	}()
-	if err := a.run(args); err != nil {
+	if err := a.run(args, w.Node); err != nil {
 		return a.fail(err)
 	}
 	return 0
@@ -179,8 +178,8 @@ func (a *app) newParserFor(first string) (*kong.Kong, error) {
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120, NoExpandSubcommands: true}))
 }
 
-// run parses a command line and runs the selected command.
-func (a *app) run(args []string) error {
+// run parses a command line and runs the selected command. nodeOptions apply to a command that starts a server.
+func (a *app) run(args []string, nodeOptions []node.Option) error {
 	if len(args) == 0 {
 		return a.showHelp()
 	}
@@ -201,6 +200,9 @@ func (a *app) run(args []string) error {
 	}
 	if err := resolveFlagAliases(parsed); err != nil {
 		return err
+	}
+	if server, ok := runnerOf(selected(parsed)).(serverRunner); ok {
+		server.SetNodeOptions(nodeOptions)
 	}
 	return runnerOf(selected(parsed)).Run(a)
 }

@@ -3,6 +3,7 @@ package cli
 import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 type appendCmd struct {
@@ -120,7 +121,7 @@ func (c *appendCmd) addHint(a *app, server *client.Client, to target, id string,
 	case client.CodeUnknownOutcome:
 		return withHint(err, "the event may have been written; it is safe to retry with "+flagWord("--id", id))
 	case client.CodeConflict:
-		return withHint(err, "to see the latest events, run: gesta read "+shellWord(to.topic+"/"+to.key)+" --tail 10"+c.flags(a))
+		return withHint(err, "to see the latest events, run: gesta read "+usertext.ShellWord(to.topic+"/"+to.key)+" --tail 10"+c.flags(a))
 	case client.CodeNotFound:
 		return a.topicHint(server, to.topic, err)
 	}
@@ -148,7 +149,7 @@ func (c *appendCmd) print(a *app, to target, e client.Event, r client.Result) er
 	if c.json() {
 		return a.printJSON(appendJSON{to.topic, to.key, e.Type, e.ID, at.LastRevision, at.LastOffset, r.Position, r.Repeated, r.Overtaken})
 	}
-	t := newTable(a.Out, c.width(a.World), column{title: "offset", right: true}, column{title: "revision", right: true},
+	t := newTable(a.Out, c.width(a.Env), column{title: "offset", right: true}, column{title: "revision", right: true},
 		column{title: "type", min: 10}, column{title: "stream", min: 10}, column{title: "id", min: 8})
 	if err := t.row(number(at.LastOffset), number(at.LastRevision), e.Type, to.topic+"/"+to.key, e.ID); err != nil {
 		return err

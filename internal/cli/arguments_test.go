@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"crypto/rand"
 	"os"
 	"path/filepath"
 	"strings"
@@ -8,6 +9,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 func TestTarget(t *testing.T) {
@@ -59,7 +61,7 @@ func TestReadData(t *testing.T) {
 		"bytes":                   {file("g", "\x00\xff"), "", "\x00\xff", "application/octet-stream"},
 		"JSON declared otherwise": {file("h.json", "{a}"), "text/x-template", "{a}", "text/x-template"},
 	} {
-		a := &app{World: World{In: strings.NewReader("from a pipe")}}
+		a := &app{Env: Env{In: strings.NewReader("from a pipe")}}
 		if data, contentType, err := a.readData(c.argument, c.declared); err != nil || string(data) != c.data || contentType != c.contentType {
 			t.Errorf("%s: %q of type %q, %v", name, data, contentType, err)
 		}
@@ -79,7 +81,7 @@ func TestReadData(t *testing.T) {
 		"a missing file":      {"@" + dir + "/none", "", errs.NotFound},
 		"an endless pipe":     {"-", "", errs.TooLarge},
 	} {
-		a := &app{World: World{In: xs{}}}
+		a := &app{Env: Env{In: rand.Reader}}
 		if data, contentType, err := a.readData(c.argument, c.declared); errs.CodeOf(err) != c.code {
 			t.Errorf("%s: %q of type %q, %v", name, data, contentType, err)
 		}
@@ -138,7 +140,7 @@ func TestNormalizeNumber(t *testing.T) {
 
 func TestShellWord(t *testing.T) {
 	for given, want := range map[string]string{"orders/42": "orders/42", "a b": "'a b'", "it's": `'it'\''s'`, "": "''", "$x": "'$x'"} {
-		if got := shellWord(given); got != want {
+		if got := usertext.ShellWord(given); got != want {
 			t.Errorf("%q is %s, want %s", given, got, want)
 		}
 	}

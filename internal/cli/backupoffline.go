@@ -225,7 +225,7 @@ func (c *backupVerifyCmd) Run(a *app) error {
 // verify reads all objects of a timeline and, with --restore and if they are intact, tests a restore.
 func (c *backupVerifyCmd) verify(a *app, repo *repository.Repository, catalog *repository.Catalog, target repository.Target) (timelineVerification, error) {
 	v := timelineVerification{Timeline: catalog.Timeline.ID, State: "intact"}
-	line := startProgress(a.World, "verifying", "MiB")
+	line := startProgress(a.Env, "verifying", "MiB")
 	defer line.finish()
 	phase := func(verb string) func(done, total int64) {
 		return func(done, total int64) { line.setPhase(verb, done>>20, float64(done)/float64(max(total, 1))) }

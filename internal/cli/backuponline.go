@@ -144,7 +144,7 @@ const backupPollInterval = 250 * time.Millisecond
 // awaitUpload shows a progress bar for as long as the backup is catching up with the log. Any other condition is left
 // for the server to report.
 func (c *backupCreateCmd) awaitUpload(a *app, s *client.Client) error {
-	line := startProgress(a.World, "uploading", "KiB")
+	line := startProgress(a.Env, "uploading", "KiB")
 	defer line.finish()
 	var total uint64
 	for {
@@ -270,7 +270,7 @@ func (a *app) printTimelines(o output, all []client.BackupTimeline) error {
 // verifyOnline makes the cluster verify the backup's current timeline and repair it.
 func (t backupTarget) verifyOnline(a *app, o output) error {
 	return t.withClient(a, func(s *client.Client) error {
-		line := startProgress(a.World, "verifying", "KiB")
+		line := startProgress(a.Env, "verifying", "KiB")
 		v, err := s.VerifyBackup(a.ctx, t.Backup, func(v client.BackupVerification) {
 			line.set(int64(v.ReadBytes>>10), float64(v.ReadBytes)/float64(max(v.TotalBytes, 1)))
 		})

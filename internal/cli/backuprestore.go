@@ -105,7 +105,7 @@ func (c *backupRestoreCmd) Run(a *app) error {
 
 // run carries out a plan and reports the next step.
 func (c *backupRestoreCmd) run(a *app, plan *restore.Plan) error {
-	line := startProgress(a.World, "restoring", "MiB")
+	line := startProgress(a.Env, "restoring", "MiB")
 	result, err := plan.Run(a.ctx, func(bytes int64) { line.set(bytes>>20, float64(bytes)/float64(max(plan.Bytes, 1))) })
 	elapsed := line.finish()
 	if a.ctx.Err() != nil && err != nil {

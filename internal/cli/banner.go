@@ -5,6 +5,7 @@ import (
 	"net"
 	"path/filepath"
 
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
@@ -20,16 +21,16 @@ func (a *app) bannerOptions(config *node.Config) []node.Option {
 // bannerText returns the welcome message. Its example commands invoke the binary the way it was started, so they work
 // even if it is not on the PATH.
 func bannerText(called string, config *node.Config, grpc, http string) string {
-	called = shellWord(called)
+	called = usertext.ShellWord(called)
 	flags, scheme := "", "http"
 	if at := dialableAddr(grpc); at != "127.0.0.1:7070" {
 		flags += " --addr " + at
 	}
 	if config.TLSCert != "" {
-		scheme, flags = "https", flags+" --tls-ca "+shellWord(config.TLSCert)
+		scheme, flags = "https", flags+" --tls-ca "+usertext.ShellWord(config.TLSCert)
 	}
 	if config.StartsEnforced() {
-		flags += " --token-file " + shellWord(filepath.Join(config.Data, node.TokenName))
+		flags += " --token-file " + usertext.ShellWord(filepath.Join(config.Data, node.TokenName))
 	}
 	web := scheme + "://" + dialableAddr(http)
 	return fmt.Sprintf(`Gesta is listening on %s (gRPC) and %s. Data directory: %s

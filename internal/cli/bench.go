@@ -225,7 +225,7 @@ func (a *app) bench(r remote, o output, run func(bench.Target) (result any, veri
 	if err != nil {
 		return err
 	}
-	p := startProgress(a.World, "", "")
+	p := startProgress(a.Env, "", "")
 	result, verified, details, err := run(bench.Target{Client: options, Progress: func(phase bench.Phase, done, total uint64) {
 		p.setPhase(string(phase), int64(done), fractionOf(int64(done), total))
 	}})

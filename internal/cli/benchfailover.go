@@ -36,7 +36,7 @@ func (b benchNodes) Start(ctx context.Context, node string) error {
 	if err := b.Fleet.Start(n); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, readyTimeout)
+	ctx, cancel := context.WithTimeout(ctx, localcluster.ReadyTimeout)
 	defer cancel()
 	return b.Ready(ctx, n)
 }
@@ -59,12 +59,12 @@ func (c *benchFailoverCmd) Run(a *app) error {
 		return errs.New(errs.Invalid, "%w", err)
 	}
 	defer f.Close(a.ctx)
-	ready, cancel := context.WithTimeout(a.ctx, readyTimeout)
+	ready, cancel := context.WithTimeout(a.ctx, localcluster.ReadyTimeout)
 	defer cancel()
 	if err := f.StartAll(ready); err != nil {
 		return errs.New(errs.Unavailable, "%w", err)
 	}
-	return a.bench(remote{Addr: f.Addrs(), Timeout: readyTimeout}, c.output, func(t bench.Target) (any, bool, []string, error) {
+	return a.bench(remote{Addr: f.Addrs(), Timeout: localcluster.ReadyTimeout}, c.output, func(t bench.Target) (any, bool, []string, error) {
 		r, err := bench.Failover(a.ctx, bench.FailoverConfig{Target: t, Nodes: benchNodes{f}, Kills: c.Kills})
 		return r, r.Verified, []string{
 			"write downtime", fmt.Sprintf("p50 %.2f s, max of %d failovers %.2f s", r.P50, len(r.Gaps), r.Worst),

@@ -27,7 +27,7 @@ func (c *checkCmd) Run(a *app) error {
 	if errs.CodeOf(unknown) == errs.Unsupported {
 		return unknown // a newer format is not corruption
 	}
-	p := startProgress(a.World, "checking", "MiB")
+	p := startProgress(a.Env, "checking", "MiB")
 	read := map[uint32]int64{}
 	var total int64
 	report, err := inspect.Check(inspect.Options{FS: vfs.OS(), Dir: c.Dir, Progress: func(shard uint32, bytes int64) {
@@ -68,7 +68,7 @@ func (c *checkCmd) print(a *app, r *inspect.Report) error {
 	if c.json() {
 		return a.printJSON(r)
 	}
-	t := newTable(a.Out, c.width(a.World), column{title: "shard", right: true}, column{title: "segments", right: true}, column{title: "sealed", right: true},
+	t := newTable(a.Out, c.width(a.Env), column{title: "shard", right: true}, column{title: "segments", right: true}, column{title: "sealed", right: true},
 		column{title: "events", right: true}, column{title: "streams", right: true}, column{title: "offsets", right: true}, column{title: "indexed", right: true}, column{title: "bytes", right: true})
 	for _, s := range r.Shards {
 		offsets := fmt.Sprintf("%d to %d", s.FirstOffset, s.LastOffset)

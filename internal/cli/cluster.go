@@ -86,7 +86,7 @@ func (c *clusterStatusCmd) Run(a *app) error {
 	if c.json() {
 		return a.printJSON(s)
 	}
-	t := newTable(a.Out, c.width(a.World), column{title: "node"}, column{title: "zone"}, column{title: "version", min: 8}, column{title: "address"}, column{title: "state"},
+	t := newTable(a.Out, c.width(a.Env), column{title: "node"}, column{title: "zone"}, column{title: "version", min: 8}, column{title: "address"}, column{title: "state"},
 		column{title: "leads"}, column{title: "lag", right: true}, column{title: "appends/s", right: true}, column{title: "cpu", right: true}, column{title: "disk free", right: true}, column{title: "clock skew", right: true}, column{title: "last seen", right: true})
 	for _, n := range s.Nodes {
 		if err := t.row(nodeRow(n, s)...); err != nil {

@@ -35,7 +35,7 @@ func (c *bkesCmd) Run(a *app) error {
 	log := config.NewLogger(a.Err)
 	logPlaintext(log, "BKES", s.Addr)
 	topic := bkes.New(&s, log)
-	return a.serve(config, log, node.WithCheck(topic.Check),
+	return c.serve(a, config, log, node.WithCheck(topic.Check),
 		node.WithServer(node.ExtraServer{Name: "bkes", Setting: "API_PORT", Addr: s.Addr, New: func(p *node.Parts) node.Server {
 			plain := p.RPC()
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS

@@ -58,7 +58,7 @@ func (c *chiefOfStateCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	return a.serve(config, log, addrs...)
+	return c.serve(a, config, log, addrs...)
 }
 
 // settings returns the node's configuration. Explicit Gesta settings override the defaults derived from the Chief of

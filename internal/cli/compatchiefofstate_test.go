@@ -66,7 +66,7 @@ func startAsChiefOfState(t *testing.T, wantText string, environ ...string) (cosp
 	ended := make(chan int, 1)
 	go func() {
 		ended <- Run(ctx, []string{"as", "chief-of-state", "run", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", data},
-			World{Out: io.Discard, Err: output, Environ: append(environ, "COS_ADDRESS=127.0.0.1", "COS_PORT=0")})
+			World{Env: Env{Out: io.Discard, Err: output, Environ: append(environ, "COS_ADDRESS=127.0.0.1", "COS_PORT=0")}})
 		output.Close()
 	}()
 	t.Cleanup(func() {
@@ -111,7 +111,7 @@ func TestPortInUseNamesVariable(t *testing.T) {
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	var output strings.Builder
 	code := Run(t.Context(), []string{"as", "chief-of-state", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", t.TempDir()},
-		World{Out: io.Discard, Err: &output, Environ: []string{"COS_ADDRESS=127.0.0.1", "COS_PORT=" + port}})
+		World{Env: Env{Out: io.Discard, Err: &output, Environ: []string{"COS_ADDRESS=127.0.0.1", "COS_PORT=" + port}}})
 	if code == 0 || !strings.Contains(output.String(), "choose another address for COS_PORT") {
 		t.Errorf("%d %s", code, output.String())
 	}
@@ -125,7 +125,7 @@ func configured(t *testing.T, environ ...string) (node.Config, error) {
 		t.Fatal(err)
 	}
 	c := chiefOfStateCmd{serveCmd: serveCmd{Plugins: serveFlags(nil)}}
-	return c.settings(&app{ctx: t.Context(), World: World{Environ: environ}}, &s)
+	return c.settings(&app{ctx: t.Context(), Env: Env{Environ: environ}}, &s)
 }
 
 func TestChiefOfStateDiscoverySettings(t *testing.T) {

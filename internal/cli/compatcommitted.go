@@ -72,8 +72,8 @@ func (c *committedCmd) runNode(a *app, s *committed.Settings) error {
 	} else if s.Token == "" && s.ClientCAFile == "" && !node.IsLoopback(s.Addr) {
 		log.Warn("serving Committed clients without authentication; set COMMITTED_API_TOKEN, or restrict the port with --bind or a firewall", "addr", s.Addr)
 	}
-	a.derivedSecrets = server.Secret
-	return a.serve(config, log, node.WithServer(node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: func(p *node.Parts) node.Server {
+	c.DerivedSecrets = server.Secret
+	return c.serve(a, config, log, node.WithServer(node.ExtraServer{Name: "committed", Setting: "COMMITTED_API_ADDR", Addr: s.Addr, New: func(p *node.Parts) node.Server {
 		server.Anonymous, server.CheckHost, server.Memory = p.Caller, p.CheckHost, p.Memory.Requests
 		return server
 	}}))

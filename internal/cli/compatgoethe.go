@@ -34,7 +34,7 @@ func (c *goetheCmd) Run(a *app) error {
 	log := config.NewLogger(a.Err)
 	logPlaintext(log, "Goethe", s.GRPC)
 	m := goethe.NewMetrics(config.Web.MetricsPrivate)
-	return a.serve(config, log,
+	return c.serve(a, config, log,
 		node.WithServer(node.ExtraServer{Name: "goethe", Setting: "PORT", Addr: s.GRPC, New: func(p *node.Parts) node.Server {
 			plain := p.RPC()
 			plain.TLS = nil // plaintext even if Gesta's own listeners use TLS

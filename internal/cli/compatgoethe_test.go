@@ -18,7 +18,7 @@ func TestSettingsOfGoethe(t *testing.T) {
 			t.Fatalf("%+v, %v", s, err)
 		}
 		c := goetheCmd{serveCmd: serveCmd{Plugins: serveFlags(nil)}}
-		config, err := c.settings(&app{ctx: t.Context(), World: World{Environ: vars}}, &s)
+		config, err := c.settings(&app{ctx: t.Context(), Env: Env{Environ: vars}}, &s)
 		if err != nil || config.Data != want || config.LogLevel != "debug" || config.Limits.EventBytes <= 4<<20 {
 			t.Errorf("%s: %+v, %v", environ, config, err)
 		}

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/redact"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/cli/demo"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/server/console"
@@ -185,16 +186,7 @@ func (d *demoRun) stopHandler() {
 // load imports the sample events.
 func (d *demoRun) load() error {
 	history, size := demo.History()
-	from, err := newSource("the history", history, size)
-	if err != nil {
-		return err
-	}
-	key, err := parseKeyFrom("subject")
-	if err != nil {
-		return err
-	}
-	m := &importer{app: d.app, server: d.server, source: from, topic: demoTopic, key: key, silent: true}
-	total, err := m.run()
+	total, err := d.importEvents(d.server, demoTopic, "the history", history, size)
 	if err != nil {
 		return err
 	}
@@ -243,7 +235,7 @@ const demoReaders = 16
 
 // foldAll replays the given streams concurrently and returns the state of each file.
 func (d *demoRun) foldAll(keys []string) (map[string]demo.File, error) {
-	p := startProgress(d.World, "replaying  ", "streams")
+	p := startProgress(d.Env, "replaying  ", "streams")
 	defer p.finish()
 	ctx, cancel := context.WithCancelCause(d.ctx)
 	defer cancel(nil)
@@ -361,14 +353,14 @@ func (d *demoRun) printNextSteps(consoleURL string) {
 		addr = " --addr " + d.addr
 	}
 	d.title("\nThe server is still running. Try these commands in another terminal:")
-	gesta := "  " + shellWord(d.Called)
+	gesta := "  " + usertext.ShellWord(d.Called)
 	d.printf("%s read %s/store/store.go --tail 5%s", gesta, demoTopic, addr)
 	d.printf("%s streams list %s --prefix http/%s", gesta, demoTopic, addr)
 	d.printf(`%s append %s/README.md FileChanged '{"added":1,"removed":0}' --expect %d%s`, gesta, demoTopic, d.files["README.md"].Changes, addr)
 	d.printf(`%s send account/alice Deposit '{"amount":5}' --state%s`, gesta, addr)
 	d.printf("%s state account/alice --at 3%s", gesta, addr)
 	d.printf("%s get subscription changes%s", gesta, addr)
-	d.printf("  sqlite3 %s 'select path, sum(added) from changes group by path order by 2 desc limit 5'", shellWord(filepath.Join(d.tables, demoFile)))
+	d.printf("  sqlite3 %s 'select path, sum(added) from changes group by path order by 2 desc limit 5'", usertext.ShellWord(filepath.Join(d.tables, demoFile)))
 	d.printf("\nOpen the web console to see how the account alice reached its balance, and why a receipt is parked.")
 	d.printf("Console: %s", consoleURL)
 	d.printf("\nPress Ctrl-C to stop the server and remove its data.")

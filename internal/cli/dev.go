@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/signal"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -41,23 +40,18 @@ Each node logs to a file in the data directory. Commands can also be piped to st
 runs until it receives a signal.`
 }
 
-// readyTimeout is how long nodes may take to become ready. It allows for log recovery after an unclean shutdown.
-const readyTimeout = time.Minute
-
 // devSession holds the state of one run of gesta dev.
 type devSession struct {
 	*app
-	fleet *localcluster.Fleet
-
-	mu        sync.Mutex // serializes output lines
-	prompting bool       // the prompt is currently displayed
+	fleet  *localcluster.Fleet
+	prompt *prompt
 }
 
 func (c *devCmd) Run(a *app) error {
 	if c.Nodes < 1 {
 		return errs.New(errs.Invalid, "--nodes is %d; it must be at least 1", c.Nodes).With("field", "nodes")
 	}
-	d := &devSession{app: a}
+	d := &devSession{app: a, prompt: &prompt{Text: "dev> ", Out: a.Out, Terminal: a.OutTerminal}}
 	o := localcluster.Options{
 		Program: a.Program, Args: []string{"--log-format", "text", "--timers-test-clock"}, Dir: c.Data, Nodes: c.Nodes, GRPC: c.GRPC, HTTP: c.HTTP, Peer: c.Peer, MutualTLS: true,
 		OnExit: func(fault error) { d.printf("%v", fault) },
@@ -101,7 +95,7 @@ func (d *devSession) startAll() error {
 	for _, n := range nodes {
 		d.printf("%s: gRPC %s, HTTP %s, log %s", n.ID, n.GRPC, n.HTTP, d.fleet.LogFile(n))
 	}
-	ctx, cancel := context.WithTimeout(d.ctx, readyTimeout)
+	ctx, cancel := context.WithTimeout(d.ctx, localcluster.ReadyTimeout)
 	defer cancel()
 	if err := d.fleet.StartAll(ctx); err != nil {
 		return err
@@ -159,12 +153,12 @@ func (d *devSession) commandLoop() error {
 	}()
 	gotInput := false
 	for {
-		d.showPrompt()
+		d.prompt.Show()
 		select {
 		case <-d.ctx.Done():
 			return nil
 		case line, more := <-input:
-			d.promptConsumed()
+			d.prompt.Consumed()
 			if !more && !gotInput {
 				input = nil // no input at all; run until a signal arrives
 				continue
@@ -219,7 +213,7 @@ func (d *devSession) start(n *localcluster.Node) error {
 		d.printf("%s has started and is waiting for a quorum: %d of %d nodes must be running", n.ID, limit, len(d.fleet.Nodes()))
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(d.ctx, readyTimeout)
+	ctx, cancel := context.WithTimeout(d.ctx, localcluster.ReadyTimeout)
 	defer cancel()
 	if err := d.fleet.Ready(ctx, n); err != nil && !d.fleet.Running(n) {
 		return nil // the exit has already been reported
@@ -256,44 +250,12 @@ func (d *devSession) status() error {
 		d.printf("%s %s: gRPC %s, HTTP %s", n.ID, state, n.GRPC, n.HTTP)
 	}
 	c := clusterStatusCmd{remote: remote{Addr: d.fleet.Addrs(), Timeout: statusTimeout}, output: output{Output: "auto"}}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	return c.Run(d.app)
-}
-
-// prompt is displayed when the output is a terminal.
-const prompt = "dev> "
-
-// showPrompt displays the prompt.
-func (d *devSession) showPrompt() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	if d.prompting = d.OutTerminal; d.prompting {
-		fmt.Fprint(d.Out, prompt)
-	}
-}
-
-// promptConsumed records that the user has entered a line, so the prompt is no longer on the current line.
-func (d *devSession) promptConsumed() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.prompting = false
+	return d.prompt.Exclusive(func() error { return c.Run(d.app) })
 }
 
 // printf prints one line above the prompt.
 func (d *devSession) printf(format string, values ...any) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.printAbovePrompt(d.Out, fmt.Sprintf(format, values...))
-}
-
-// printAbovePrompt prints a line and redraws the prompt below it. d.mu must be held.
-func (d *devSession) printAbovePrompt(out io.Writer, text string) {
-	if d.prompting {
-		fmt.Fprint(d.Out, "\r\x1b[K")
-		defer fmt.Fprint(d.Out, prompt)
-	}
-	fmt.Fprintln(out, visible(text))
+	d.prompt.PrintAbove(d.Out, fmt.Sprintf(format, values...))
 }
 
 // prefixWriter prefixes each line and writes only whole lines, because several nodes log concurrently.
@@ -310,9 +272,7 @@ func (p *prefixWriter) Write(b []byte) (int, error) {
 		if !whole {
 			return len(b), nil
 		}
-		p.session.mu.Lock()
-		p.session.printAbovePrompt(p.session.Err, p.prefix+string(line))
-		p.session.mu.Unlock()
+		p.session.prompt.PrintAbove(p.session.Err, p.prefix+string(line))
 		p.rest = append(p.rest[:0:0], rest...)
 	}
 }

@@ -2,7 +2,6 @@ package cli
 
 import (
 	"bytes"
-	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -46,7 +45,7 @@ func TestDevCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out, fault bytes.Buffer
-	w := World{In: strings.NewReader("kill 1\nstart 1\nstop 1\nstart 1\nstart 2\nstatus\nquit\n"), Out: &out, Err: &fault, Width: 80, Environ: os.Environ(), Program: program}
+	w := World{Env: Env{In: strings.NewReader("kill 1\nstart 1\nstop 1\nstart 1\nstart 2\nstatus\nquit\n"), Out: &out, Err: &fault, Width: 80, Environ: os.Environ(), Program: program}}
 	args := []string{"dev", "--nodes=1", "--data=" + t.TempDir(), "--grpc=127.0.0.1:0", "--http=127.0.0.1:0", "--peer=127.0.0.1:0"}
 	if code := Run(t.Context(), args, w); code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, &out, &fault)
@@ -58,15 +57,5 @@ func TestDevCommands(t *testing.T) {
 			t.Fatalf("%q is missing or out of order:\n%s", want, &out)
 		}
 		rest = after
-	}
-}
-
-func TestDevShowsALineAboveThePrompt(t *testing.T) {
-	var out bytes.Buffer
-	d := &devSession{app: &app{World: World{Out: &out, Err: io.Discard, OutTerminal: true}}}
-	d.showPrompt()
-	d.printf("n%d was killed", 1)
-	if got, want := out.String(), "dev> \r\x1b[Kn1 was killed\ndev> "; got != want {
-		t.Errorf("%q, want %q", got, want)
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 type entitiesListCmd struct {
@@ -41,7 +42,7 @@ func (c *entitiesListCmd) Run(a *app) error {
 	switch {
 	case len(kinds) > 0:
 	case c.Prefix != "":
-		a.note("no entity kinds found with prefix %s", shellWord(c.Prefix))
+		a.note("no entity kinds found with prefix %s", usertext.ShellWord(c.Prefix))
 	default:
 		a.note("no entity kinds found; a kind is listed while a handler is attached for it")
 	}
@@ -53,7 +54,7 @@ func (c *entitiesListCmd) Run(a *app) error {
 
 func (c *entitiesListCmd) print(a *app, kinds []client.ServedKind) error {
 	if c.json() {
-		lines := newJSONLines(a.World)
+		lines := newJSONLines(a.Env)
 		for _, k := range kinds {
 			encoded, err := json.Marshal(k)
 			if err != nil {
@@ -65,7 +66,7 @@ func (c *entitiesListCmd) print(a *app, kinds []client.ServedKind) error {
 		}
 		return lines.flush()
 	}
-	t := newTable(a.Out, c.width(a.World), column{title: "kind"}, column{title: "service"}, column{title: "process", min: 12},
+	t := newTable(a.Out, c.width(a.Env), column{title: "kind"}, column{title: "service"}, column{title: "process", min: 12},
 		column{title: "build", min: 8}, column{title: "node"}, column{title: "state"}, column{title: "commands", min: 20})
 	for _, k := range kinds {
 		for _, h := range k.Handlers {

@@ -13,8 +13,14 @@ import (
 	"github.com/gesta-db/gesta/internal/node"
 )
 
-// World is the process environment in which a command runs. Tests supply their own.
+// World is the process in which a command line runs. Tests supply their own.
 type World struct {
+	Env
+	Node []node.Option // extra options for servers, such as a simulated disk or clock
+}
+
+// Env holds the standard streams and the environment of a command.
+type Env struct {
 	In  io.Reader
 	Out io.Writer // for data
 	Err io.Writer // for all other messages
@@ -28,13 +34,11 @@ type World struct {
 	Version string
 	Program string // path of this executable, for commands that start servers
 	Called  string // name by which it was invoked, for suggested commands
-
-	Node []node.Option // extra options for servers, such as a simulated disk or clock
 }
 
 // Process returns the World of the current process.
 func Process(version string) World {
-	return World{
+	return World{Env: Env{
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
 		OutTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 		ErrTerminal: term.IsTerminal(int(os.Stderr.Fd())),
@@ -44,7 +48,7 @@ func Process(version string) World {
 		Version:     version,
 		Program:     program(),
 		Called:      os.Args[0],
-	}
+	}}
 }
 
 // program returns the path of this executable. It prefers the name by which it was invoked, because that name may
@@ -63,8 +67,8 @@ func program() string {
 }
 
 // getenv returns the value of an environment variable, or fallback if it is unset or empty.
-func (w World) getenv(name, fallback string) string {
-	for _, pair := range w.Environ {
+func (e Env) getenv(name, fallback string) string {
+	for _, pair := range e.Environ {
 		if value, found := strings.CutPrefix(pair, name+"="); found && value != "" {
 			return value
 		}

@@ -8,6 +8,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 type eraseCmd struct {
@@ -133,7 +134,7 @@ func (c *eraseCmd) Run(a *app) error {
 	if len(some) == 0 {
 		return nil
 	}
-	example := shellWord(some[0].Topic + "/" + some[0].Key)
+	example := usertext.ShellWord(some[0].Topic + "/" + some[0].Key)
 	asked := slices.DeleteFunc(slices.Clone(some), func(e client.Erasure) bool { return e.Before })
 	if before := len(some) - len(asked); before > 0 {
 		a.note("%d of %d streams were already erased", before, len(all))

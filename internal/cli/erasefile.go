@@ -19,14 +19,12 @@ const (
 // readStreams reads stream names from a file, one per line. It skips blank lines and lines that start with #. A name
 // may be enclosed in double quotes, with inner quotes doubled, as in CSV exports.
 func (a *app) readStreams(file string) (all []target, err error) {
-	s, err := a.openSource(file)
+	text, closeFile, err := a.openText(file)
 	if err != nil {
 		return nil, err
 	}
-	if s.close != nil {
-		defer s.close()
-	}
-	lines := bufio.NewScanner(s.lines)
+	defer closeFile()
+	lines := bufio.NewScanner(text)
 	lines.Buffer(nil, maxStreamNameLength)
 	lines.Split(scanAnyLine)
 	for n := 1; lines.Scan(); n++ {
@@ -71,7 +69,7 @@ func scanAnyLine(data []byte, end bool) (advance int, token []byte, err error) {
 // parseStreamLine parses one line. ok is false for a blank line or a comment.
 func parseStreamLine(line string, first bool) (t target, ok bool, err error) {
 	if first {
-		line = strings.TrimPrefix(line, string(byteOrderMark))
+		line = strings.TrimPrefix(line, "\ufeff")
 	}
 	line = strings.TrimSpace(line)
 	if line == "" || line[0] == '#' {

@@ -23,7 +23,7 @@ func TestExitCodesMatchErrorTable(t *testing.T) {
 			"server": fmt.Errorf("doing it: %w", &client.Error{Code: client.Code(row.Code), Message: "because"}),
 		} {
 			var out bytes.Buffer
-			a := &app{World: World{Err: &out}, ctx: t.Context()}
+			a := &app{Env: Env{Err: &out}, ctx: t.Context()}
 			if got := a.fail(withHint(err, "do that")); got != row.Exit {
 				t.Errorf("%s from %s exits with %d, want %d", row.Code, name, got, row.Exit)
 			}
@@ -36,7 +36,7 @@ func TestExitCodesMatchErrorTable(t *testing.T) {
 
 func TestErrorsAreSafeToPrint(t *testing.T) {
 	var out bytes.Buffer
-	a := &app{World: World{Err: &out}, ctx: t.Context()}
+	a := &app{Env: Env{Err: &out}, ctx: t.Context()}
 	if code := a.fail(errors.New("a defect\x1b[2J")); code != 1 {
 		t.Errorf("exit code %d", code)
 	}
@@ -49,7 +49,7 @@ func TestInterruptIsQuiet(t *testing.T) {
 	var out bytes.Buffer
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	a := &app{World: World{Err: &out}, ctx: ctx}
+	a := &app{Env: Env{Err: &out}, ctx: ctx}
 	if code := a.fail(fmt.Errorf("reading: %w", ctx.Err())); code != exitInterrupted || out.Len() > 0 {
 		t.Errorf("exit code %d, %q", code, out.String())
 	}

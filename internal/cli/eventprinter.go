@@ -23,11 +23,11 @@ type eventPrinter struct {
 	commitEnds  bool // show a column that marks the end of each commit
 }
 
-func newEventPrinter(w World, o output, topics bool, spansShards func() bool) *eventPrinter {
+func newEventPrinter(env Env, o output, topics bool, spansShards func() bool) *eventPrinter {
 	if o.json() {
-		return &eventPrinter{lines: newJSONLines(w)}
+		return &eventPrinter{lines: newJSONLines(env)}
 	}
-	return &eventPrinter{table: newTable(w.Out, o.width(w)), topics: topics, spansShards: spansShards}
+	return &eventPrinter{table: newTable(env.Out, o.width(env)), topics: topics, spansShards: spansShards}
 }
 
 // write prints an event that was read from the given shard.

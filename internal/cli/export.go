@@ -63,10 +63,10 @@ func (c *exportCmd) Run(a *app) error {
 
 // export writes the events from reader as JSON lines. It shows a progress bar unless the events go to a terminal.
 func (a *app) export(reader *client.Reader, expected uint64) (n int64, elapsed time.Duration, err error) {
-	w := a.World
+	w := a.Env
 	w.ErrTerminal = w.ErrTerminal && !w.OutTerminal
 	p := startProgress(w, "exporting", "events")
-	out := newJSONLines(a.World)
+	out := newJSONLines(a.Env)
 	for err == nil {
 		var e *client.Recorded
 		if e, err = reader.Next(); err != nil {

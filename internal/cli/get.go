@@ -34,7 +34,7 @@ func (c *getCmd) Run(a *app) error {
 		return err
 	}
 	defer server.Close()
-	format := output{c.Output}
+	format := output{Output: c.Output}
 	if c.Name != "" {
 		r, err := server.Resource(a.ctx, c.Kind, c.Name)
 		if err != nil {

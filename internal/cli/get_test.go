@@ -129,7 +129,7 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 
 func TestExportNotesOmissions(t *testing.T) {
 	var out, notes bytes.Buffer
-	a := &app{World: World{Out: &out, Err: &notes}}
+	a := &app{Env: Env{Out: &out, Err: &notes}}
 	spec := []byte(`{"topic":"a","to":{"postgres":{"url":"postgres://u:***@db/shop","table":"t"}}}`)
 	if err := a.exportResources([]client.Resource{{Kind: "subscription", Name: "s", Paused: true, Spec: spec}}); err != nil {
 		t.Fatal(err)

@@ -15,7 +15,7 @@ import (
 
 func testParser(t *testing.T) *kong.Kong {
 	t.Helper()
-	parser, err := (&app{World: World{Out: io.Discard, Err: io.Discard}}).newParser()
+	parser, err := (&app{Env: Env{Out: io.Discard, Err: io.Discard}}).newParser()
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,7 +104,7 @@ func TestHelpHidesFormerNames(t *testing.T) {
 	root := testParser(t).Model.Node
 	var help bytes.Buffer
 	walk(root, nil, func(path []string, _ *kong.Node) {
-		Run(t.Context(), append(path, "--help"), World{Out: &help, Err: &help})
+		Run(t.Context(), append(path, "--help"), World{Env: Env{Out: &help, Err: &help}})
 	})
 	help.WriteString(fmt.Sprint(bashCompletion(root), fishCompletion(root), manual(root, "")))
 	text := strings.ReplaceAll(help.String(), `\-`, "-")

@@ -3,6 +3,7 @@ package cli
 import (
 	"context"
 	"fmt"
+	"io"
 	"time"
 
 	"github.com/gesta-db/gesta/client"
@@ -51,6 +52,20 @@ Examples:
     gesta import customers.json --topic customers --type CustomerImported --key-from data.id
     gesta import payments.csv --topic payments --type PaymentImported --key-from data.account --preview
     gesta export --topic orders | gesta import - --topic orders --addr other:7070`
+}
+
+// importEvents imports CloudEvents from r, keyed by their subjects, without reporting the topics that it creates. name
+// identifies r in errors, and size is its length in bytes.
+func (a *app) importEvents(server *client.Client, topic, name string, r io.Reader, size int64) (importTotals, error) {
+	from, err := newSource(name, r, size)
+	if err != nil {
+		return importTotals{}, err
+	}
+	key, err := parseKeyFrom("subject")
+	if err != nil {
+		return importTotals{}, err
+	}
+	return (&importer{app: a, server: server, source: from, topic: topic, key: key, silent: true}).run()
 }
 
 // noTimeout is a timeout that never expires in practice. Imports use it unless --timeout is given, so that they wait

@@ -100,7 +100,7 @@ const (
 func (im *importer) run() (importTotals, error) {
 	im.total.Topic, im.defaultLimits = im.topic, limits.Default()
 	im.window, im.ahead, im.sent = newWindow(maxInFlight), make(chan parsedLine, lookahead), make(chan sentLine, maxInFlight)
-	im.progress, im.deleted = startProgress(im.app.World, "importing", "events"), newDeletions()
+	im.progress, im.deleted = startProgress(im.app.Env, "importing", "events"), newDeletions()
 	im.streams = newStreamCache(im.server, im.topic)
 	im.counts = newTally(tallyMemory)
 	defer im.counts.close()

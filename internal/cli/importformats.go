@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 // foreignFormat describes the JSON event format of another system.
@@ -93,14 +94,14 @@ func jqName(name string) string {
 
 // jqPipeline returns a shell command that converts the input with a jq program and imports the result.
 func (im *importer) jqPipeline(program string) string {
-	command := "jq -c " + shellWord(program)
+	command := "jq -c " + usertext.ShellWord(program)
 	switch name := im.source.name; {
 	case im.source.zipped:
 		command = decompressCommand("gunzip -c", name) + " | " + command
 	case name == standardInput:
 		command = "… | " + command
 	default:
-		command += " " + shellWord(name)
+		command += " " + usertext.ShellWord(name)
 	}
-	return command + " | gesta import - --topic " + shellWord(im.topic)
+	return command + " | gesta import - --topic " + usertext.ShellWord(im.topic)
 }

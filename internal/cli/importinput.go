@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 // lineSource reads the JSON values of an import from a file or pipe. It decompresses gzip and converts UTF-16 if
@@ -35,16 +36,17 @@ type lineSource struct {
 	prefix  hash.Hash // hash of the input through the latest value's last line
 }
 
-// openSource opens a file, or standard input for "-", and converts it to UTF-8.
-func (a *app) openSource(name string) (*lineSource, error) {
+// openText opens a file, or standard input for "-", and decompresses it and converts it to UTF-8 as an import does.
+func (a *app) openText(name string) (text io.Reader, closeFile func() error, err error) {
 	s, err := a.openUndecoded(name)
-	if err == nil {
-		s.decode()
+	if err != nil {
+		return nil, nil, err
 	}
-	return s, err
+	s.decode()
+	return s.lines, s.close, nil
 }
 
-// openUndecoded is like openSource, but only decompresses the input.
+// openUndecoded opens a file, or standard input for "-", and decompresses it.
 func (a *app) openUndecoded(name string) (*lineSource, error) {
 	if name == "-" {
 		return newUndecodedSource(standardInput, a.In, 0)
@@ -132,7 +134,7 @@ func (s *lineSource) decode() {
 func decompressCommand(program, name string) string {
 	switch {
 	case name != standardInput:
-		return program + " " + shellWord(name)
+		return program + " " + usertext.ShellWord(name)
 	case program == "unzip -p": // unzip cannot read from a pipe
 		return program + " FILE"
 	}

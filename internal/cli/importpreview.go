@@ -67,7 +67,7 @@ func (a *app) printPreview(name string, p importPreview, o output) error {
 	}
 	if p.Table != nil {
 		a.noteTable(name, p.Table, false)
-		columns := newTable(a.Out, o.width(a.World), column{title: "column", min: 12}, column{title: "type"}, column{title: "example", min: 12}, column{title: "note", min: 12})
+		columns := newTable(a.Out, o.width(a.Env), column{title: "column", min: 12}, column{title: "type"}, column{title: "example", min: 12}, column{title: "note", min: 12})
 		for _, c := range p.Table.Columns {
 			if err := columns.row(c.Name, columnType(c), c.Example, c.Reason); err != nil {
 				return err
@@ -78,7 +78,7 @@ func (a *app) printPreview(name string, p importPreview, o output) error {
 		}
 		fmt.Fprintln(a.Out)
 	}
-	events := newTable(a.Out, o.width(a.World), column{title: "line", right: true}, column{title: "key", min: 12}, column{title: "type", min: 12}, column{title: "data", min: 20})
+	events := newTable(a.Out, o.width(a.Env), column{title: "line", right: true}, column{title: "key", min: 12}, column{title: "type", min: 12}, column{title: "data", min: 20})
 	for _, e := range p.Events {
 		if err := events.row(fmt.Sprint(e.Line), e.Key, e.Type, string(e.Data)); err != nil {
 			return err

@@ -2,6 +2,8 @@ package cli
 
 import (
 	"bytes"
+	"compress/gzip"
+	"errors"
 	"strings"
 	"testing"
 )
@@ -32,7 +34,13 @@ func TestFormatDetection(t *testing.T) {
 }
 
 func TestCompressedTableFromPipe(t *testing.T) {
-	o := mustRun(t, false, bytes.NewReader(zipped(t, "id\tn\na\t1\n")), "import", "-", "--topic", "t", "--key-from", "data.id", "--preview", "-o", "json")
+	var table bytes.Buffer
+	z := gzip.NewWriter(&table)
+	_, err := z.Write([]byte("id\tn\na\t1\n"))
+	if err := errors.Join(err, z.Close()); err != nil {
+		t.Fatal(err)
+	}
+	o := mustRun(t, false, &table, "import", "-", "--topic", "t", "--key-from", "data.id", "--preview", "-o", "json")
 	if !strings.Contains(o.out, `{"line":2,"key":"a","type":"","data":{"id":"a","n":1}}`) {
 		t.Error(o.out)
 	}

@@ -91,7 +91,7 @@ func (c *importJournalCmd) Run(a *app) error {
 	}
 	i := &journalImport{app: a, from: from, server: server, to: &entityLog{server: server}, command: c}
 	i.total.DryRun = c.DryRun
-	i.progress = startProgress(a.World, "checking", "events")
+	i.progress = startProgress(a.Env, "checking", "events")
 	err = i.run(settings)
 	elapsed := i.progress.finish()
 	i.total.Seconds = elapsed.Seconds()

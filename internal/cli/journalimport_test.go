@@ -66,7 +66,7 @@ func newJournalFixture(t testing.TB) journalFixture {
 // run runs a command line with the Chief of State environment variables.
 func (o journalFixture) run(ctx context.Context, args ...string) outcome {
 	var out, err bytes.Buffer
-	w := World{Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: o.environ}
+	w := World{Env: Env{Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: o.environ}}
 	code := Run(ctx, args, w)
 	return outcome{code, out.String(), err.String()}
 }
@@ -155,7 +155,7 @@ func (o journalFixture) startReplacement(t *testing.T, dir string, writeSide int
 	go func() {
 		ended <- Run(ctx, []string{"as", "chief-of-state", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0",
 			"--http", "127.0.0.1:0",
-			"--data", dir}, World{Out: io.Discard, Err: output, Environ: environ})
+			"--data", dir}, World{Env: Env{Out: io.Discard, Err: output, Environ: environ}})
 		output.Close()
 	}()
 	t.Cleanup(func() {

@@ -1,6 +1,10 @@
 package cli
 
-import "encoding/json"
+import (
+	"encoding/json"
+
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
+)
 
 // listing prints objects as table rows or JSON lines. It stops at a limit or, in a terminal, after one page.
 type listing struct {
@@ -17,11 +21,11 @@ type listing struct {
 func newListing(a *app, o output, limit uint64, noun string, columns ...column) *listing {
 	l := &listing{app: a, noun: noun, limit: limit}
 	if o.json() {
-		l.lines = newJSONLines(a.World)
+		l.lines = newJSONLines(a.Env)
 		return l
 	}
-	l.table = newTable(a.Out, o.width(a.World), columns...)
-	if l.limit == 0 && o.truncates(a.World) {
+	l.table = newTable(a.Out, o.width(a.Env), columns...)
+	if l.limit == 0 && o.truncates(a.Env) {
 		l.limit, l.paged = pageRows, true
 	}
 	return l
@@ -52,7 +56,7 @@ func (l *listing) add(object any, row ...string) (bool, error) {
 func (l *listing) end(prefix, emptyMessage string) error {
 	switch {
 	case l.n == 0 && prefix != "":
-		l.app.note("no %s found with prefix %s", l.noun, shellWord(prefix))
+		l.app.note("no %s found with prefix %s", l.noun, usertext.ShellWord(prefix))
 	case l.n == 0:
 		l.app.note("%s", emptyMessage)
 	}
@@ -68,7 +72,7 @@ func (l *listing) flush() error {
 
 // printDetails prints alternating names and values as a two-column table.
 func (a *app) printDetails(o output, pairs ...string) error {
-	t := newTable(a.Out, o.width(a.World), column{}, column{min: 10})
+	t := newTable(a.Out, o.width(a.Env), column{}, column{min: 10})
 	t.bare = true
 	for i := 0; i+1 < len(pairs); i += 2 {
 		if err := t.row(pairs[i], pairs[i+1]); err != nil {

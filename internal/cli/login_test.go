@@ -8,15 +8,14 @@ import (
 	"runtime"
 	"strings"
 	"testing"
-
-	"github.com/gesta-db/gesta/client"
+	"time"
 )
 
 // runWithEnv runs a command line with the given environment.
 func runWithEnv(t *testing.T, environ []string, in io.Reader, args ...string) outcome {
 	t.Helper()
 	var out, err bytes.Buffer
-	code := Run(t.Context(), args, World{In: in, Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: environ})
+	code := Run(t.Context(), args, World{Env: Env{In: in, Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: environ}})
 	return outcome{code, out.String(), err.String()}
 }
 
@@ -24,7 +23,7 @@ func runWithEnv(t *testing.T, environ []string, in io.Reader, args ...string) ou
 func TestLoginSavesToken(t *testing.T) {
 	addr, home := testServer(t), t.TempDir()
 	environ := []string{"HOME=" + home, "AppData=" + home}
-	file := (&app{World: World{Environ: environ}}).credentialsFile()
+	file := (&app{Env: Env{Environ: environ}}).credentialsFile()
 	o := runWithEnv(t, environ, strings.NewReader("gesta_marked\n"), "login", "--addr", addr)
 	if o.code != 0 || strings.Contains(o.out+o.err, "marked") {
 		t.Fatal(o)
@@ -53,8 +52,8 @@ func TestLoginSavesToken(t *testing.T) {
 // token.
 func tokenSentTo(t *testing.T, environ []string, file, addr string) (token string, local bool, err error) {
 	t.Helper()
-	o := client.Options{Addrs: []string{addr}}
-	if err := (&app{World: World{Environ: environ}}).setCredentials(&o, file); err != nil {
+	o, err := (&app{Env: Env{Environ: environ}}).clientOptions(remote{Addr: []string{addr}, TokenFile: file, Timeout: time.Second})
+	if err != nil {
 		return "", false, err
 	}
 	switch {
@@ -116,8 +115,11 @@ func TestTokenGivenAsFileName(t *testing.T) {
 	} {
 		_, _, fromVariable := tokenSentTo(t, []string{"GESTA_TOKEN_FILE=" + token}, "", "a:1")
 		_, _, fromFlag := tokenSentTo(t, nil, token, "a:1")
-		_, fromLogin := new(app).readLoginToken(token)
-		for _, err := range []error{fromVariable, fromFlag, fromLogin} {
+		fromLogin := runWithEnv(t, nil, nil, "login", "--token-file", token)
+		if fromLogin.code == 0 || !strings.Contains(fromLogin.err, "looks like a token") || strings.Contains(fromLogin.err, token) {
+			t.Errorf("%s: %+v", token, fromLogin)
+		}
+		for _, err := range []error{fromVariable, fromFlag} {
 			if err == nil || strings.Contains(err.Error(), token) {
 				t.Errorf("%s: %v", token, err)
 			}

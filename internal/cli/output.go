@@ -13,14 +13,14 @@ type output struct {
 func (o output) json() bool { return o.Output == "json" }
 
 // truncates reports whether tables are limited to the terminal's width and to one page.
-func (o output) truncates(w World) bool {
-	return o.Output == "table" || o.Output == "auto" && w.OutTerminal
+func (o output) truncates(env Env) bool {
+	return o.Output == "table" || o.Output == "auto" && env.OutTerminal
 }
 
 // width returns the maximum table width, or 0 for no limit.
-func (o output) width(w World) int {
-	if o.truncates(w) {
-		return w.Width
+func (o output) width(env Env) int {
+	if o.truncates(env) {
+		return env.Width
 	}
 	return 0
 }
@@ -31,8 +31,8 @@ type jsonLines struct {
 	terminal bool
 }
 
-func newJSONLines(w World) *jsonLines {
-	return &jsonLines{out: bufio.NewWriterSize(w.Out, 64<<10), terminal: w.OutTerminal}
+func newJSONLines(env Env) *jsonLines {
+	return &jsonLines{out: bufio.NewWriterSize(env.Out, 64<<10), terminal: env.OutTerminal}
 }
 
 // write writes one encoded object.
@@ -54,7 +54,7 @@ func (a *app) printJSON(v any) error {
 	if err != nil {
 		return err
 	}
-	l := newJSONLines(a.World)
+	l := newJSONLines(a.Env)
 	if err := l.write(object); err != nil {
 		return err
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/gesta-db/gesta/internal/node"
 )
 
 // This file replaces kong's Parse, Validate and Run. They look up methods by name, which forces the linker to keep every
@@ -16,6 +18,9 @@ import (
 
 // runner is a command that can be run, as opposed to a group of commands.
 type runner interface{ Run(*app) error }
+
+// serverRunner is a command that starts a server: serveCmd, or a command that embeds it.
+type serverRunner interface{ SetNodeOptions([]node.Option) }
 
 // runnerOf returns the command of a node, or nil if it only groups other commands.
 func runnerOf(n *kong.Node) runner {

@@ -16,7 +16,7 @@ import (
 // TestParseMatchesKong compares parse with kong's own Parse, on random command lines for every command.
 func TestParseMatchesKong(t *testing.T) {
 	testkit.Slow(t, "builds over a thousand parsers")
-	a := &app{World: World{Out: io.Discard, Err: io.Discard}}
+	a := &app{Env: Env{Out: io.Discard, Err: io.Discard}}
 	whole, err := a.newParser()
 	if err != nil {
 		t.Fatal(err)

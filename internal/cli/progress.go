@@ -28,10 +28,10 @@ type progress struct {
 // redrawInterval is short enough to look smooth and long enough to cost little.
 const redrawInterval = 100 * time.Millisecond
 
-// startProgress starts a progress line, which is drawn only if w's standard error is a terminal.
-func startProgress(w World, verb, unit string) *progress {
-	p := &progress{out: w.Err, width: w.Width, verb: verb, unit: unit, started: time.Now(), fraction: -1, stop: make(chan struct{})}
-	if w.ErrTerminal {
+// startProgress starts a progress line, which is drawn only if env's standard error is a terminal.
+func startProgress(env Env, verb, unit string) *progress {
+	p := &progress{out: env.Err, width: env.Width, verb: verb, unit: unit, started: time.Now(), fraction: -1, stop: make(chan struct{})}
+	if env.ErrTerminal {
 		p.stopped.Add(1)
 		go p.run()
 	}

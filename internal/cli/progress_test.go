@@ -25,7 +25,7 @@ func TestProgressLine(t *testing.T) {
 
 func TestProgressIsSilentWithoutATerminal(t *testing.T) {
 	var out bytes.Buffer
-	p := startProgress(World{Err: &out, Width: 80}, "importing", "events")
+	p := startProgress(Env{Err: &out, Width: 80}, "importing", "events")
 	p.set(1, 0.5)
 	p.finish()
 	if out.Len() > 0 {
@@ -35,7 +35,7 @@ func TestProgressIsSilentWithoutATerminal(t *testing.T) {
 
 func TestProgressWipesItsLine(t *testing.T) {
 	var out bytes.Buffer
-	p := startProgress(World{Err: &out, Width: 40, ErrTerminal: true}, "importing", "events")
+	p := startProgress(Env{Err: &out, Width: 40, ErrTerminal: true}, "importing", "events")
 	p.set(1, 0.5)
 	p.draw(p.started.Add(time.Second))
 	p.finish()

@@ -55,7 +55,7 @@ func (c *readCmd) Run(a *app) error {
 	}
 	defer server.Close()
 	r := &readRun{app: a, cmd: c, server: server, scope: scope, name: from.String()}
-	r.printer = newEventPrinter(a.World, c.output, c.Shard > 0, r.spansShards)
+	r.printer = newEventPrinter(a.Env, c.output, c.Shard > 0, r.spansShards)
 	r.printer.commitEnds = c.CommitEnds
 	if c.Cursor != "" {
 		if r.cursor, err = openCursorTracker(a, server, c.Cursor); err != nil {

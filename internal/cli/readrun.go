@@ -75,7 +75,7 @@ func (r *readRun) saveEndPosition(o *client.ReadOptions) error {
 
 // page reads to the end or to the limit. A table in a terminal stops after one page, with a note on how to continue.
 func (r *readRun) page(o client.ReadOptions) error {
-	paged := o.Limit == 0 && !r.cmd.json() && r.cmd.truncates(r.World)
+	paged := o.Limit == 0 && !r.cmd.json() && r.cmd.truncates(r.Env)
 	if paged {
 		o.Limit = pageRows + 1
 	}

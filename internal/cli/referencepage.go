@@ -165,9 +165,9 @@ func overridesCommonFlag(f *kong.Flag) bool {
 	return f.Name == "output" && !strings.Contains(f.FormatPlaceHolder(), "table")
 }
 
-// runsServer reports whether a command accepts the server settings, which it does if it is or embeds a serveCmd.
+// runsServer reports whether a command accepts the server settings.
 func runsServer(n *kong.Node) bool {
-	_, ok := n.Target.Addr().Interface().(interface{ explicitFlags() map[string]string })
+	_, ok := n.Target.Addr().Interface().(serverRunner)
 	return ok
 }
 

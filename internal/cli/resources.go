@@ -186,7 +186,7 @@ func (a *app) printEffects(o output, dry bool, effects []client.ResourceEffect, 
 	if o.json() {
 		return a.printJSON(applyJSON{dry, change, effects})
 	}
-	t := newTable(a.Out, o.width(a.World), column{title: "kind"}, column{title: "name", min: 12}, column{title: "action"}, column{title: "details"})
+	t := newTable(a.Out, o.width(a.Env), column{title: "kind"}, column{title: "name", min: 12}, column{title: "action"}, column{title: "details"})
 	for _, e := range effects {
 		if err := t.row(e.Kind, e.Name, e.Action, effectText(e)); err != nil {
 			return err

@@ -44,7 +44,7 @@ type outcome struct {
 func command(t *testing.T, terminal bool, in io.Reader, args ...string) outcome {
 	t.Helper()
 	var out, err bytes.Buffer
-	w := World{In: in, Out: &out, Err: &err, OutTerminal: terminal, ErrTerminal: false, Width: 80, Version: "v0.0.0-test"}
+	w := World{Env: Env{In: in, Out: &out, Err: &err, OutTerminal: terminal, ErrTerminal: false, Width: 80, Version: "v0.0.0-test"}}
 	code := Run(t.Context(), args, w)
 	return outcome{code, out.String(), err.String()}
 }
@@ -139,7 +139,7 @@ func follow(t *testing.T, args ...string) *following {
 	r, w := io.Pipe()
 	f := &following{lines: bufio.NewScanner(r), end: cancel, done: make(chan int, 1)}
 	go func() {
-		f.done <- Run(ctx, args, World{Out: w, Err: io.Discard, Width: 80})
+		f.done <- Run(ctx, args, World{Env: Env{Out: w, Err: io.Discard, Width: 80}})
 		w.Close()
 	}()
 	t.Cleanup(cancel)
@@ -228,7 +228,7 @@ func TestInterruptedImportReportsProgress(t *testing.T) {
 	ended := make(chan int)
 	var out bytes.Buffer
 	go func() {
-		ended <- Run(ctx, []string{"import", "-", "--topic", "t", "--addr", addr}, World{In: in, Out: &out, Err: stderr, Width: 80})
+		ended <- Run(ctx, []string{"import", "-", "--topic", "t", "--addr", addr}, World{Env: Env{In: in, Out: &out, Err: stderr, Width: 80}})
 	}()
 	if _, err := io.Copy(feeder, numbered(3)); err != nil {
 		t.Fatal(err)
@@ -290,7 +290,7 @@ func TestServerStopsOnSignalDuringStartup(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	var stderr bytes.Buffer
-	w := World{Out: io.Discard, Err: &stderr, Width: 80}
+	w := World{Env: Env{Out: io.Discard, Err: &stderr, Width: 80}}
 	if code := Run(ctx, []string{"serve", "--data", filepath.Join(t.TempDir(), "data"), "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0"}, w); code != 0 {
 		t.Errorf("exit code %d, output %s", code, &stderr)
 	}

@@ -26,7 +26,7 @@ func (c *schemasCheckCmd) Run(a *app) error {
 		return err
 	}
 	defer server.Close()
-	p := startProgress(a.World, "checking", "events")
+	p := startProgress(a.Env, "checking", "events")
 	events, violations, from := uint64(0), []client.SchemaViolation(nil), ""
 	for more := true; more && err == nil; more = from != "" {
 		var n uint64

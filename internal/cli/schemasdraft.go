@@ -78,7 +78,7 @@ func (c *schemasDraftCmd) Run(a *app) error {
 	names := indexSchemas(declared, c.Topic)
 	reader := server.Read(a.ctx, client.TopicScope(c.Topic), client.ReadOptions{})
 	defer reader.Close()
-	p := startProgress(a.World, "reading", "events")
+	p := startProgress(a.Env, "reading", "events")
 	types, n := map[string]*typeDraft{}, uint64(0)
 	for err == nil {
 		var e *client.Recorded

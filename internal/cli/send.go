@@ -8,6 +8,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 type sendCmd struct {
@@ -141,7 +142,7 @@ func (c *sendCmd) addHint(a *app, command client.Command, err error) error {
 	case client.CodeUnknownOutcome:
 		return withHint(err, "the command may have been executed; it is safe to retry with "+flagWord("--id", command.ID))
 	case client.CodeConflict:
-		return withHint(err, "to see the current state, run: gesta state "+shellWord(c.Entity)+c.flags(a))
+		return withHint(err, "to see the current state, run: gesta state "+usertext.ShellWord(c.Entity)+c.flags(a))
 	case client.CodeRejected:
 		return withHint(err, rejectionHint(client.RejectionOf(err))...)
 	}
@@ -185,7 +186,7 @@ func (c *sendCmd) print(a *app, o client.Outcome) error {
 		columns = append(columns, column{title: "state", min: 20})
 		cells = append(cells, valueText(o.State.ContentType, o.State.Data))
 	}
-	t := newTable(a.Out, c.width(a.World), columns...)
+	t := newTable(a.Out, c.width(a.Env), columns...)
 	if err := t.row(cells...); err != nil {
 		return err
 	}
@@ -246,7 +247,7 @@ func (c *stateCmd) Run(a *app) error {
 	if c.json() {
 		return a.printJSON(stateJSON{of.topic, of.key, s.Revision, s.Position, statePayload(s.EntityState)})
 	}
-	t := newTable(a.Out, c.width(a.World), column{title: "revision", right: true}, column{title: "state", min: 20})
+	t := newTable(a.Out, c.width(a.Env), column{title: "revision", right: true}, column{title: "state", min: 20})
 	if err := t.row(number(s.Revision), valueText(s.ContentType, s.Data)); err != nil {
 		return err
 	}

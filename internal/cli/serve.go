@@ -24,7 +24,14 @@ type serveCmd struct {
 	Config string `name:"config" env:"GESTA_CONFIG" placeholder:"FILE" help:"YAML configuration file. Environment variables and flags take precedence over it."`
 
 	kong.Plugins // one flag for each server setting
+
+	// DerivedSecrets supplies the secrets that a compatibility mode defines; see redact.Store.
+	DerivedSecrets func(name string) (value string, defined bool, err error) `kong:"-"`
+	nodeOptions    []node.Option
 }
+
+// SetNodeOptions sets options that take precedence over those that the command passes to the node.
+func (c *serveCmd) SetNodeOptions(options []node.Option) { c.nodeOptions = options }
 
 // Help returns the detailed help for gesta serve.
 func (serveCmd) Help() string {
@@ -116,7 +123,7 @@ func (c *serveCmd) Run(a *app) error {
 	if err != nil {
 		return err
 	}
-	return a.serve(config, config.NewLogger(a.Err), a.bannerOptions(&config)...)
+	return c.serve(a, config, config.NewLogger(a.Err), a.bannerOptions(&config)...)
 }
 
 // load loads the server configuration. defaults overrides the built-in defaults.
@@ -136,12 +143,12 @@ func (c *serveCmd) loadWithDataDir(a *app, defaults map[string]string, dir strin
 }
 
 // serve runs a server until the command is interrupted.
-func (a *app) serve(config node.Config, log *slog.Logger, extra ...node.Option) error {
+func (c *serveCmd) serve(a *app, config node.Config, log *slog.Logger, extra ...node.Option) error {
 	signal.Ignore(syscall.SIGPIPE) // keep running if the log's reader goes away
 	dir := cmp.Or(config.SQLite, filepath.Join(config.Data, "sqlite"))
-	secrets := redact.Store{Dir: config.Secrets, Env: os.LookupEnv, Derived: a.derivedSecrets}
+	secrets := redact.Store{Dir: config.Secrets, Env: os.LookupEnv, Derived: c.DerivedSecrets}
 	with := append(sinkOptions(secrets, dir), node.WithSecrets(secrets.Get), s3Option(secrets), node.WithConsole(console.Files()),
 		node.WithVersion(a.Version), node.WithLogger(log), node.WithSources(sourceConnectors(secrets)), backedTopicsOption(secrets))
 	with = append(with, extra...)
-	return node.Run(a.ctx, config, append(with, a.Node...)...)
+	return node.Run(a.ctx, config, append(with, c.nodeOptions...)...)
 }

@@ -59,7 +59,7 @@ func run(t *testing.T, in io.Reader, awaited string, args ...string) *running {
 		ended: make(chan int, 1),
 	}
 	go func() {
-		r.ended <- Run(t.Context(), args, World{In: in, Out: r.out, Err: r.err, Width: 80})
+		r.ended <- Run(t.Context(), args, World{Env: Env{In: in, Out: r.out, Err: r.err, Width: 80}})
 		if pipe, ok := in.(io.Closer); ok {
 			_ = pipe.Close() // unblocks any writer
 		}
@@ -152,9 +152,12 @@ func TestOutageTimer(t *testing.T) {
 	if err := context.Cause(ctx); err == nil || !strings.Contains(err.Error(), "the reason") {
 		t.Error(err)
 	}
+}
+
+func TestOutageLoggerIsEnabled(t *testing.T) {
 	var output bytes.Buffer
-	a := &app{World: World{Err: &output}}
-	if !(outageLogger{a}).Enabled(ctx, 0) {
+	a := &app{Env: Env{Err: &output}}
+	if !(outageLogger{a}).Enabled(t.Context(), 0) {
 		t.Error("the outage logger is not enabled")
 	}
 }

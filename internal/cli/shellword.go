@@ -7,16 +7,13 @@ import (
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
-// shellWord is short for usertext.ShellWord.
-func shellWord(s string) string { return usertext.ShellWord(s) }
-
 // flagWord formats a flag and its value for a shell. A value that starts with a dash is joined with an equals sign,
 // because it would otherwise be parsed as a flag.
 func flagWord(flag, value string) string {
 	if strings.HasPrefix(value, "-") {
-		return shellWord(flag + "=" + value)
+		return usertext.ShellWord(flag + "=" + value)
 	}
-	return flag + " " + shellWord(value)
+	return flag + " " + usertext.ShellWord(value)
 }
 
 // flags returns the flags that another command needs to reach the same server, each preceded by a space. It omits flags

@@ -19,7 +19,7 @@ func TestFlagWordJoinsDashedValue(t *testing.T) {
 
 // Suggested commands include the flags needed to reach the same server.
 func TestFlagsOfTheSameServer(t *testing.T) {
-	a := &app{World: World{Environ: []string{"GESTA_ADDR=a:1,b:1"}}}
+	a := &app{Env: Env{Environ: []string{"GESTA_ADDR=a:1,b:1"}}}
 	for _, c := range []struct {
 		r    remote
 		want string
@@ -46,7 +46,7 @@ func TestUserTextCannotInjectLines(t *testing.T) {
 		"both":  func(a *app) error { return joinErrors(errors.New(forged), errors.New(forged)) },
 	} {
 		var output bytes.Buffer
-		a := &app{World: World{Out: &output, Err: &output}, ctx: t.Context()}
+		a := &app{Env: Env{Out: &output, Err: &output}, ctx: t.Context()}
 		if err := emit(a); err != nil {
 			a.fail(err)
 		}

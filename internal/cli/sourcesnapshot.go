@@ -34,7 +34,7 @@ func (a *app) printTableSnapshots(o output, tables []client.TableSnapshot) error
 	rank := map[string]int{"pending": 1, "done": 2}
 	slices.SortStableFunc(tables, func(x, y client.TableSnapshot) int { return rank[x.State] - rank[y.State] })
 	fmt.Fprintf(a.Out, "\n%s\n", summary)
-	list := newTable(a.Out, o.width(a.World), column{title: "table", min: 16}, column{title: "state"},
+	list := newTable(a.Out, o.width(a.Env), column{title: "table", min: 16}, column{title: "state"},
 		column{title: "rows read", right: true}, column{title: "estimated rows", right: true})
 	waiting, omitted := 0, uint64(0)
 	for _, t := range tables {

@@ -16,7 +16,7 @@ func TestSnapshotOfManyTablesListsThoseBeingReadFirst(t *testing.T) {
 	}
 	tables[450].State = "reading"
 	var out, notes strings.Builder
-	a := &app{World: World{Out: &out, Err: &notes}}
+	a := &app{Env: Env{Out: &out, Err: &notes}}
 	if err := a.printTableSnapshots(output{}, tables); err != nil {
 		t.Fatal(err)
 	}

@@ -88,7 +88,7 @@ func readinessText(s client.Status) string {
 }
 
 func (a *app) printShards(o output, shards []client.ShardStatus) error {
-	t := newTable(a.Out, o.width(a.World), column{title: "shard", right: true}, column{title: "role"}, column{title: "leader"}, column{title: "term", right: true},
+	t := newTable(a.Out, o.width(a.Env), column{title: "shard", right: true}, column{title: "role"}, column{title: "leader"}, column{title: "term", right: true},
 		column{title: "events", right: true}, column{title: "unapplied", right: true}, column{title: "segments", right: true},
 		column{title: "unsealed", right: true}, column{title: "log", right: true}, column{title: "index", right: true})
 	for _, s := range shards {

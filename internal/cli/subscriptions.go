@@ -200,7 +200,7 @@ func (a *app) describeLane(o output, s client.SubscriptionLane) error {
 	if err != nil || len(s.Held) == 0 {
 		return err
 	}
-	t := newTable(a.Out, o.width(a.World), column{title: "blocked", min: 12}, column{title: "revision", right: true}, column{title: "attempts", right: true},
+	t := newTable(a.Out, o.width(a.Env), column{title: "blocked", min: 12}, column{title: "revision", right: true}, column{title: "attempts", right: true},
 		column{title: "since"}, column{title: "next retry"}, column{title: "reason"})
 	for _, h := range s.Held {
 		next := timeText(h.Next)

@@ -12,7 +12,7 @@ import (
 func TestDescribeLane(t *testing.T) {
 	for _, suspended := range []bool{false, true} {
 		var out strings.Builder
-		a := &app{World: World{Out: &out, OutTerminal: true, Width: 80}}
+		a := &app{Env: Env{Out: &out, OutTerminal: true, Width: 80}}
 		lane := client.SubscriptionLane{Offset: 12, Head: 10, PolicyHeld: suspended, Reason: strings.Repeat("cause ", 50) + "remedy"}
 		if err := a.describeLane(output{Output: "auto"}, lane); err != nil {
 			t.Fatal(err)

@@ -29,7 +29,7 @@ subscription or a requested table does not exist, or no source captures a table 
 
 func (c *subscriptionsVerifyCmd) Run(a *app) error {
 	return c.withClient(a, "", func(s *client.Client) error {
-		p := verifyProgress{app: a, line: startProgress(a.World, "verifying", "rows"), noted: time.Now()}
+		p := verifyProgress{app: a, line: startProgress(a.Env, "verifying", "rows"), noted: time.Now()}
 		v, err := s.VerifySubscription(a.ctx, c.Name, client.VerifyOptions{Tables: c.Table, Progress: p.update})
 		p.line.finish()
 		if err != nil {
@@ -96,7 +96,7 @@ func (a *app) printVerification(o output, tables []client.TableVerification) err
 	if slices.ContainsFunc(tables, func(t client.TableVerification) bool { return t.Source != tables[0].Source }) {
 		name = func(t *client.TableVerification) string { return t.Source + ": " + t.Table }
 	}
-	totals := newTable(a.Out, o.width(a.World), column{title: "table", min: 16}, column{title: "state"},
+	totals := newTable(a.Out, o.width(a.Env), column{title: "table", min: 16}, column{title: "state"},
 		column{title: "source rows", right: true}, column{title: "target rows", right: true},
 		column{title: "missing", right: true}, column{title: "extra", right: true},
 		column{title: "different", right: true}, column{title: "unverified", right: true})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
 )
 
 type topicsCmd struct {
@@ -192,7 +193,7 @@ func (c *topicsDeleteCmd) Run(a *app) error {
 	if err := server.DeleteTopic(a.ctx, c.Topic); err != nil {
 		var refused *client.Error
 		if errors.As(err, &refused) && refused.Details["events"] != "" {
-			return withHint(err, "to preview the deletion, run: gesta topics delete "+shellWord(c.Topic)+" --with-events")
+			return withHint(err, "to preview the deletion, run: gesta topics delete "+usertext.ShellWord(c.Topic)+" --with-events")
 		}
 		return a.topicHint(server, c.Topic, err)
 	}

@@ -65,7 +65,7 @@ const barCells = 40
 
 // chart prints a histogram with one line per interval.
 func (a *app) chart(o output, c client.Counts) error {
-	t := newTable(a.Out, o.width(a.World), column{title: "from"}, column{title: "events", right: true}, column{min: 8})
+	t := newTable(a.Out, o.width(a.Env), column{title: "from"}, column{title: "events", right: true}, column{min: 8})
 	layout := time.RFC3339
 	if c.Width%time.Second != 0 {
 		layout = time.RFC3339Nano

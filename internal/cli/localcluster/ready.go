@@ -9,6 +9,9 @@ import (
 	"github.com/gesta-db/gesta/client"
 )
 
+// ReadyTimeout is how long nodes may take to become ready. It allows for log recovery after an unclean shutdown.
+const ReadyTimeout = time.Minute
+
 // readyPollInterval is how often a node's readiness is polled.
 const readyPollInterval = 20 * time.Millisecond
 
