@@ -9,70 +9,81 @@ import (
 	"reflect"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"syscall"
 	"unicode/utf8"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/accesscmd"
+	"github.com/gesta-db/gesta/internal/cli/backupcmd"
+	"github.com/gesta-db/gesta/internal/cli/benchcmd"
+	"github.com/gesta-db/gesta/internal/cli/clustercmd"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/compatcmd"
+	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/cli/entitycmd"
+	"github.com/gesta-db/gesta/internal/cli/eventcmd"
+	"github.com/gesta-db/gesta/internal/cli/importcmd"
+	"github.com/gesta-db/gesta/internal/cli/resourcecmd"
+	"github.com/gesta-db/gesta/internal/cli/servecmd"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
 // commands is the root of the command-line grammar.
 type commands struct {
-	Serve   serveCmd   `cmd:"" name:"serve" group:"server" help:"Start a Gesta server."`
-	As      asCmd      `cmd:"" name:"as" group:"server" help:"Start a server as a drop-in replacement for Chief of State, Goethe, BKES or Committed."`
-	Demo    demoCmd    `cmd:"" name:"demo" group:"server" help:"Run a guided demo on a temporary server with a sample data set."`
-	Dev     devCmd     `cmd:"" name:"dev" group:"server" help:"Run a local multi-node cluster for development and failover testing."`
-	Status  statusCmd  `cmd:"" name:"status" group:"server" help:"Show the status of a server and its shards."`
-	Cluster clusterCmd `cmd:"" name:"cluster" group:"server" help:"Show cluster health, manage nodes, and transfer leadership."`
-	Shards  shardsCmd  `cmd:"" name:"shards" group:"server" help:"List, add, move and replicate shards."`
-	Backup  backupCmd  `cmd:"" name:"backup" group:"server" help:"Monitor, verify and restore continuous backups (point-in-time recovery)."`
-	Recover recoverCmd `cmd:"" name:"recover" group:"server" help:"Force a new single-node cluster after quorum loss, or to restore a backup."`
-	Check   checkCmd   `cmd:"" name:"check" group:"server" help:"Check a data directory or backup for corruption (offline)."`
-	Bench   benchCmd   `cmd:"" name:"bench" group:"server" help:"Benchmark a server or a disk."`
+	Serve   servecmd.ServeCmd     `cmd:"" name:"serve" group:"server" help:"Start a Gesta server."`
+	As      compatcmd.AsCmd       `cmd:"" name:"as" group:"server" help:"Start a server as a drop-in replacement for Chief of State, Goethe, BKES or Committed."`
+	Demo    servecmd.DemoCmd      `cmd:"" name:"demo" group:"server" help:"Run a guided demo on a temporary server with a sample data set."`
+	Dev     servecmd.DevCmd       `cmd:"" name:"dev" group:"server" help:"Run a local multi-node cluster for development and failover testing."`
+	Status  clustercmd.StatusCmd  `cmd:"" name:"status" group:"server" help:"Show the status of a server and its shards."`
+	Cluster clustercmd.ClusterCmd `cmd:"" name:"cluster" group:"server" help:"Show cluster health, manage nodes, and transfer leadership."`
+	Shards  clustercmd.ShardsCmd  `cmd:"" name:"shards" group:"server" help:"List, add, move and replicate shards."`
+	Backup  backupcmd.BackupCmd   `cmd:"" name:"backup" group:"server" help:"Monitor, verify and restore continuous backups (point-in-time recovery)."`
+	Recover backupcmd.RecoverCmd  `cmd:"" name:"recover" group:"server" help:"Force a new single-node cluster after quorum loss, or to restore a backup."`
+	Check   backupcmd.CheckCmd    `cmd:"" name:"check" group:"server" help:"Check a data directory or backup for corruption (offline)."`
+	Bench   benchcmd.BenchCmd     `cmd:"" name:"bench" group:"server" help:"Benchmark a server or a disk."`
 
-	Append appendCmd `cmd:"" name:"append" group:"events" help:"Append an event to a stream, with optional optimistic concurrency control."`
-	Read   readCmd   `cmd:"" name:"read" group:"events" help:"Read, filter or follow the events of a stream, topic or shard."`
-	Import importCmd `cmd:"" name:"import" group:"events" help:"Import events from a file of CloudEvents, plain JSON, CSV or TSV."`
-	Export exportCmd `cmd:"" name:"export" group:"events" help:"Export a topic as CloudEvents (NDJSON), for a logical backup or a migration."`
+	Append eventcmd.AppendCmd  `cmd:"" name:"append" group:"events" help:"Append an event to a stream, with optional optimistic concurrency control."`
+	Read   eventcmd.ReadCmd    `cmd:"" name:"read" group:"events" help:"Read, filter or follow the events of a stream, topic or shard."`
+	Import importcmd.ImportCmd `cmd:"" name:"import" group:"events" help:"Import events from a file of CloudEvents, plain JSON, CSV or TSV."`
+	Export eventcmd.ExportCmd  `cmd:"" name:"export" group:"events" help:"Export a topic as CloudEvents (NDJSON), for a logical backup or a migration."`
 
-	ImportJournal importJournalCmd `cmd:"" name:"import-journal" group:"events" help:"Migrate a Chief of State journal from PostgreSQL."`
+	ImportJournal compatcmd.ImportJournalCmd `cmd:"" name:"import-journal" group:"events" help:"Migrate a Chief of State journal from PostgreSQL."`
 
-	Topics  topicsCmd  `cmd:"" name:"topics" group:"events" help:"Manage topics, and show their retention and compaction status."`
-	Streams streamsCmd `cmd:"" name:"streams" group:"events" help:"List and delete streams."`
-	Cursors cursorsCmd `cmd:"" name:"cursors" group:"events" help:"Manage cursors: named read positions stored on the server."`
+	Topics  eventcmd.TopicsCmd  `cmd:"" name:"topics" group:"events" help:"Manage topics, and show their retention and compaction status."`
+	Streams eventcmd.StreamsCmd `cmd:"" name:"streams" group:"events" help:"List and delete streams."`
+	Cursors eventcmd.CursorsCmd `cmd:"" name:"cursors" group:"events" help:"Manage cursors: named read positions stored on the server."`
 
-	Erase    eraseCmd    `cmd:"" name:"erase" group:"events" help:"Permanently erase streams or events from all replicas (GDPR erasure)."`
-	Erasures erasuresCmd `cmd:"" name:"erasures" group:"events" help:"Show the progress of erasures, and where copies of the erased data may remain."`
+	Erase    eventcmd.EraseCmd    `cmd:"" name:"erase" group:"events" help:"Permanently erase streams or events from all replicas (GDPR erasure)."`
+	Erasures eventcmd.ErasuresCmd `cmd:"" name:"erasures" group:"events" help:"Show the progress of erasures, and where copies of the erased data may remain."`
 
-	Apply    applyCmd    `cmd:"" name:"apply" group:"resources" help:"Create or update resources from YAML: topics, retention policies, CDC sources and more."`
-	Get      getCmd      `cmd:"" name:"get" group:"resources" help:"List resources, or print one as YAML."`
-	History  historyCmd  `cmd:"" name:"history" group:"resources" help:"Show the version history of a resource."`
-	Rollback rollbackCmd `cmd:"" name:"rollback" group:"resources" help:"Roll a resource back to an earlier version."`
-	Delete   deleteCmd   `cmd:"" name:"delete" group:"resources" help:"Delete a resource."`
-	Schema   schemaCmd   `cmd:"" name:"schema" group:"resources" help:"Print the JSON Schema of resource files, for editor validation and completion."`
+	Apply    resourcecmd.ApplyCmd    `cmd:"" name:"apply" group:"resources" help:"Create or update resources from YAML: topics, retention policies, CDC sources and more."`
+	Get      resourcecmd.GetCmd      `cmd:"" name:"get" group:"resources" help:"List resources, or print one as YAML."`
+	History  resourcecmd.HistoryCmd  `cmd:"" name:"history" group:"resources" help:"Show the version history of a resource."`
+	Rollback resourcecmd.RollbackCmd `cmd:"" name:"rollback" group:"resources" help:"Roll a resource back to an earlier version."`
+	Delete   resourcecmd.DeleteCmd   `cmd:"" name:"delete" group:"resources" help:"Delete a resource."`
+	Schema   resourcecmd.SchemaCmd   `cmd:"" name:"schema" group:"resources" help:"Print the JSON Schema of resource files, for editor validation and completion."`
 
-	Schemas       schemasCmd       `cmd:"" name:"schemas" group:"resources" help:"Inspect the schema registry, validate stored events, and generate schemas."`
-	Sources       sourcesCmd       `cmd:"" name:"sources" group:"resources" help:"Monitor and control sources: change data capture (CDC), Kafka ingestion, derived topics."`
-	Subscriptions subscriptionsCmd `cmd:"" name:"subscriptions" group:"resources" help:"Monitor and control subscriptions: projections, webhooks, consumer groups, dead letters."`
+	Schemas       resourcecmd.SchemasCmd       `cmd:"" name:"schemas" group:"resources" help:"Inspect the schema registry, validate stored events, and generate schemas."`
+	Sources       resourcecmd.SourcesCmd       `cmd:"" name:"sources" group:"resources" help:"Monitor and control sources: change data capture (CDC), Kafka ingestion, derived topics."`
+	Subscriptions resourcecmd.SubscriptionsCmd `cmd:"" name:"subscriptions" group:"resources" help:"Monitor and control subscriptions: projections, webhooks, consumer groups, dead letters."`
 
-	Access accessCmd `cmd:"" name:"access" group:"access" help:"Manage access control (RBAC): enable enforcement, check permissions, block subjects."`
-	Tokens tokensCmd `cmd:"" name:"tokens" group:"access" help:"Create, list and revoke authentication tokens."`
+	Access accesscmd.AccessCmd `cmd:"" name:"access" group:"access" help:"Manage access control (RBAC): enable enforcement, check permissions, block subjects."`
+	Tokens accesscmd.TokensCmd `cmd:"" name:"tokens" group:"access" help:"Create, list and revoke authentication tokens."`
 
-	Send     sendCmd     `cmd:"" name:"send" group:"entities" help:"Send a command to an entity (aggregate)."`
-	State    stateCmd    `cmd:"" name:"state" group:"entities" help:"Show an entity's current state, or its state at a past revision or time."`
-	Entities entitiesCmd `cmd:"" name:"entities" group:"entities" help:"List entity kinds and their handlers, and verify snapshots."`
-	Timers   timersCmd   `cmd:"" name:"timers" group:"entities" help:"List, fire, cancel and pause the durable timers of entities."`
-	Actions  actionsCmd  `cmd:"" name:"actions" group:"entities" help:"List and abandon undelivered commands between entities."`
-	Conform  conformCmd  `cmd:"" name:"conform" group:"entities" help:"Run the protocol conformance tests against a command handler or a client library."`
+	Send     entitycmd.SendCmd     `cmd:"" name:"send" group:"entities" help:"Send a command to an entity (aggregate)."`
+	State    entitycmd.StateCmd    `cmd:"" name:"state" group:"entities" help:"Show an entity's current state, or its state at a past revision or time."`
+	Entities entitycmd.EntitiesCmd `cmd:"" name:"entities" group:"entities" help:"List entity kinds and their handlers, and verify snapshots."`
+	Timers   entitycmd.TimersCmd   `cmd:"" name:"timers" group:"entities" help:"List, fire, cancel and pause the durable timers of entities."`
+	Actions  entitycmd.ActionsCmd  `cmd:"" name:"actions" group:"entities" help:"List and abandon undelivered commands between entities."`
+	Conform  entitycmd.ConformCmd  `cmd:"" name:"conform" group:"entities" help:"Run the protocol conformance tests against a command handler or a client library."`
 
-	Login      loginCmd      `cmd:"" name:"login" group:"other" help:"Save an authentication token for a server."`
-	Whoami     whoamiCmd     `cmd:"" name:"whoami" group:"other" help:"Show your identity and permissions on a server."`
-	Version    versionCmd    `cmd:"" name:"version" group:"other" help:"Print the version of this binary."`
-	Completion completionCmd `cmd:"" name:"completion" group:"other" help:"Generate a shell completion script."`
-	Man        manCmd        `cmd:"" name:"man" group:"other" help:"Generate man pages."`
+	Login      accesscmd.LoginCmd  `cmd:"" name:"login" group:"other" help:"Save an authentication token for a server."`
+	Whoami     accesscmd.WhoamiCmd `cmd:"" name:"whoami" group:"other" help:"Show your identity and permissions on a server."`
+	Version    versionCmd          `cmd:"" name:"version" group:"other" help:"Print the version of this binary."`
+	Completion completionCmd       `cmd:"" name:"completion" group:"other" help:"Generate a shell completion script."`
+	Man        manCmd              `cmd:"" name:"man" group:"other" help:"Generate man pages."`
 }
 
 // description is the introduction of gesta --help.
@@ -96,16 +107,6 @@ func groupSubcommands(k *kong.Kong) error {
 	return nil
 }
 
-// app holds the state of one invocation of the CLI.
-type app struct {
-	Env
-	ctx             context.Context
-	timeoutGiven    bool                   // --timeout was given explicitly
-	addrGiven       bool                   // --addr was given on the command line
-	onUnreachable   func(why string)       // called after each failed attempt to reach a server; may be nil
-	unreadableToken atomic.Pointer[string] // path of an admin token file that the user cannot read, if one was found
-}
-
 // exitPanic carries an exit code out of the parser as a panic value. The parser would otherwise exit the process.
 type exitPanic int
 
@@ -120,14 +121,14 @@ func Main(args []string, w World) int {
 
 // Run is like Main, but cancels the command when ctx is done instead of on a signal.
 func Run(ctx context.Context, args []string, w World) (code int) {
-	a := &app{Env: w.Env, ctx: ctx}
+	a := &command.App{Env: w.Env, Ctx: ctx}
 	defer func() {
 		if e, ok := recover().(exitPanic); ok {
 			code = int(e)
 		}
 	}()
-	if err := a.run(args, w.Node); err != nil {
-		return a.fail(err)
+	if err := dispatch(a, args, w.Node); err != nil {
+		return a.Fail(err)
 	}
 	return 0
 }
@@ -143,13 +144,13 @@ func newGrammar() *commands {
 // addSettings adds the server settings to a top-level command, if it starts a server.
 func addSettings(command any) {
 	switch c := command.(type) {
-	case *serveCmd:
-		c.Plugins = serveFlags(nil)
-	case *asCmd:
-		c.ChiefOfState.Plugins = serveFlags(chiefOfStateDefaults())
-		c.Goethe.Plugins = serveFlags(goetheDefaults())
-		c.BKES.Plugins = serveFlags(bkesDefaults())
-		c.Committed.Plugins = serveFlags(committedDefaults())
+	case *servecmd.ServeCmd:
+		c.Plugins = servecmd.SettingFlags(nil)
+	case *compatcmd.AsCmd:
+		c.ChiefOfState.Plugins = servecmd.SettingFlags(compatcmd.ChiefOfStateDefaults())
+		c.Goethe.Plugins = servecmd.SettingFlags(compatcmd.GoetheDefaults())
+		c.BKES.Plugins = servecmd.SettingFlags(compatcmd.BKESDefaults())
+		c.Committed.Plugins = servecmd.SettingFlags(compatcmd.CommittedDefaults())
 	}
 }
 
@@ -168,26 +169,26 @@ func grammarOf(name string) any {
 }
 
 // newParser returns the parser for all commands.
-func (a *app) newParser() (*kong.Kong, error) { return a.newParserFor("") }
+func newParser(a *command.App) (*kong.Kong, error) { return newParserFor(a, "") }
 
 // newParserFor returns a parser for the command lines that start with the given argument.
-func (a *app) newParserFor(first string) (*kong.Kong, error) {
+func newParserFor(a *command.App, first string) (*kong.Kong, error) {
 	return kong.New(grammarOf(first),
 		kong.Name("gesta"), kong.Description(description), groups, kong.Writers(a.Out, a.Err),
 		kong.Exit(func(code int) { panic(exitPanic(code)) }), kong.PostBuild(addFlagAliases), kong.PostBuild(groupSubcommands),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, WrapUpperBound: 120, NoExpandSubcommands: true}))
 }
 
-// run parses a command line and runs the selected command. nodeOptions apply to a command that starts a server.
-func (a *app) run(args []string, nodeOptions []node.Option) error {
+// dispatch parses a command line and runs the selected command. nodeOptions apply to a command that starts a server.
+func dispatch(a *command.App, args []string, nodeOptions []node.Option) error {
 	if len(args) == 0 {
-		return a.showHelp()
+		return showHelp(a)
 	}
 	if err := checkUTF8(args); err != nil {
 		return err
 	}
 	args = joinRelativeTimes(rewriteConventionalArgs(args))
-	parser, err := a.newParserFor(args[0])
+	parser, err := newParserFor(a, args[0])
 	if err != nil {
 		return err
 	}
@@ -195,7 +196,7 @@ func (a *app) run(args []string, nodeOptions []node.Option) error {
 	if err != nil {
 		return usageError(err)
 	}
-	if err := a.checkFlagValues(parsed); err != nil {
+	if err := checkFlagValues(a, parsed); err != nil {
 		return err
 	}
 	if err := resolveFlagAliases(parsed); err != nil {
@@ -210,15 +211,15 @@ func (a *app) run(args []string, nodeOptions []node.Option) error {
 // checkFlagValues rejects flags with an empty value, which usually comes from an unset shell variable. For example, an
 // append with --id "" would be written again on every retry. Server settings may be empty. It also records whether
 // --timeout and --addr were given.
-func (a *app) checkFlagValues(parsed *kong.Context) error {
+func checkFlagValues(a *command.App, parsed *kong.Context) error {
 	serve := runsServer(parsed.Selected())
 	for _, p := range parsed.Path {
-		a.timeoutGiven = a.timeoutGiven || p.Flag != nil && p.Flag.Name == "timeout"
-		a.addrGiven = a.addrGiven || p.Flag != nil && p.Flag.Name == "addr" && !p.Resolved
+		a.TimeoutGiven = a.TimeoutGiven || p.Flag != nil && p.Flag.Name == "timeout"
+		a.AddrGiven = a.AddrGiven || p.Flag != nil && p.Flag.Name == "addr" && !p.Resolved
 		if p.Flag == nil || serve && isSetting(p.Flag) || !isEmpty(p.Flag.Target) {
 			continue
 		}
-		return withHint(errs.New(errs.Invalid, "--%s must not be empty", p.Flag.Name).With("field", p.Flag.Name),
+		return command.WithHint(errs.New(errs.Invalid, "--%s must not be empty", p.Flag.Name).With("field", p.Flag.Name),
 			"set a value or omit the flag; if the value comes from a shell variable, check that the variable is set")
 	}
 	return nil
@@ -239,7 +240,7 @@ func isEmpty(v reflect.Value) bool {
 func checkUTF8(args []string) error {
 	for _, arg := range args {
 		if !utf8.ValidString(arg) {
-			return withHint(errs.New(errs.Invalid, "argument %s is not valid UTF-8", visible(arg)), "pass binary data as @FILE, or as - for standard input")
+			return command.WithHint(errs.New(errs.Invalid, "argument %s is not valid UTF-8", display.Visible(arg)), "pass binary data as @FILE, or as - for standard input")
 		}
 	}
 	return nil
@@ -278,8 +279,8 @@ func joinRelativeTimes(args []string) []string {
 func isRelativeTime(s string) bool { return len(s) > 1 && s[0] == '-' && s[1] >= '0' && s[1] <= '9' }
 
 // showHelp handles a command line without a command. It prints the help to standard error and exits with code 2.
-func (a *app) showHelp() error {
-	parser, err := a.newParser()
+func showHelp(a *command.App) error {
+	parser, err := newParser(a)
 	if err != nil {
 		return err
 	}
@@ -291,9 +292,4 @@ func (a *app) showHelp() error {
 	}()
 	fmt.Fprintln(a.Err, strings.TrimRight(text.String(), "\n"))
 	panic(exitPanic(2))
-}
-
-// note prints one line to standard error. Control characters are escaped, so user data cannot inject more lines.
-func (a *app) note(format string, values ...any) {
-	fmt.Fprintln(a.Err, visible(fmt.Sprintf(format, values...)))
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/backup/restore"
 	"github.com/gesta-db/gesta/internal/base/redact"
+	"github.com/gesta-db/gesta/internal/cli/backupcmd"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/servers"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -60,7 +61,7 @@ func (r restoreTest) serve(data, peer string) (*node.Node, func(text string, arg
 	c.Data, c.GRPC, c.HTTP, c.Cluster.PeerListen = r.path(data), "127.0.0.1:0", "127.0.0.1:0", peer
 	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20
 	secrets := redact.Store{Dir: r.dir, Env: func(string) (string, bool) { return "", false }}
-	n, err := node.Start(r.Context(), c, node.WithSecrets(secrets.Get), s3Option(secrets))
+	n, err := node.Start(r.Context(), c, node.WithSecrets(secrets.Get), backupcmd.S3Option(secrets))
 	if err != nil {
 		r.Fatal(err)
 	}

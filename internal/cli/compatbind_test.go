@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/compatcmd"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -38,7 +40,7 @@ func TestModesBoundToLoopback(t *testing.T) {
 		args := append(strings.Fields("as "+mode+" --bind 127.0.0.1 --grpc 127.0.0.1:0 --http 127.0.0.1:0 --data"), t.TempDir())
 		ended := make(chan int, 1)
 		go func() {
-			ended <- Run(ctx, args, World{Env: Env{Out: io.Discard, Err: &log, Environ: []string{"PORT=0", "PROMETHEUS_PORT=0", "COS_PORT=0"}}})
+			ended <- Run(ctx, args, World{Env: command.Env{Out: io.Discard, Err: &log, Environ: []string{"PORT=0", "PROMETHEUS_PORT=0", "COS_PORT=0"}}})
 		}()
 		testkit.Eventually(t, "the node is ready", func() bool { return len(ended) > 0 || strings.Contains(log.String(), `"msg":"ready"`) })
 		stop()
@@ -59,16 +61,16 @@ func TestModeBinding(t *testing.T) {
 		{"::1", "[::1]:1337", false}, {"[::1]", "[::1]:1337", false},
 	} {
 		addr, disabled := ":1337", ""
-		if err := (&modeBinding{Bind: c.bind}).rebind(&addr, &disabled); err != nil || addr != c.want || disabled != "" {
+		if err := (&compatcmd.ModeBinding{Bind: c.bind}).Rebind(&addr, &disabled); err != nil || addr != c.want || disabled != "" {
 			t.Errorf("--bind %s gives %q and %q, %v", c.bind, addr, disabled, err)
 		}
 		var log bytes.Buffer
-		logPlaintext(slog.New(slog.NewTextHandler(&log, nil)), "Goethe", addr, disabled)
+		compatcmd.LogPlaintext(slog.New(slog.NewTextHandler(&log, nil)), "Goethe", addr, disabled)
 		if strings.Contains(log.String(), "level=WARN") != c.warns {
 			t.Errorf("--bind %s logs %s", c.bind, &log)
 		}
 	}
-	if err := (&modeBinding{Bind: "127.0.0.1:1337"}).rebind(); err == nil {
+	if err := (&compatcmd.ModeBinding{Bind: "127.0.0.1:1337"}).Rebind(); err == nil {
 		t.Error("an address with a port was accepted")
 	}
 }

@@ -18,6 +18,9 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/compatcmd"
+	"github.com/gesta-db/gesta/internal/cli/servecmd"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
 	"github.com/gesta-db/gesta/internal/node"
@@ -66,7 +69,7 @@ func startAsChiefOfState(t *testing.T, wantText string, environ ...string) (cosp
 	ended := make(chan int, 1)
 	go func() {
 		ended <- Run(ctx, []string{"as", "chief-of-state", "run", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", data},
-			World{Env: Env{Out: io.Discard, Err: output, Environ: append(environ, "COS_ADDRESS=127.0.0.1", "COS_PORT=0")}})
+			World{Env: command.Env{Out: io.Discard, Err: output, Environ: append(environ, "COS_ADDRESS=127.0.0.1", "COS_PORT=0")}})
 		output.Close()
 	}()
 	t.Cleanup(func() {
@@ -111,7 +114,7 @@ func TestPortInUseNamesVariable(t *testing.T) {
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	var output strings.Builder
 	code := Run(t.Context(), []string{"as", "chief-of-state", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0", "--data", t.TempDir()},
-		World{Env: Env{Out: io.Discard, Err: &output, Environ: []string{"COS_ADDRESS=127.0.0.1", "COS_PORT=" + port}}})
+		World{Env: command.Env{Out: io.Discard, Err: &output, Environ: []string{"COS_ADDRESS=127.0.0.1", "COS_PORT=" + port}}})
 	if code == 0 || !strings.Contains(output.String(), "choose another address for COS_PORT") {
 		t.Errorf("%d %s", code, output.String())
 	}
@@ -124,8 +127,8 @@ func configured(t *testing.T, environ ...string) (node.Config, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := chiefOfStateCmd{serveCmd: serveCmd{Plugins: serveFlags(nil)}}
-	return c.settings(&app{ctx: t.Context(), Env: Env{Environ: environ}}, &s)
+	c := compatcmd.ChiefOfStateCmd{ServeCmd: servecmd.ServeCmd{Plugins: servecmd.SettingFlags(nil)}}
+	return c.Settings(&command.App{Ctx: t.Context(), Env: command.Env{Environ: environ}}, &s)
 }
 
 func TestChiefOfStateDiscoverySettings(t *testing.T) {

@@ -4,6 +4,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/compatcmd"
+	"github.com/gesta-db/gesta/internal/cli/servecmd"
 	"github.com/gesta-db/gesta/internal/compat/goethe"
 )
 
@@ -17,8 +20,8 @@ func TestSettingsOfGoethe(t *testing.T) {
 		if err != nil || s.GRPC != ":1337" || s.Metrics != ":5000" {
 			t.Fatalf("%+v, %v", s, err)
 		}
-		c := goetheCmd{serveCmd: serveCmd{Plugins: serveFlags(nil)}}
-		config, err := c.settings(&app{ctx: t.Context(), Env: Env{Environ: vars}}, &s)
+		c := compatcmd.GoetheCmd{ServeCmd: servecmd.ServeCmd{Plugins: servecmd.SettingFlags(nil)}}
+		config, err := c.Settings(&command.App{Ctx: t.Context(), Env: command.Env{Environ: vars}}, &s)
 		if err != nil || config.Data != want || config.LogLevel != "debug" || config.Limits.EventBytes <= 4<<20 {
 			t.Errorf("%s: %+v, %v", environ, config, err)
 		}

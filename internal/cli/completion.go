@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
 type completionCmd struct {
@@ -19,8 +21,8 @@ func (completionCmd) Help() string {
     gesta completion fish > ~/.config/fish/completions/gesta.fish`
 }
 
-func (c *completionCmd) Run(a *app) error {
-	parser, err := a.newParser()
+func (c *completionCmd) Run(a *command.App) error {
+	parser, err := newParser(a)
 	if err != nil {
 		return err
 	}

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
 func TestDevNamesTheAddressThatIsInUse(t *testing.T) {
@@ -21,7 +23,7 @@ func TestDevNamesTheAddressThatIsInUse(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, args := range [][]string{{"--data", filepath.Join(dir, "new"), "--grpc", addr}, {"--data", dir}} {
-		o := command(t, false, strings.NewReader(""), append([]string{"dev", "--nodes", "1"}, args...)...)
+		o := runCommand(t, false, strings.NewReader(""), append([]string{"dev", "--nodes", "1"}, args...)...)
 		if o.code != 4 || !strings.Contains(o.err, addr) || strings.Contains(o.out, "ready") {
 			t.Errorf("%v: exit code %d, %s%s", args, o.code, o.out, o.err)
 		}
@@ -45,7 +47,7 @@ func TestDevCommands(t *testing.T) {
 		t.Fatal(err)
 	}
 	var out, fault bytes.Buffer
-	w := World{Env: Env{In: strings.NewReader("kill 1\nstart 1\nstop 1\nstart 1\nstart 2\nstatus\nquit\n"), Out: &out, Err: &fault, Width: 80, Environ: os.Environ(), Program: program}}
+	w := World{Env: command.Env{In: strings.NewReader("kill 1\nstart 1\nstop 1\nstart 1\nstart 2\nstatus\nquit\n"), Out: &out, Err: &fault, Width: 80, Environ: os.Environ(), Program: program}}
 	args := []string{"dev", "--nodes=1", "--data=" + t.TempDir(), "--grpc=127.0.0.1:0", "--http=127.0.0.1:0", "--peer=127.0.0.1:0"}
 	if code := Run(t.Context(), args, w); code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, &out, &fault)

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
 var (
@@ -22,7 +24,7 @@ var (
 // Every command in the documentation exists, with the arguments and flags shown. Console blocks are skipped, because
 // test/doctest runs them.
 func TestPagesNameCommands(t *testing.T) {
-	parser, err := kong.New(newGrammar(), kong.Name("gesta"), groups, kong.Bind(&app{}),
+	parser, err := kong.New(newGrammar(), kong.Name("gesta"), groups, kong.Bind(&command.App{}),
 		kong.Writers(io.Discard, io.Discard), kong.Exit(func(int) {}))
 	if err != nil {
 		t.Fatal(err)

@@ -1,44 +1,26 @@
 package cli
 
 import (
-	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
-	"strings"
 
 	"golang.org/x/term"
 
+	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
 // World is the process in which a command line runs. Tests supply their own.
 type World struct {
-	Env
+	command.Env
 	Node []node.Option // extra options for servers, such as a simulated disk or clock
-}
-
-// Env holds the standard streams and the environment of a command.
-type Env struct {
-	In  io.Reader
-	Out io.Writer // for data
-	Err io.Writer // for all other messages
-
-	OutTerminal bool // Out is a terminal
-	ErrTerminal bool // Err is a terminal
-	Width       int  // terminal width in columns; 80 if unknown
-	Plain       bool // disable colors
-
-	Environ []string // in the format of os.Environ
-	Version string
-	Program string // path of this executable, for commands that start servers
-	Called  string // name by which it was invoked, for suggested commands
 }
 
 // Process returns the World of the current process.
 func Process(version string) World {
-	return World{Env: Env{
+	return World{Env: command.Env{
 		In: os.Stdin, Out: os.Stdout, Err: os.Stderr,
 		OutTerminal: term.IsTerminal(int(os.Stdout.Fd())),
 		ErrTerminal: term.IsTerminal(int(os.Stderr.Fd())),
@@ -64,16 +46,6 @@ func program() string {
 		return os.Args[0]
 	}
 	return found
-}
-
-// getenv returns the value of an environment variable, or fallback if it is unset or empty.
-func (e Env) getenv(name, fallback string) string {
-	for _, pair := range e.Environ {
-		if value, found := strings.CutPrefix(pair, name+"="); found && value != "" {
-			return value
-		}
-	}
-	return fallback
 }
 
 const defaultWidth = 80

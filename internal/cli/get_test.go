@@ -11,7 +11,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/base/text/yamltext"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -124,17 +123,5 @@ func TestExportAppliesToAnotherServer(t *testing.T) {
 	}
 	if again := mustRun(t, false, nil, "get", "-o", "yaml", "--addr", to).out; again != exported {
 		t.Errorf("the second server has:\n%s\nthe first has:\n%s", again, exported)
-	}
-}
-
-func TestExportNotesOmissions(t *testing.T) {
-	var out, notes bytes.Buffer
-	a := &app{Env: Env{Out: &out, Err: &notes}}
-	spec := []byte(`{"topic":"a","to":{"postgres":{"url":"postgres://u:***@db/shop","table":"t"}}}`)
-	if err := a.exportResources([]client.Resource{{Kind: "subscription", Name: "s", Paused: true, Spec: spec}}); err != nil {
-		t.Fatal(err)
-	}
-	if got := notes.String(); !strings.Contains(got, "to.postgres.url is redacted") || !strings.Contains(got, "paused") {
-		t.Errorf("got the notes %q", got)
 	}
 }

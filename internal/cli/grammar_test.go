@@ -10,12 +10,14 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/servecmd"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 func testParser(t *testing.T) *kong.Kong {
 	t.Helper()
-	parser, err := (&app{Env: Env{Out: io.Discard, Err: io.Discard}}).newParser()
+	parser, err := newParser(&command.App{Env: command.Env{Out: io.Discard, Err: io.Discard}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -92,8 +94,8 @@ func TestServeAcceptsFormerSettingFlags(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		serve := parsed.Selected().Target.Addr().Interface().(*serveCmd)
-		if c, err := serve.load(&app{}, nil); err != nil || c.MinFreeDisk != 1<<30 {
+		serve := parsed.Selected().Target.Addr().Interface().(*servecmd.ServeCmd)
+		if c, err := serve.Load(&command.App{}, nil); err != nil || c.MinFreeDisk != 1<<30 {
 			t.Errorf("%s: got %d, %v", flag, c.MinFreeDisk, err)
 		}
 	}
@@ -104,7 +106,7 @@ func TestHelpHidesFormerNames(t *testing.T) {
 	root := testParser(t).Model.Node
 	var help bytes.Buffer
 	walk(root, nil, func(path []string, _ *kong.Node) {
-		Run(t.Context(), append(path, "--help"), World{Env: Env{Out: &help, Err: &help}})
+		Run(t.Context(), append(path, "--help"), World{Env: command.Env{Out: &help, Err: &help}})
 	})
 	help.WriteString(fmt.Sprint(bashCompletion(root), fishCompletion(root), manual(root, "")))
 	text := strings.ReplaceAll(help.String(), `\-`, "-")

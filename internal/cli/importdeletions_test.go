@@ -38,11 +38,11 @@ func TestImportCopiesRecreatedStreams(t *testing.T) {
 
 	// A stream that was deleted in the copy afterward stays deleted, even if the file has more events from before that.
 	mustRun(t, false, nil, "append", "copy/k", "gesta.deleted", "--addr", addr)
-	late := command(t, false, strings.NewReader(whole+event("7", "A")), "import", "-", "--topic", "copy", "--addr", addr)
+	late := runCommand(t, false, strings.NewReader(whole+event("7", "A")), "import", "-", "--topic", "copy", "--addr", addr)
 	if late.code != 6 || !strings.Contains(late.err, "line 7 of") {
 		t.Errorf("an event for a deleted stream: exit code %d, %s", late.code, late.err)
 	}
-	if plain := command(t, false, nil, "append", "copy/k", "A", "--addr", addr); plain.code != 6 {
+	if plain := runCommand(t, false, nil, "append", "copy/k", "A", "--addr", addr); plain.code != 6 {
 		t.Errorf("a plain append: exit code %d, %s", plain.code, plain.err)
 	}
 }

@@ -11,7 +11,7 @@ import (
 func importCSV(t *testing.T, addr, table, flags string, code int, messages ...string) {
 	t.Helper()
 	args := append([]string{"import", "-", "--topic", "t", "--type", "T", "--key-from", "data.id", "--addr", addr}, strings.Fields(flags)...)
-	o := command(t, false, strings.NewReader(table), args...)
+	o := runCommand(t, false, strings.NewReader(table), args...)
 	if o.code != code {
 		t.Fatalf("%q %s: exit code %d, want %d: %s", table, flags, o.code, code, o.err)
 	}

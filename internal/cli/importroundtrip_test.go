@@ -1,8 +1,11 @@
 package cli
 
 import (
+	"bytes"
+	"compress/gzip"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -10,6 +13,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/cli/importcmd"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -99,7 +103,7 @@ func TestEditedFileIsNotImportedTwice(t *testing.T) {
 			want[fmt.Sprintf(`{"k":"k%d","n":%d}`, key, n)]++
 			return fmt.Sprintf(row, key, n)
 		}
-		for range 2*shortStream + 50 {
+		for range 2*importcmd.ShortStream + 50 {
 			lines = append(lines, newLine())
 		}
 		for round := range 3 {
@@ -110,7 +114,7 @@ func TestEditedFileIsNotImportedTwice(t *testing.T) {
 			i, j := random.IntN(len(lines)), random.IntN(len(lines))
 			lines[i], lines[j] = lines[j], lines[i]
 			for _, action := range []string{"stop", "skip"} {
-				o := command(t, false, strings.NewReader(header+strings.Join(lines, "\n")), "import", "-", "--topic", topic, "--type", "T", "--key-from", "data.k",
+				o := runCommand(t, false, strings.NewReader(header+strings.Join(lines, "\n")), "import", "-", "--topic", topic, "--type", "T", "--key-from", "data.k",
 					"--on-error", "skip", "--on-duplicate", action, "--addr", addr)
 				if stops := action == "stop" && round > 0; o.code != 0 && !(stops && strings.Contains(o.err, "pass --on-duplicate skip")) {
 					t.Fatalf("seed %d, round %d, %s: %s", seed, round, action, o.err)
@@ -156,5 +160,18 @@ func TestImportResumesAfterEarlierRelease(t *testing.T) {
 	o := mustRun(t, false, strings.NewReader(line+"\n"+line), "import", "-", "--topic", "t", "--type", "T", "--key-from", "data.k", "--addr", addr)
 	if !strings.Contains(o.err, "1 event imported, 1 already present") {
 		t.Error(o.err)
+	}
+}
+
+func TestCompressedTableFromPipe(t *testing.T) {
+	var table bytes.Buffer
+	z := gzip.NewWriter(&table)
+	_, err := z.Write([]byte("id\tn\na\t1\n"))
+	if err := errors.Join(err, z.Close()); err != nil {
+		t.Fatal(err)
+	}
+	o := mustRun(t, false, &table, "import", "-", "--topic", "t", "--key-from", "data.id", "--preview", "-o", "json")
+	if !strings.Contains(o.out, `{"line":2,"key":"a","type":"","data":{"id":"a","n":1}}`) {
+		t.Error(o.out)
 	}
 }

@@ -22,8 +22,10 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
-	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/compatcmd"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/codec"
 	"github.com/gesta-db/gesta/internal/compat/chiefofstate/cospb"
@@ -66,7 +68,7 @@ func newJournalFixture(t testing.TB) journalFixture {
 // run runs a command line with the Chief of State environment variables.
 func (o journalFixture) run(ctx context.Context, args ...string) outcome {
 	var out, err bytes.Buffer
-	w := World{Env: Env{Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: o.environ}}
+	w := World{Env: command.Env{Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: o.environ}}
 	code := Run(ctx, args, w)
 	return outcome{code, out.String(), err.String()}
 }
@@ -93,7 +95,7 @@ func TestImportJournal(t *testing.T) {
 	if got.code != 0 {
 		t.Fatalf("%+v", got)
 	}
-	var total journalTotals
+	var total compatcmd.JournalTotals
 	if err := json.Unmarshal([]byte(got.out), &total); err != nil {
 		t.Fatal(err)
 	}
@@ -155,7 +157,7 @@ func (o journalFixture) startReplacement(t *testing.T, dir string, writeSide int
 	go func() {
 		ended <- Run(ctx, []string{"as", "chief-of-state", "--probes", "127.0.0.1:0", "--grpc", "127.0.0.1:0",
 			"--http", "127.0.0.1:0",
-			"--data", dir}, World{Env: Env{Out: io.Discard, Err: output, Environ: environ}})
+			"--data", dir}, World{Env: command.Env{Out: io.Discard, Err: output, Environ: environ}})
 		output.Close()
 	}()
 	t.Cleanup(func() {

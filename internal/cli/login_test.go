@@ -9,13 +9,15 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
 // runWithEnv runs a command line with the given environment.
 func runWithEnv(t *testing.T, environ []string, in io.Reader, args ...string) outcome {
 	t.Helper()
 	var out, err bytes.Buffer
-	code := Run(t.Context(), args, World{Env: Env{In: in, Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: environ}})
+	code := Run(t.Context(), args, World{Env: command.Env{In: in, Out: &out, Err: &err, Width: 80, Version: "v0.0.0-test", Environ: environ}})
 	return outcome{code, out.String(), err.String()}
 }
 
@@ -23,12 +25,12 @@ func runWithEnv(t *testing.T, environ []string, in io.Reader, args ...string) ou
 func TestLoginSavesToken(t *testing.T) {
 	addr, home := testServer(t), t.TempDir()
 	environ := []string{"HOME=" + home, "AppData=" + home}
-	file := (&app{Env: Env{Environ: environ}}).credentialsFile()
+	file := (&command.App{Env: command.Env{Environ: environ}}).CredentialsFile()
 	o := runWithEnv(t, environ, strings.NewReader("gesta_marked\n"), "login", "--addr", addr)
 	if o.code != 0 || strings.Contains(o.out+o.err, "marked") {
 		t.Fatal(o)
 	}
-	stored, err := readCredentials(file)
+	stored, err := command.ReadCredentials(file)
 	if err != nil || len(stored.Tokens) != 1 || stored.Tokens[addr] != "gesta_marked" {
 		t.Error(stored, err)
 	}
@@ -43,7 +45,7 @@ func TestLoginSavesToken(t *testing.T) {
 	if o := runWithEnv(t, environ, strings.NewReader("gesta_other"), "login", "--addr", "127.0.0.1:1", "--timeout", "100ms"); o.code == 0 {
 		t.Error("a token was saved for an unreachable server")
 	}
-	if again, err := readCredentials(file); err != nil || len(again.Tokens) != 1 {
+	if again, err := command.ReadCredentials(file); err != nil || len(again.Tokens) != 1 {
 		t.Error(again, err)
 	}
 }
@@ -52,7 +54,7 @@ func TestLoginSavesToken(t *testing.T) {
 // token.
 func tokenSentTo(t *testing.T, environ []string, file, addr string) (token string, local bool, err error) {
 	t.Helper()
-	o, err := (&app{Env: Env{Environ: environ}}).clientOptions(remote{Addr: []string{addr}, TokenFile: file, Timeout: time.Second})
+	o, err := (&command.App{Env: command.Env{Environ: environ}}).ClientOptions(command.Remote{Addr: []string{addr}, TokenFile: file, Timeout: time.Second})
 	if err != nil {
 		return "", false, err
 	}

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/alecthomas/kong"
+
+	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
 type manCmd struct {
@@ -23,11 +25,11 @@ Example:
     gesta man ~/.local/share/man/man1 && man gesta-append`
 }
 
-func (c *manCmd) Run(a *app) error {
+func (c *manCmd) Run(a *command.App) error {
 	if err := os.MkdirAll(c.Dir, 0o755); err != nil {
 		return err
 	}
-	parser, err := a.newParser()
+	parser, err := newParser(a)
 	if err != nil {
 		return err
 	}

@@ -24,7 +24,7 @@ func TestMigrationFromChiefOfState(t *testing.T) {
 		}
 	}
 	chief, addr := startAsChiefOfState(t, "Chief of State API is not available yet", o.environ...)
-	if status := command(t, false, nil, "status", "--addr", addr); status.code != 0 || !strings.Contains(status.out, "no: the database in COS_DB_HOST has a Chief of State journal") {
+	if status := runCommand(t, false, nil, "status", "--addr", addr); status.code != 0 || !strings.Contains(status.out, "no: the database in COS_DB_HOST has a Chief of State journal") {
 		t.Errorf("%+v", status)
 	}
 	if got := o.run(t.Context(), "import-journal", "--addr", addr); got.code != 0 {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
@@ -17,9 +18,9 @@ import (
 // therefore not available to commands.
 
 // runner is a command that can be run, as opposed to a group of commands.
-type runner interface{ Run(*app) error }
+type runner interface{ Run(*command.App) error }
 
-// serverRunner is a command that starts a server: serveCmd, or a command that embeds it.
+// serverRunner is a command that starts a server: ServeCmd, or a command that embeds it.
 type serverRunner interface{ SetNodeOptions([]node.Option) }
 
 // runnerOf returns the command of a node, or nil if it only groups other commands.

@@ -5,19 +5,21 @@ import (
 	"io"
 	"math/rand/v2"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/alecthomas/kong"
 
+	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
 // TestParseMatchesKong compares parse with kong's own Parse, on random command lines for every command.
 func TestParseMatchesKong(t *testing.T) {
 	testkit.Slow(t, "builds over a thousand parsers")
-	a := &app{Env: Env{Out: io.Discard, Err: io.Discard}}
-	whole, err := a.newParser()
+	a := &command.App{Env: command.Env{Out: io.Discard, Err: io.Discard}}
+	whole, err := newParser(a)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -27,8 +29,8 @@ func TestParseMatchesKong(t *testing.T) {
 	visit = func(n *kong.Node, path []string) {
 		for round := range 6 {
 			args := randomArgs(r, n, path, round)
-			ours, err1 := a.newParserFor(args[0])
-			theirs, err2 := a.newParserFor(args[0])
+			ours, err1 := newParserFor(a, args[0])
+			theirs, err2 := newParserFor(a, args[0])
 			if err1 != nil || err2 != nil {
 				t.Fatal(err1, err2)
 			}
@@ -92,7 +94,7 @@ func randomArgs(r *rand.Rand, n *kong.Node, path []string, round int) []string {
 
 // TestGrammarUsesOnlySupportedFeatures rejects the features of kong that parse ignores.
 func TestGrammarUsesOnlySupportedFeatures(t *testing.T) {
-	parser, err := (&app{}).newParser()
+	parser, err := newParser(&command.App{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -124,4 +126,12 @@ func TestGrammarUsesOnlySupportedFeatures(t *testing.T) {
 		}
 		return next(nil)
 	})
+}
+
+func TestJoinRelativeTimes(t *testing.T) {
+	got := joinRelativeTimes([]string{"read", "t", "--from", "-2h", "--from", "--limit", "--from", "5", "--", "--from", "-1h"})
+	want := []string{"read", "t", "--from=-2h", "--from", "--limit", "--from", "5", "--", "--from", "-1h"}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %q", got)
+	}
 }

@@ -8,13 +8,14 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
 // Reference returns the contents of docs/reference/cli.md. It is generated from the parser's grammar and covers every
 // command, argument and flag.
 func Reference() (string, error) {
-	parser, err := kong.New(newGrammar(), kong.Name("gesta"), groups, kong.Bind(&app{}))
+	parser, err := kong.New(newGrammar(), kong.Name("gesta"), groups, kong.Bind(&command.App{}))
 	if err != nil {
 		return "", err
 	}
@@ -48,8 +49,8 @@ var commonFlags = []string{"addr", "tls", "tls-ca", "token-file", "timeout", "ou
 // exitCodes writes the rows of the common flags table, followed by the table of exit codes.
 func exitCodes(b *strings.Builder) {
 	var flags struct {
-		Remote remote `embed:""`
-		Output output `embed:""`
+		Remote command.Remote     `embed:""`
+		Output command.OutputFlag `embed:""`
 	}
 	parser := kong.Must(&flags)
 	for _, f := range parser.Model.Flags {
@@ -62,12 +63,12 @@ func exitCodes(b *strings.Builder) {
 	for _, row := range errs.Table() {
 		byExit[row.Exit] = append(byExit[row.Exit], fmt.Sprintf("[%s](errors.md#%s)", row.Code, row.Code))
 	}
-	for exit := 1; exit < exitInterrupted; exit++ {
+	for exit := 1; exit < command.ExitInterrupted; exit++ {
 		if codes := byExit[exit]; len(codes) > 0 {
 			fmt.Fprintf(b, "| %d | %s |\n", exit, strings.Join(codes, ", "))
 		}
 	}
-	fmt.Fprintf(b, "| %d | none (interrupted by Ctrl-C) |\n\n", exitInterrupted)
+	fmt.Fprintf(b, "| %d | none (interrupted by Ctrl-C) |\n\n", command.ExitInterrupted)
 	b.WriteString("`gesta serve` also exits with 2 if a setting is invalid. The Go runtime uses exit code 2 for a crash as well; in that case the output starts with `panic:` or `fatal error:`.\n\n")
 }
 

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/display"
 	"github.com/gesta-db/gesta/internal/node"
 )
 
@@ -40,18 +42,18 @@ type outcome struct {
 	out, err string
 }
 
-// command runs a command line in this process. If terminal is true, standard output is treated as a terminal.
-func command(t *testing.T, terminal bool, in io.Reader, args ...string) outcome {
+// runCommand runs a command line in this process. If terminal is true, standard output is treated as a terminal.
+func runCommand(t *testing.T, terminal bool, in io.Reader, args ...string) outcome {
 	t.Helper()
 	var out, err bytes.Buffer
-	w := World{Env: Env{In: in, Out: &out, Err: &err, OutTerminal: terminal, ErrTerminal: false, Width: 80, Version: "v0.0.0-test"}}
+	w := World{Env: command.Env{In: in, Out: &out, Err: &err, OutTerminal: terminal, ErrTerminal: false, Width: 80, Version: "v0.0.0-test"}}
 	code := Run(t.Context(), args, w)
 	return outcome{code, out.String(), err.String()}
 }
 
 func mustRun(t *testing.T, terminal bool, in io.Reader, args ...string) outcome {
 	t.Helper()
-	o := command(t, terminal, in, args...)
+	o := runCommand(t, terminal, in, args...)
 	if o.code != 0 {
 		t.Fatalf("gesta %s: exit code %d\n%s", strings.Join(args, " "), o.code, o.err)
 	}
@@ -72,8 +74,8 @@ func TestTerminalShowsAPage(t *testing.T) {
 	mustRun(t, false, numbered(250), "import", "-", "--topic", "t", "--addr", addr)
 
 	first := mustRun(t, true, nil, "read", "t", "--addr", addr)
-	if n := strings.Count(first.out, "\n"); n != pageRows+1 {
-		t.Errorf("%d lines on a terminal, want a header and %d rows", n, pageRows)
+	if n := strings.Count(first.out, "\n"); n != display.PageRows+1 {
+		t.Errorf("%d lines on a terminal, want a header and %d rows", n, display.PageRows)
 	}
 	_, token, found := strings.Cut(first.err, "--from ")
 	token, _, _ = strings.Cut(token, " ")
@@ -117,7 +119,7 @@ func TestEventDataIsEscapedForTerminals(t *testing.T) {
 	mustRun(t, false, strings.NewReader(evil), "append", "t/k"+"\u202e", "Red\u0085", "-", "--addr", addr, "--meta", "m=\x1b[0m")
 	for _, args := range [][]string{{"read", "t"}, {"read", "t", "-o", "json"}, {"streams", "list", "t"}, {"streams", "list", "t", "-o", "json"},
 		{"append", "t/\x1b[31m", "T\u202e", "--expect", "4"}, {"read", "\x1b[31m"}, {"\x1b[31m"}} {
-		o := command(t, true, nil, append(args, "--addr", addr)...)
+		o := runCommand(t, true, nil, append(args, "--addr", addr)...)
 		for _, line := range strings.Split(o.out+o.err, "\n") {
 			if !usertext.IsVisible(line) {
 				t.Errorf("gesta %q printed %q", args, line)
@@ -139,7 +141,7 @@ func follow(t *testing.T, args ...string) *following {
 	r, w := io.Pipe()
 	f := &following{lines: bufio.NewScanner(r), end: cancel, done: make(chan int, 1)}
 	go func() {
-		f.done <- Run(ctx, args, World{Env: Env{Out: w, Err: io.Discard, Width: 80}})
+		f.done <- Run(ctx, args, World{Env: command.Env{Out: w, Err: io.Discard, Width: 80}})
 		w.Close()
 	}()
 	t.Cleanup(cancel)
@@ -228,14 +230,14 @@ func TestInterruptedImportReportsProgress(t *testing.T) {
 	ended := make(chan int)
 	var out bytes.Buffer
 	go func() {
-		ended <- Run(ctx, []string{"import", "-", "--topic", "t", "--addr", addr}, World{Env: Env{In: in, Out: &out, Err: stderr, Width: 80}})
+		ended <- Run(ctx, []string{"import", "-", "--topic", "t", "--addr", addr}, World{Env: command.Env{In: in, Out: &out, Err: stderr, Width: 80}})
 	}()
 	if _, err := io.Copy(feeder, numbered(3)); err != nil {
 		t.Fatal(err)
 	}
 	<-stderr.seen
 	interrupt()
-	if code := <-ended; code != exitInterrupted {
+	if code := <-ended; code != command.ExitInterrupted {
 		t.Errorf("exit code %d", code)
 	}
 	if text := stderr.String(); !strings.Contains(text, "interrupted: run the same import again") || !strings.Contains(text, " imported, 0 already present") {
@@ -277,7 +279,7 @@ func TestOversizeLineStopsBeforeTheRest(t *testing.T) {
 	addr := testServer(t)
 	great := fmt.Sprintf(`{"specversion":"1.0","source":"s","type":"T","subject":"k","data":"%s"}`+"\n", strings.Repeat("x", 2<<20))
 	lines := io.MultiReader(numbered(3), strings.NewReader(great), numbered(5))
-	o := command(t, false, lines, "import", "-", "--topic", "t", "--addr", addr)
+	o := runCommand(t, false, lines, "import", "-", "--topic", "t", "--addr", addr)
 	if o.code != 2 || !strings.Contains(o.err, "too_large: line 4 of standard input") {
 		t.Errorf("exit code %d, %s", o.code, o.err)
 	}
@@ -290,7 +292,7 @@ func TestServerStopsOnSignalDuringStartup(t *testing.T) {
 	ctx, interrupt := context.WithCancel(t.Context())
 	interrupt()
 	var stderr bytes.Buffer
-	w := World{Env: Env{Out: io.Discard, Err: &stderr, Width: 80}}
+	w := World{Env: command.Env{Out: io.Discard, Err: &stderr, Width: 80}}
 	if code := Run(ctx, []string{"serve", "--data", filepath.Join(t.TempDir(), "data"), "--grpc", "127.0.0.1:0", "--http", "127.0.0.1:0"}, w); code != 0 {
 		t.Errorf("exit code %d, output %s", code, &stderr)
 	}
@@ -306,7 +308,7 @@ func TestImportIsIdempotentBeyondDeduplicationWindow(t *testing.T) {
 	}
 	defer n.Close(context.Background())
 	load := func(topic string, lines io.Reader) string {
-		return command(t, false, lines, "import", "-", "--topic", topic, "--addr", n.Addr()).err
+		return runCommand(t, false, lines, "import", "-", "--topic", topic, "--addr", n.Addr()).err
 	}
 	load("t", numbered(100))
 	mustRun(t, false, nil, "append", "t/k1", "Else", "--addr", n.Addr())

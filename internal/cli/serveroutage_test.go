@@ -1,7 +1,6 @@
 package cli
 
 import (
-	"bytes"
 	"context"
 	"io"
 	"path/filepath"
@@ -9,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -59,7 +59,7 @@ func run(t *testing.T, in io.Reader, awaited string, args ...string) *running {
 		ended: make(chan int, 1),
 	}
 	go func() {
-		r.ended <- Run(t.Context(), args, World{Env: Env{In: in, Out: r.out, Err: r.err, Width: 80}})
+		r.ended <- Run(t.Context(), args, World{Env: command.Env{In: in, Out: r.out, Err: r.err, Width: 80}})
 		if pipe, ok := in.(io.Closer); ok {
 			_ = pipe.Close() // unblocks any writer
 		}
@@ -101,7 +101,7 @@ func TestFollowerWaitsForTopicAndServer(t *testing.T) {
 	addr := server.config.GRPC
 	r := run(t, nil, "lost its connection", "read", "t", "--follow", "--from", "end", "--cursor", "c", "-o", "json", "--addr", addr)
 	for seen := false; !seen; { // repeat, because the follower may have started after the first event
-		if command(t, false, nil, "append", "t/k", "First", "{}", "--addr", addr).code != 0 {
+		if runCommand(t, false, nil, "append", "t/k", "First", "{}", "--addr", addr).code != 0 {
 			t.Fatal("failed to create the topic")
 		}
 		select {
@@ -140,24 +140,5 @@ func TestCursorAdvancesPastFilteredEvents(t *testing.T) {
 			t.Errorf("%v: %s", how, got)
 		}
 		mustRun(t, false, nil, "cursors", "delete", "c", "--addr", addr)
-	}
-}
-
-func TestOutageTimer(t *testing.T) {
-	ctx, cancel := context.WithCancelCause(t.Context())
-	p := &outageTimer{timeout: time.Nanosecond, cancel: cancel}
-	p.end()
-	p.begin("the reason")
-	<-ctx.Done()
-	if err := context.Cause(ctx); err == nil || !strings.Contains(err.Error(), "the reason") {
-		t.Error(err)
-	}
-}
-
-func TestOutageLoggerIsEnabled(t *testing.T) {
-	var output bytes.Buffer
-	a := &app{Env: Env{Err: &output}}
-	if !(outageLogger{a}).Enabled(t.Context(), 0) {
-		t.Error("the outage logger is not enabled")
 	}
 }

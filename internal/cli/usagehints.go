@@ -1,32 +1,14 @@
 package cli
 
 import (
-	"encoding/json"
+	"errors"
 	"strings"
 
+	"github.com/alecthomas/kong"
+
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
 )
-
-// checkArgOrder rejects the arguments of append and send if they are clearly in the wrong order. It accepts names that
-// are unusual but could be intended.
-func checkArgOrder(first, second, example string) error {
-	var wrong string
-	switch begins := strings.HasPrefix(second, "{") || strings.HasPrefix(second, "["); {
-	case begins && json.Valid([]byte(second)):
-		wrong = "the second argument is JSON, but the data must come last"
-	case strings.Contains(second, "/") && !isTopic(first) && isTopic(second):
-		wrong = second + " must come before " + first
-	default:
-		return nil
-	}
-	return withHint(errs.New(errs.Invalid, "arguments are in the wrong order: %s", wrong), "example: "+example)
-}
-
-// isTopic reports whether the part of name before any slash is a valid topic name.
-func isTopic(name string) bool {
-	topic, _, _ := strings.Cut(name, "/")
-	return topic != "" && strings.Trim(topic, "abcdefghijklmnopqrstuvwxyz0123456789._-") == ""
-}
 
 // foreignFlags lists flags that users may know from other tools, with the Gesta equivalent of each.
 var foreignFlags = []struct{ command, flag, instead string }{
@@ -73,4 +55,25 @@ func wrapLine(text string) (lines []string) {
 		lines, text = append(lines, text[:at]), text[at+1:]
 	}
 	return append(lines, text)
+}
+
+// usageError wraps a parser error with the invalid code and usage hints.
+func usageError(err error) error {
+	coded := errs.New(errs.Invalid, "%w", err)
+	var parse *parseError
+	if !errors.As(err, &parse) {
+		return command.WithHint(coded, `run "gesta --help" for a list of commands`)
+	}
+	if parse.context.Selected() == nil {
+		return command.WithHint(coded, append(parseHints(parse), `run "gesta --help" for usage`)...)
+	}
+	return command.WithHint(coded, append(parseHints(parse), `run "gesta `+commandPath(parse.context.Selected())+` --help" for usage`)...)
+}
+
+// commandPath returns a command's full name without "gesta", for example "topics create".
+func commandPath(n *kong.Node) string {
+	if n.Parent == nil || n.Parent.Type == kong.ApplicationNode {
+		return n.Name
+	}
+	return commandPath(n.Parent) + " " + n.Name
 }

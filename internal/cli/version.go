@@ -3,10 +3,12 @@ package cli
 import (
 	"fmt"
 	"runtime"
+
+	"github.com/gesta-db/gesta/internal/cli/command"
 )
 
 type versionCmd struct {
-	output `embed:""`
+	command.OutputFlag `embed:""`
 }
 
 // versionJSON is the JSON output of gesta version.
@@ -17,10 +19,10 @@ type versionJSON struct {
 	Arch    string `json:"arch"`
 }
 
-func (c *versionCmd) Run(a *app) error {
+func (c *versionCmd) Run(a *command.App) error {
 	v := versionJSON{a.Version, runtime.Version(), runtime.GOOS, runtime.GOARCH}
-	if c.json() {
-		return a.printJSON(v)
+	if c.JSON() {
+		return a.PrintJSON(v)
 	}
 	_, err := fmt.Fprintf(a.Out, "gesta %s (%s, %s/%s)\n", v.Version, v.Go, v.OS, v.Arch)
 	return err

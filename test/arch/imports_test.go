@@ -72,7 +72,7 @@ func TestCheckImport(t *testing.T) {
 		{"internal/compat/other", module + "internal/server/rpc", false, true},
 		{"internal/compat/other", module + "internal/node", false, false},
 		{"internal/compat/other", "google.golang.org/grpc/metadata", false, true},
-		{"internal/cli", module + "internal/compat/other", false, true},
+		{"internal/cli/compatcmd", module + "internal/compat/other", false, true},
 		{"internal/node", module + "internal/compat/other", false, false},
 		{"internal/base/errs", module + "internal/base/clock", false, false},
 		{"internal/base/vfs/crashfs", module + "internal/base/vfs", false, true},

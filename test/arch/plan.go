@@ -254,17 +254,32 @@ var plan = map[string]rule{
 	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
 	"internal/backup/restore": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/node", "internal/inspect", "internal/retention",
 		"internal/cluster/meta", "internal/shard", "internal/replica", "internal/seglog", "internal/index", "internal/event", "internal/resource"}},
-	"internal/cli/bench":   {layer: layerTop, imports: []string{".", "client"}},
+	"internal/cli/bench":   {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/demo":    {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/tabular": {layer: layerTop},
 	// localcluster runs the binary and uses only its public interfaces.
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
-	"internal/cli": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/backup/restore",
-		"internal/cli/localcluster", "internal/node", "internal/inspect", "internal/cli/bench", "internal/cli/demo", "internal/cli/tabular", "internal/server/console", "client", "client/conformance", "internal/entity/handler/webhook",
-		"internal/action", "internal/auth/authz", "internal/schema", "internal/schema/registry",
-		"internal/subscription", "internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/resource", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres", "internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite", "internal/subscription/sink/postgres", "internal/subscription/sink/mysql", "internal/subscription/sink/sqlite", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/base/redact", "internal/compat/...",
-		"internal/backup/objects", "internal/backup/objects/s3"}},
-	"internal/cli/scripts": {layer: layerTop, imports: []string{"internal/cli", "internal/node", "client"}}, // CLI tests
+	"internal/cli/display":      {layer: layerTop},
+	"internal/cli/command":      {layer: layerTop, imports: []string{"client", "internal/cli/display", "internal/node"}},
+	"internal/cli/accesscmd":    {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/resource"}},
+	"internal/cli/backupcmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/backup/objects", "internal/backup/objects/s3",
+		"internal/backup/repository", "internal/backup/restore", "internal/inspect", "internal/node", "internal/resource", "internal/base/redact"}},
+	"internal/cli/benchcmd":    {layer: layerTop, imports: []string{".", "internal/cli/command", "internal/cli/display", "internal/cli/bench", "internal/cli/localcluster"}},
+	"internal/cli/clustercmd":  {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/action"}},
+	"internal/cli/compatcmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/resource"}},
+	"internal/cli/entitycmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook"}},
+	"internal/cli/eventcmd":    {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/importcmd", "internal/resource"}},
+	"internal/cli/importcmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/tabular", "internal/resource", "internal/schema"}},
+	"internal/cli/resourcecmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/auth/authz", "internal/resource", "internal/schema", "internal/schema/registry"}},
+	"internal/cli/servecmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/backupcmd", "internal/cli/clustercmd",
+		"internal/cli/importcmd", "internal/cli/demo", "internal/cli/localcluster", "internal/node", "internal/server/console", "internal/resource", "internal/base/redact",
+		"internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres",
+		"internal/subscription", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/subscription/sink/mysql",
+		"internal/subscription/sink/postgres", "internal/subscription/sink/sqlite", "internal/compat/...",
+		"internal/mirror/postgres", "internal/mirror/mysql", "internal/mirror/sqlite"}},
+	"internal/cli": {layer: layerTop, imports: []string{"internal/cli/command", "internal/cli/display", "internal/cli/accesscmd", "internal/cli/backupcmd",
+		"internal/cli/benchcmd", "internal/cli/clustercmd", "internal/cli/compatcmd", "internal/cli/entitycmd", "internal/cli/eventcmd",
+		"internal/cli/importcmd", "internal/cli/resourcecmd", "internal/cli/servecmd", "internal/node"}},
 	"test/sim": {layer: layerTop, imports: []string{"internal/cluster", "internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event",
 		"internal/base/vfs/crashfs", "internal/base/vfs/faultfs",
 		"internal/backup", "internal/backup/repository", "internal/backup/objects/memstore"}},
@@ -341,9 +356,9 @@ var restrictedImports = map[string][]string{
 	"google.golang.org/grpc":        {"api/gesta/v1", "api/gesta/peer/v1", "client", "client/conformance", "internal/server/admin", "internal/server/rpc", "internal/server/grpc", "internal/cluster/transport", "internal/compat/...", "internal/node", "test/apps/...", "bench/cosbench"},
 	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/server/otlp"},
-	"github.com/alecthomas/kong":    {"internal/cli", "cmd/gesta"},
-	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
-	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/backup/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
+	"github.com/alecthomas/kong":    {"internal/cli", "internal/cli/eventcmd", "internal/cli/servecmd"},
+	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli/resourcecmd", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
+	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/backup/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
 	"github.com/twmb/franz-go":        {"internal/connector/kafka/...", "internal/subscription/sink/kafka", "internal/source/kafka", "internal/source/backed/writer"},
@@ -376,8 +391,6 @@ var upwardTestImports = map[string][]string{
 	"internal/cluster/meta":  {"internal/gateway/gatewaytest"},
 	"client":                 {"internal/base/errs", "internal/base/limits"},
 	"internal/source/backed": {"internal/connector/kafka", "internal/connector/kafka/kafkatest"},
-	"internal/cli/bench":     {"internal/node"},
-	"internal/cli/demo":      {"internal/node"},
 
 	"internal/entity/handler/webhook": {"client/conformance"}, // runs the handler scripts over HTTP
 
@@ -387,7 +400,7 @@ var upwardTestImports = map[string][]string{
 	"internal/compat/chiefofstate/readiness": {"internal/node"},         // tests the probes and delayed servers on a real node
 	"internal/compat/chiefofstate/readside":  {"internal/node"},         // tests read sides on a real node
 	"internal/compat/chiefofstate/writeside": {"internal/node"},         // tests the server on a real node
-	"internal/cli/scripts":                   {"examples/bank/account"}, // a handler to receive commands
+	"internal/cli":                           {"examples/bank/account"}, // a handler to receive commands
 
 	"internal/compat/goethe": {"internal/cli", "internal/node"}, // uses a real node and kills the binary
 	"internal/compat/bkes":   {"internal/cli"},                  // runs the binary with a broker

@@ -26,10 +26,10 @@ func execute(t *testing.T, program string, env []string, stdin string, args ...s
 	t.Helper()
 	var stdout, stderr bytes.Buffer
 	if program == inProcess {
-		exit := cli.Run(t.Context(), withAddrFlag(args, env), cli.World{
-			In: strings.NewReader(stdin), Out: &stdout, Err: &stderr,
-			Width: 100, Environ: env, Version: currentVersion, Called: currentName,
-		})
+		var w cli.World
+		w.In, w.Out, w.Err = strings.NewReader(stdin), &stdout, &stderr
+		w.Width, w.Environ, w.Version, w.Called = 100, env, currentVersion, currentName
+		exit := cli.Run(t.Context(), withAddrFlag(args, env), w)
 		return result{stdout.String(), stderr.String(), exit}
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), testTimeout)

@@ -1,0 +1,198 @@
+package backupcmd
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/backup/repository"
+	"github.com/gesta-db/gesta/internal/backup/restore"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/usertext"
+	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/node"
+)
+
+type backupRestoreCmd struct {
+	From     string `name:"from" required:"" placeholder:"LOCATION" help:"Directory or s3://BUCKET/PREFIX of the backup."`
+	At       string `name:"at" required:"" placeholder:"latest|TIME|NAME" help:"What to restore: latest, a time with a zone (2026-03-01T14:30:00Z), or the name of a restore point."`
+	Data     string `name:"data" required:"" placeholder:"DIR" help:"Data directory to create. It must be new or empty, or contain an interrupted restore."`
+	Timeline string `name:"timeline" placeholder:"ID" help:"Timeline to restore. Required if several match --at."`
+	Yes      bool   `name:"yes" help:"Perform the restore. Without this flag, the command only prints its plan."`
+
+	KeepTokens          bool   `name:"keep-tokens" xor:"tokens" help:"Keep the tokens of the newest checkpoint valid. If there are any, either this flag or --drop-tokens is required."`
+	DropTokens          bool   `name:"drop-tokens" xor:"tokens" help:"Revoke all tokens."`
+	AllowReachableNodes bool   `name:"allow-reachable-nodes" help:"Proceed even if a node of the backed-up cluster is reachable. This results in two separate clusters."`
+	EachShardLatest     bool   `name:"each-shard-latest" xor:"lag" help:"With --at latest, restore all that the backup has of each shard, although the shards may then end at different times."`
+	AcceptShardLag      bool   `name:"accept-shard-lag" xor:"lag" help:"With --at latest, restore all shards to the same time even if one is more than a minute behind."`
+	SkipErasuresAfter   string `name:"skip-erasures-after" placeholder:"TIME" help:"Do not repeat the erasures that were requested after this time. This undoes a mistaken erasure."`
+	EraseBlockedStreams bool   `name:"erase-blocked-streams" help:"If an erased event cannot be erased by itself at the restored time, erase its whole stream."`
+	KeepBlockedEvents   bool   `name:"keep-blocked-events" help:"If an erased event cannot be erased by itself at the restored time, keep it."`
+
+	repositoryAccess   `embed:""`
+	command.OutputFlag `embed:""`
+}
+
+// Help returns the detailed help for gesta backup restore.
+func (backupRestoreCmd) Help() string {
+	return `Builds the data directory of a new single-node cluster, which other nodes can then join. The command needs no server. If
+it is interrupted, run it again; no node starts in the directory until it has completed.
+
+- Every shard starts a new history, so positions beyond the restored events are rejected.
+
+- Erasures that were requested after the restored time are repeated before the node is ready. Deletions are not.
+
+- Tokens, blocked subjects, access rules and issuers come from the newest checkpoint, so a revoked token stays revoked.
+
+- Subscriptions, timers, sources, retention and backups stay paused until you resume them.
+
+Secrets, TLS keys and admin.token are not part of a backup.
+
+Examples:
+
+    gesta backup restore --from /mnt/backup --at latest --data /var/lib/gesta
+    gesta backup restore --from s3://acme/gesta --key-file backup.key --at 2026-03-01T14:30:00Z --data /var/lib/gesta --yes`
+}
+
+// request converts the flags.
+func (c *backupRestoreCmd) request() (q restore.Request, err error) {
+	q = restore.Request{
+		Timeline: c.Timeline, FS: vfs.OS(), Dir: c.Data, Recovery: node.Recovery{AllowReachableNodes: c.AllowReachableNodes},
+		AcceptShardLag: c.AcceptShardLag, EraseBlockedStreams: c.EraseBlockedStreams, KeepBlockedEvents: c.KeepBlockedEvents,
+	}
+	switch {
+	case c.KeepTokens:
+		q.Recovery.Tokens = node.KeepTokens
+	case c.DropTokens:
+		q.Recovery.Tokens = node.DropTokens
+	}
+	if c.SkipErasuresAfter != "" {
+		if q.SkipErasuresAfter, err = time.Parse(time.RFC3339Nano, c.SkipErasuresAfter); err != nil {
+			return q, errs.New(errs.Invalid, "--skip-erasures-after is %.80q; it must be a time with a zone, such as 2026-03-01T14:30:00Z", c.SkipErasuresAfter).With("field", "skip-erasures-after")
+		}
+	}
+	q.Target, err = restore.ParseTarget(c.At)
+	q.Target.EachShardLatest = c.EachShardLatest
+	return q, err
+}
+
+func (c *backupRestoreCmd) Run(a *command.App) error {
+	q, err := c.request()
+	if err != nil {
+		return err
+	}
+	return c.withRepository(a, c.From, func(repo *repository.Repository) error {
+		plan, err := restore.Prepare(a.Ctx, repo, q)
+		if err != nil {
+			return err
+		}
+		if err := c.printPlan(a, plan); err != nil {
+			return err
+		}
+		if missing := plan.MissingChoices(); len(missing) > 0 {
+			var others []string
+			for _, err := range missing[1:] {
+				others = append(others, errs.As(err).Message)
+			}
+			return command.WithHint(missing[0], others...)
+		}
+		if !c.Yes {
+			return errs.New(errs.Invalid, "nothing was restored; review the plan, and add --yes to confirm")
+		}
+		return c.run(a, plan)
+	})
+}
+
+// run carries out a plan and reports the next step.
+func (c *backupRestoreCmd) run(a *command.App, plan *restore.Plan) error {
+	line := command.StartProgress(a.Env, "restoring", "MiB")
+	result, err := plan.Run(a.Ctx, func(bytes int64) { line.Set(bytes>>20, float64(bytes)/float64(max(plan.Bytes, 1))) })
+	elapsed := line.Finish()
+	if a.Ctx.Err() != nil && err != nil {
+		return command.WithHint(a.Ctx.Err(), "the restore is incomplete; run the same command again to continue it")
+	}
+	if err != nil {
+		return err
+	}
+	for _, topic := range result.InferredTopics {
+		a.Note("warning: no checkpoint describes topic %s, so it has default settings and the shards that contain its events", topic)
+	}
+	a.Note("restored %s to %s; %s", display.Count(uint64(len(plan.Shards)), "shard"), restoreTime(plan.Time), display.SecondsText(elapsed))
+	a.Note("start the node with \"gesta serve --data %s\"", usertext.ShellWord(c.Data))
+	a.Note("%s", node.RecoveryNotice)
+	return nil
+}
+
+// printPlan prints a plan in full, regardless of the terminal's width.
+func (c *backupRestoreCmd) printPlan(a *command.App, p *restore.Plan) error {
+	if c.JSON() {
+		return a.PrintJSON(p)
+	}
+	pairs := []string{"timeline", p.Timeline, "restore to", restoreTime(p.Time)}
+	for _, s := range p.Shards {
+		pairs = append(pairs, fmt.Sprintf("shard %d", s.Number), cutText(s))
+	}
+	if p.ShardLag > 0 {
+		pairs = append(pairs, "discarded", fmt.Sprintf("%s of writes, because one shard's backup is that far behind", p.ShardLag.Round(time.Second)))
+	}
+	erasures := display.Thousands(uint64(len(p.Erasures))) + " to repeat"
+	if p.SkippedErasures > 0 {
+		erasures += ", " + display.Thousands(uint64(p.SkippedErasures)) + " skipped"
+	}
+	pairs = append(pairs, "erasures", erasures)
+	for _, e := range p.Erasures {
+		pairs = append(pairs, "", erasureText(p, e))
+	}
+	if p.DamagedCheckpoint != "" {
+		pairs = append(pairs, "warning", p.DamagedCheckpoint+" is missing or corrupt; an erasure or revocation that only it records is not repeated")
+	}
+	if !p.ResourcesTime.IsZero() {
+		pairs = append(pairs, "warning", "the backup has no checkpoint near that time, so schemas and other resources are restored as of "+restoreTime(p.ResourcesTime)+"; apply later changes again")
+	}
+	if len(p.Tokens) > 0 {
+		pairs = append(pairs, "tokens", strings.Join(p.Tokens, ", ")+" (from the newest checkpoint)")
+	}
+	if len(p.KafkaTopics) > 0 {
+		pairs = append(pairs, "Kafka-backed", strings.Join(p.KafkaTopics, ", "),
+			"", "when resumed, they read all later events from Kafka again; a restore cannot undo those",
+			"", "the first append fences the original cluster, which can then no longer write to Kafka")
+	}
+	pairs = append(pairs, "disk space", display.BytesText(uint64(p.Bytes))+" for the logs, plus their index")
+	if p.Resumes {
+		pairs = append(pairs, "directory", "contains an interrupted restore, which is continued")
+	}
+	return a.PrintDetails(command.OutputFlag{}, pairs...)
+}
+
+// cutText describes where a shard ends and what the backup has beyond that.
+func cutText(s restore.Shard) string {
+	text := fmt.Sprintf("up to offset %d", s.LastOffset)
+	if s.BackedUpOffset > s.LastOffset {
+		text += fmt.Sprintf("; omits offsets %d to %d, recorded until %s", s.LastOffset+1, s.BackedUpOffset, restoreTime(s.BackedUpTime))
+	}
+	if s.ClockAhead {
+		text += "; cut at a checkpoint, because its recorded times were in the future"
+	}
+	return text
+}
+
+// erasureText describes an erasure of a plan.
+func erasureText(p *restore.Plan, e restore.Erasure) string {
+	text := e.Topic + "/" + e.Key
+	if e.Event != "" {
+		text += " event " + e.Event
+	}
+	text += ", requested " + restoreTime(e.Requested)
+	switch {
+	case p.ErasesStream(e):
+		text += "; the whole stream is erased, because " + e.Blocked
+	case e.Blocked != "":
+		text += "; BLOCKED, because " + e.Blocked
+	}
+	if e.Source != "" {
+		text += "; source " + e.Source + " may ingest it again, so erase it again once the source has caught up"
+	}
+	return text
+}

@@ -1,0 +1,3 @@
+// Package benchcmd implements "gesta bench". It defines the flags and prints the results; package bench runs the
+// workloads.
+package benchcmd

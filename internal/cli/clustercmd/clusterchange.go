@@ -1,0 +1,279 @@
+package clustercmd
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/display"
+)
+
+// clusterChange is the JSON output of the commands that change the cluster.
+type clusterChange struct {
+	NodeID string  `json:"node_id"`
+	Done   string  `json:"done"`
+	Shard  *uint32 `json:"shard,omitempty"`
+}
+
+// change makes a cluster change by calling do, and prints message or, with -o json, result. If until is not nil, change
+// then polls the cluster status until that function reports completion. The string that until returns describes what is
+// still pending.
+func change(a *command.App, r command.Remote, o command.OutputFlag, result clusterChange, message string, do func(*client.Client) error, until func(client.ClusterStatus) (done bool, what string)) error {
+	server, err := a.Connect(r)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	if err := do(server); err != nil {
+		return nodeHint(a, err)
+	}
+	if !o.JSON() {
+		a.Note("%s", message)
+	}
+	if until != nil {
+		last, err := await(a, server, o, until)
+		switch removed := result.Done == "removed" && last == result.NodeID; {
+		// the node stopped because it was removed
+		case err != nil && removed && client.CodeOf(err) == client.CodeUnavailable && a.Ctx.Err() == nil:
+			a.Note("node %s has stopped and no other node is reachable. The change continues in the background; to check its progress, run: gesta cluster status --addr HOST:PORT", last)
+		case err != nil:
+			return err
+		}
+	}
+	if o.JSON() {
+		return a.PrintJSON(result)
+	}
+	return nil
+}
+
+// awaitInterval is how often the cluster status is polled. Nodes report their health once a second.
+const awaitInterval = 200 * time.Millisecond
+
+// await polls until a change is complete, and prints the pending condition whenever it changes. It returns the ID of
+// the node that responded last.
+func await(a *command.App, server *client.Client, o command.OutputFlag, until func(client.ClusterStatus) (bool, string)) (last string, err error) {
+	tick := time.NewTicker(awaitInterval)
+	defer tick.Stop()
+	for lastPending := ""; ; {
+		s, err := server.Cluster(a.Ctx)
+		if err != nil {
+			return last, command.WithHint(err, "the change is recorded and continues in the background")
+		}
+		last = s.NodeID
+		done, pending := until(s)
+		if done {
+			if tolerance := settledTolerance(a, server, s); !o.JSON() {
+				a.Note("done; the cluster tolerates: %s", toleranceText(tolerance))
+			}
+			return last, nil
+		}
+		if pending != lastPending {
+			lastPending = pending
+			a.Note("waiting: %s", pending)
+		}
+		select {
+		case <-a.Ctx.Done():
+			return last, command.WithHint(a.Ctx.Err(), "the change is recorded and continues in the background")
+		case <-tick.C:
+		}
+	}
+}
+
+// toleranceTimeout limits the wait for a new leader to hear from its followers. Nodes report their health once a second.
+const toleranceTimeout = 3 * time.Second
+
+// settledTolerance returns the number of node failures that the cluster tolerates after a change. A new leader or a new
+// voter can make healthy followers appear lost or behind, so it briefly waits for a status without such followers.
+func settledTolerance(a *command.App, server *client.Client, s client.ClusterStatus) int {
+	ctx, cancel := context.WithTimeout(a.Ctx, toleranceTimeout)
+	defer cancel()
+	for hasDegradedGroup(s) && retry.Sleep(ctx, awaitInterval) == nil {
+		if next, err := server.Cluster(ctx); err == nil {
+			s = next
+		}
+	}
+	return s.Tolerates
+}
+
+// hasDegradedGroup reports whether some Raft group has no leader, or tolerates fewer failures than its size allows.
+func hasDegradedGroup(s client.ClusterStatus) bool {
+	for _, g := range s.Groups {
+		if g.Leader == "" || g.Tolerates < (len(g.Voters)-1)/2 {
+			return true
+		}
+	}
+	return false
+}
+
+// replicasReplaced returns a condition that is met when node has no replicas and every group's membership has settled.
+func replicasReplaced(node string) func(client.ClusterStatus) (bool, string) {
+	return func(s client.ClusterStatus) (bool, string) {
+		for _, g := range s.Groups {
+			if !g.Settled || slices.Contains(g.Voters, node) || slices.Contains(g.Learners, node) {
+				return false, groupStateText(g)
+			}
+		}
+		return len(s.Groups) > 0, "shard status is not available yet"
+	}
+}
+
+// groupStateText describes a Raft group's members, or says that it has no leader.
+func groupStateText(g client.ClusterGroup) string {
+	if g.Leader == "" {
+		return GroupText(g.Shard) + " has no leader"
+	}
+	return GroupText(g.Shard) + ": " + membersText(g)
+}
+
+// leadsNothing returns a condition that is met when node leads no group that another node could lead.
+func leadsNothing(node string) func(client.ClusterStatus) (bool, string) {
+	return func(s client.ClusterStatus) (bool, string) {
+		for _, g := range s.Groups {
+			if g.Leader == node && len(g.Voters) > 1 || g.Leader == "" {
+				return false, GroupText(g.Shard) + " is led by " + cmp.Or(g.Leader, "no node") + noSuccessorReason(g, s.Nodes)
+			}
+		}
+		return len(s.Groups) > 0, "shard status is not available yet"
+	}
+}
+
+// noSuccessorReason explains why no other node can lead a group, and how to fix that. It returns "" if another node
+// can, or if the group has no leader.
+func noSuccessorReason(g client.ClusterGroup, nodes []client.ClusterNode) string {
+	var why []string
+	draining := ""
+	for _, n := range nodes {
+		switch {
+		case g.Leader == "" || n.NodeID == g.Leader || !slices.Contains(g.Voters, n.NodeID):
+			continue
+		case n.State == "draining":
+			draining = cmp.Or(draining, n.NodeID)
+		case n.State != "silent" && n.State != "stopping":
+			return ""
+		}
+		why = append(why, n.NodeID+" is "+n.State)
+	}
+	switch {
+	case len(why) == 0:
+		return ""
+	case draining != "":
+		return ", and no other node can take over: " + strings.Join(why, ", ") + "; to make one eligible, run: gesta cluster undrain " + draining
+	}
+	return ", and no other node can take over: " + strings.Join(why, ", ") + "; restart one of these nodes"
+}
+
+// condition returns until, or nil if --no-wait was given.
+func (w waitFlag) condition(until func(client.ClusterStatus) (bool, string)) func(client.ClusterStatus) (bool, string) {
+	if w.NoWait {
+		return nil
+	}
+	return until
+}
+
+func (c *clusterAddCmd) Run(a *command.App) error {
+	node, addr, ok := strings.Cut(c.Node, "=")
+	if !ok || node == "" || addr == "" {
+		return errs.New(errs.Invalid, "invalid node %q: expected ID=HOST:PORT with the node's peer address, for example n4=10.0.0.4:7090", c.Node).With("field", "node")
+	}
+	wantText := "node " + node + " is registered at " + addr + "; unless it is already waiting to join, start it there with --node-id " + node + " and --join"
+	return change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: node, Done: "expected"}, wantText,
+		func(s *client.Client) error { return s.AddNode(a.Ctx, node, addr) }, nil)
+}
+
+// nodeHint adds advice to a not-found error for a node or shard.
+func nodeHint(a *command.App, err error) error {
+	if client.CodeOf(err) == client.CodeNotFound {
+		return command.WithHint(err, `run "gesta cluster status" to list nodes, or "gesta shards list" to list shards`)
+	}
+	return err
+}
+
+func (c *clusterRemoveCmd) Run(a *command.App) error {
+	var missing string
+	err := change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: c.Node, Done: "removed"}, "removed node "+c.Node,
+		func(s *client.Client) error {
+			missing = removalWarning(a, s, c.Node)
+			if c.Lossy {
+				return s.RemoveLostNode(a.Ctx, c.Node)
+			}
+			return s.RemoveNode(a.Ctx, c.Node)
+		}, c.condition(replicasReplaced(c.Node)))
+	if err == nil && missing != "" {
+		a.Note("warning: %s", missing)
+	}
+	return err
+}
+
+// removalWarning describes the fault tolerance that the cluster loses without node. It returns "" if the other nodes
+// can take over its replicas, or if the status is unavailable.
+func removalWarning(a *command.App, server *client.Client, node string) string {
+	s, err := server.Cluster(a.Ctx)
+	if err != nil || !slices.ContainsFunc(s.Nodes, func(n client.ClusterNode) bool { return n.NodeID == node }) {
+		return ""
+	}
+	shards, err := server.Shards(a.Ctx)
+	if err != nil {
+		return ""
+	}
+	return underReplicationWarning(len(s.Nodes)-1, shards)
+}
+
+// underReplicationWarning describes the shards whose replication factor exceeds the number of remaining nodes. It
+// returns "" if there are none.
+func underReplicationWarning(left int, shards []client.Shard) string {
+	var short []string
+	for _, s := range shards {
+		if int(s.Factor) > left {
+			short = append(short, GroupText(s.Shard))
+		}
+	}
+	if len(short) == 0 {
+		return ""
+	}
+	tolerance := "no failures"
+	if left > 2 {
+		tolerance = "the failure of at most " + display.Count(uint64(left-1)/2, "node")
+	}
+	return display.Count(uint64(left), "node") + " left, which is too few for all replicas of " + strings.Join(short, ", ") + ". The cluster tolerates " + tolerance + " until you add a node"
+}
+
+func (c *clusterDrainCmd) Run(a *command.App) error {
+	return change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: c.Node, Done: "draining"}, "node "+c.Node+" is draining: it transfers its leaderships and is assigned no new replicas",
+		func(s *client.Client) error { return s.DrainNode(a.Ctx, c.Node, true) }, c.condition(leadsNothing(c.Node)))
+}
+
+func (c *clusterUndrainCmd) Run(a *command.App) error {
+	return change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: c.Node, Done: "undrained"}, "node "+c.Node+" is no longer draining",
+		func(s *client.Client) error { return s.DrainNode(a.Ctx, c.Node, false) }, nil)
+}
+
+func (c *clusterTransferCmd) Run(a *command.App) error {
+	return change(a, c.Remote, c.OutputFlag, clusterChange{NodeID: c.Node, Done: "transferred", Shard: &c.Shard}, "transferring leadership of "+GroupText(c.Shard)+" to node "+c.Node,
+		func(s *client.Client) error { return s.TransferShard(a.Ctx, c.Shard, c.Node) }, c.condition(ledBy(c.Shard, c.Node)))
+}
+
+// ledBy returns a condition that is met when node leads shard.
+func ledBy(shard uint32, node string) func(client.ClusterStatus) (bool, string) {
+	return func(s client.ClusterStatus) (bool, string) {
+		for _, g := range s.Groups {
+			if g.Shard == shard {
+				return g.Leader == node, GroupText(shard) + " is led by " + cmp.Or(g.Leader, "no node")
+			}
+		}
+		return false, "the status of " + GroupText(shard) + " is not available yet"
+	}
+}
+
+// GroupText names the Raft group of a shard. Shard 0 is the meta group.
+func GroupText(shard uint32) string {
+	if shard == 0 {
+		return "the meta group"
+	}
+	return "shard " + display.Number(uint64(shard))
+}

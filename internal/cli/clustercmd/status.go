@@ -1,0 +1,105 @@
+package clustercmd
+
+import (
+	"cmp"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/display"
+)
+
+// StatusCmd is "gesta status".
+type StatusCmd struct {
+	command.Remote     `embed:""`
+	command.OutputFlag `embed:""`
+}
+
+// Run executes the command.
+func (c *StatusCmd) Run(a *command.App) error {
+	server, err := a.ConnectNoWait(c.Remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	s, err := server.Status(a.Ctx)
+	if err != nil {
+		return err
+	}
+	if s.Version != a.Version {
+		a.Note("server version %s differs from client version %s", s.Version, a.Version)
+	}
+	if s.Ready && s.Uptime > 0 {
+		s.Reasons = append(s.Reasons, actionWarnings(a, server)...)
+	}
+	if c.JSON() {
+		return a.PrintJSON(statusJSON{s, shardsJSON(s.Shards)})
+	}
+	if s.Uptime == 0 { // the caller lacks the observe permission
+		a.Note("more details require the observe permission; see gesta whoami")
+		return a.PrintDetails(c.OutputFlag, "address", s.Addr, "node", s.NodeID, "cluster", s.ClusterID, "version", s.Version, "ready", readinessText(s))
+	}
+	if err := a.PrintDetails(c.OutputFlag,
+		"address", s.Addr,
+		"node", s.NodeID,
+		"cluster", s.ClusterID,
+		"version", s.Version,
+		"up", s.Uptime.Truncate(time.Second).String(),
+		"ready", readinessText(s),
+		"topics", display.Thousands(uint64(s.Topics)),
+		"disk free", display.BytesText(s.DiskFreeBytes)+", appends are rejected below "+display.BytesText(s.DiskFloorBytes)); err != nil {
+		return err
+	}
+	if _, err := a.Out.Write([]byte{'\n'}); err != nil {
+		return err
+	}
+	return printShards(a, c.OutputFlag, s.Shards)
+}
+
+// statusJSON is the JSON output of gesta status.
+type statusJSON struct {
+	client.Status
+	Shards []shardJSON `json:"shards"`
+}
+
+// shardJSON encodes the history ID in hexadecimal, like the HTTP API, because it is too large for jq and JavaScript
+// numbers.
+type shardJSON struct {
+	client.ShardStatus
+	History string `json:"history"`
+}
+
+func shardsJSON(shards []client.ShardStatus) []shardJSON {
+	shown := make([]shardJSON, len(shards))
+	for i, s := range shards {
+		shown[i] = shardJSON{s, strconv.FormatUint(s.History, 16)}
+	}
+	return shown
+}
+
+// readinessText describes whether a node is ready, with the reasons if it reports any.
+func readinessText(s client.Status) string {
+	why := strings.Join(s.Reasons, "; ")
+	switch {
+	case !s.Ready:
+		return strings.TrimSuffix("no: "+why, ": ")
+	case why != "":
+		return "yes, but " + why
+	}
+	return "yes"
+}
+
+func printShards(a *command.App, o command.OutputFlag, shards []client.ShardStatus) error {
+	t := display.NewTable(a.Out, o.Width(a.Env), display.Column{Title: "shard", Right: true}, display.Column{Title: "role"}, display.Column{Title: "leader"}, display.Column{Title: "term", Right: true},
+		display.Column{Title: "events", Right: true}, display.Column{Title: "unapplied", Right: true}, display.Column{Title: "segments", Right: true},
+		display.Column{Title: "unsealed", Right: true}, display.Column{Title: "log", Right: true}, display.Column{Title: "index", Right: true})
+	for _, s := range shards {
+		if err := t.Row(display.Number(uint64(s.Shard)), s.Role, cmp.Or(s.Leader, "-"), display.Number(s.Term), display.Thousands(s.LastOffset), display.Number(s.CommitIndex-min(s.AppliedIndex, s.CommitIndex)),
+			display.Number(s.Segments), display.Number(s.UnsealedSegments), display.BytesText(s.LogBytes), display.BytesText(s.IndexBytes)); err != nil {
+			return err
+		}
+	}
+	return t.Flush()
+}

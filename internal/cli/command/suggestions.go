@@ -1,0 +1,56 @@
+package command
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/text/suggest"
+)
+
+// nearest returns up to three likely corrections for name, best first. A candidate matches if name has at least 3 bytes
+// and is a prefix of it, or if its edit distance is at most a third of name's length (at least 1 and at most 3).
+func nearest(name string, names []string) []string {
+	type candidate struct {
+		name     string
+		distance int
+	}
+	var found []candidate
+	allowed := min(max(len(name)/3, 1), 3)
+	for _, n := range names {
+		d := suggest.Distance(name, n)
+		if d <= allowed || len(name) >= 3 && len(n) > len(name) && n[:len(name)] == name {
+			found = append(found, candidate{n, d})
+		}
+	}
+	slices.SortStableFunc(found, func(a, b candidate) int { return a.distance - b.distance })
+	var near []string
+	for _, c := range found[:min(len(found), 3)] {
+		near = append(near, c.name)
+	}
+	return near
+}
+
+// TopicHint adds similar topic names to a not-found error for a topic.
+func (a *App) TopicHint(server *client.Client, topic string, err error) error {
+	if client.CodeOf(err) != client.CodeNotFound {
+		return err
+	}
+	var names []string
+	for t, failed := range server.Topics(a.Ctx, "") {
+		if failed != nil || len(names) == maxSuggestionCandidates {
+			break
+		}
+		if t.Name == topic {
+			return err // the topic exists, so the error is about something else
+		}
+		names = append(names, t.Name)
+	}
+	if near := nearest(topic, names); len(near) > 0 {
+		return WithHint(err, "did you mean "+strings.Join(near, " or ")+"?")
+	}
+	return WithHint(err, `run "gesta topics list" to list topics`)
+}
+
+// maxSuggestionCandidates limits how many topic names are searched for a suggestion.
+const maxSuggestionCandidates = 10_000

@@ -1,0 +1,22 @@
+package command
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestNearest(t *testing.T) {
+	names := []string{"orders", "orders-archive", "payments", "a"}
+	for name, want := range map[string][]string{
+		"ordres":   {"orders"},
+		"order":    {"orders", "orders-archive"},
+		"payment":  {"payments"},
+		"shipping": nil,
+		"b":        {"a"},
+		"":         {"a"},
+	} {
+		if got := nearest(name, names); !slices.Equal(got, want) {
+			t.Errorf("nearest(%q) = %v, want %v", name, got, want)
+		}
+	}
+}

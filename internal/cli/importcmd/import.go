@@ -1,0 +1,229 @@
+package importcmd
+
+import (
+	"context"
+	"io"
+	"time"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/display"
+)
+
+// ImportCmd is "gesta import".
+type ImportCmd struct {
+	command.Remote     `embed:""`
+	command.OutputFlag `embed:""`
+
+	File        string `arg:"" name:"file" help:"File with one JSON CloudEvent per line (or, with --type, plain JSON data, CSV or TSV), optionally gzipped; - reads standard input."`
+	Topic       string `name:"topic" required:"" placeholder:"TOPIC" help:"Topic to import into. It is created if it does not exist."`
+	KeyFrom     string `name:"key-from" default:"subject" placeholder:"NAME" help:"CloudEvents attribute to use as the stream key: subject, source, type, id or the name of an extension attribute. Use data.FIELD for a field of the data or a CSV column, or none to put all events in one stream with an empty key (default subject)."`
+	Type        string `name:"type" placeholder:"TYPE" help:"Treat each line as plain JSON data or a CSV row instead of a CloudEvent, and import it with this event type. Requires --key-from data.FIELD or --key-from none."`
+	IDFrom      string `name:"id-from" placeholder:"data.FIELD" help:"Field of the data or CSV column to use as the ID of events that have none. It must be unique within a stream."`
+	OnDuplicate string `name:"on-duplicate" enum:"stop,skip,import" default:"stop" help:"Action on a line without an ID if an earlier import wrote it from another file or with other options, or if its stream was erased or deleted: stop the import, skip the line, or import it as a new event (default stop)."`
+	OnError     string `name:"on-error" enum:"stop,skip" default:"stop" help:"Action on an invalid line: stop the import, or skip the line and continue (default stop)."`
+	NoCreate    bool   `name:"no-create" help:"Fail if the topic does not exist, instead of creating it."`
+	Preview     bool   `name:"preview" help:"Show the inferred columns and the first events without importing anything. Needs no server."`
+	Format      string `name:"format" enum:"auto,json,csv,tsv" default:"auto" help:"Input format: json, csv or tsv. By default, it is inferred from the file's name and content."`
+
+	tableFlags `embed:""`
+}
+
+// Help returns the detailed help for gesta import.
+func (ImportCmd) Help() string {
+	return `Imports are idempotent. Within its stream, an event is identified by its CloudEvents source and id attributes together, so importing
+the same file again adds nothing, no matter how much later. To guarantee this, the import looks for each event in its stream before
+writing it, so importing into existing streams is slower. Events with the same key keep their order.
+
+A line without an id gets one derived from the file's content up to that line, unless --id-from is given. After you edit the file,
+the later lines have new IDs. The import then stops at the first line that is identical to an imported event; pass --on-duplicate skip
+to add only the missing lines.
+
+The streams of an export start at their original revisions. Revisions that are missing within a stream cannot be skipped, and the
+import reports how many events it renumbered.
+
+For CSV and TSV, each row becomes a JSON object. The encoding, delimiter, header and column types are inferred, and --preview shows
+them. If the file is ambiguous, the import writes nothing and names the flag that resolves the ambiguity.
+
+If the server becomes unavailable, the import waits and then resumes. Use --timeout to limit the wait.
+
+Examples:
+
+    gesta import history.ndjson.gz --topic files
+    gesta import customers.json --topic customers --type CustomerImported --key-from data.id
+    gesta import payments.csv --topic payments --type PaymentImported --key-from data.account --preview
+    gesta export --topic orders | gesta import - --topic orders --addr other:7070`
+}
+
+// Events imports CloudEvents from r, keyed by their subjects, without reporting the topics that it creates. name
+// identifies r in errors, and size is its length in bytes.
+func Events(a *command.App, server *client.Client, topic, name string, r io.Reader, size int64) (Totals, error) {
+	from, err := newSource(name, r, size)
+	if err != nil {
+		return Totals{}, err
+	}
+	key, err := parseKeyFrom("subject")
+	if err != nil {
+		return Totals{}, err
+	}
+	return (&importer{app: a, server: server, source: from, topic: topic, key: key, silent: true}).run()
+}
+
+// Run executes the command.
+func (c *ImportCmd) Run(a *command.App) error {
+	from, err := openUndecoded(a, c.File)
+	if err != nil {
+		return err
+	}
+	defer from.close()
+	spool := &scratchFile{limit: spoolMemory}
+	defer spool.close()
+	m := &importer{app: a, source: from, topic: c.Topic, typ: c.Type, keyFromSubject: c.KeyFrom == "subject", onDuplicate: c.OnDuplicate, skip: c.OnError == "skip", noCreate: c.NoCreate}
+	if c.Format == "json" || c.Format == "auto" && !c.tableFlags.given() && !from.looksLikeTable() {
+		err = c.prepareJSON(m)
+	} else {
+		err = c.prepareTable(m, spool)
+	}
+	if err != nil {
+		return err
+	}
+	if c.Preview {
+		return m.preview(c.OutputFlag)
+	}
+	if !a.TimeoutGiven {
+		c.Timeout = command.NoTimeout
+	}
+	server, err := a.Connect(c.Remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	m.server = server
+	if m.hadEvents, err = hasEvents(a.Ctx, server, c.Topic); err != nil {
+		return err
+	}
+	if err := c.checkDefaultKey(m); err != nil {
+		return err
+	}
+	total, err := m.run()
+	noteImported(a, total)
+	if err == nil && c.JSON() {
+		return a.PrintJSON(total)
+	}
+	if a.Ctx.Err() != nil {
+		return command.WithHint(err, "interrupted: run the same import again to resume; events that were already imported are skipped")
+	}
+	switch client.CodeOf(err) {
+	case client.CodeNotFound:
+		return a.TopicHint(server, c.Topic, err)
+	case client.CodeUnknownOutcome, client.CodeUnavailable, client.CodeNoLeader, client.CodeBusy, client.CodeNoSpace:
+		return command.WithHint(err, "run the same import again to resume; events that were already imported are skipped")
+	}
+	return err
+}
+
+// prepareJSON validates the flags for JSON input and configures the importer.
+func (c *ImportCmd) prepareJSON(m *importer) (err error) {
+	if m.key, err = parseKeyFrom(c.KeyFrom); err != nil {
+		return err
+	}
+	m.keyPath, m.idPath = dataPath(c.KeyFrom), dataPath(c.IDFrom)
+	switch {
+	case c.tableFlags.given():
+		return errs.New(errs.Invalid, "flags for CSV cannot be combined with --format json")
+	case c.IDFrom != "" && m.idPath == nil:
+		return errs.New(errs.Invalid, "invalid --id-from %q: must be data.FIELD", c.IDFrom)
+	case c.Type != "" && m.keyPath == nil && c.KeyFrom != "none" && c.KeyFrom != "subject":
+		return command.WithHint(errs.New(errs.Invalid, "--key-from %q names a CloudEvents attribute, but with --type the lines are plain data", c.KeyFrom),
+			"to use the field of that name, pass "+display.FlagWord("--key-from", "data."+c.KeyFrom))
+	}
+	m.source.decode()
+	return nil
+}
+
+// prepareTable infers how to read CSV or TSV input and configures the importer. Unless this is a preview, it also
+// validates the input.
+func (c *ImportCmd) prepareTable(m *importer, spool *scratchFile) error {
+	options, err := c.tableFlags.options()
+	if err != nil {
+		return err
+	}
+	if c.Format == "tsv" && options.Delimiter == 0 {
+		options.Delimiter = '\t'
+	}
+	if !c.Preview && (c.Type == "" || m.keyFromSubject) {
+		return command.WithHint(errs.New(errs.Invalid, "%s is CSV or TSV, which requires --type and --key-from", m.source.name),
+			"pass --type TYPE to set the event type, and --key-from data.COLUMN or --key-from none to set the key; --preview lists the columns")
+	}
+	table, err := m.source.openTable(options, spool)
+	if err != nil {
+		return err
+	}
+	keyColumn := c.KeyFrom
+	if m.keyFromSubject || keyColumn == "none" {
+		keyColumn = ""
+	}
+	if m.rows, err = newRowSource(table, keyColumn, c.IDFrom); err != nil || c.Preview {
+		return m.source.tableError(err)
+	}
+	if err := m.checkTable(); err != nil {
+		return err
+	}
+	noteTable(m.app, m.source.name, table, true)
+	return nil
+}
+
+// checkDefaultKey rejects plain data without --key-from, which would put all events in the stream with the empty key.
+// It allows the import if that stream already has events, because earlier versions did not require the flag.
+func (c *ImportCmd) checkDefaultKey(m *importer) error {
+	if c.Type == "" || !m.keyFromSubject {
+		return nil
+	}
+	head, err := m.server.Head(m.app.Ctx, c.Topic, "")
+	switch {
+	case err != nil:
+		return err
+	case head.Revision == 0:
+		return command.WithHint(errs.New(errs.Invalid, "--type requires --key-from, because plain data has no subject to use as the stream key"),
+			"pass --key-from data.FIELD, or --key-from none to put all events in one stream with an empty key")
+	}
+	m.app.Note("warning: without --key-from, all events get the empty key; pass --key-from data.FIELD or --key-from none")
+	return nil
+}
+
+// hasEvents reports whether a topic exists and is not empty.
+func hasEvents(ctx context.Context, server *client.Client, topic string) (bool, error) {
+	t, err := server.Topic(ctx, topic)
+	if client.CodeOf(err) == client.CodeNotFound {
+		return false, nil
+	}
+	return t.Events > 0, err
+}
+
+// noteImported prints the summary of an import.
+func noteImported(a *command.App, t Totals) {
+	elapsed := time.Duration(t.Seconds * float64(time.Second))
+	skipped := ""
+	if t.Skipped > 0 {
+		skipped = ", " + display.Count(uint64(t.Skipped), "invalid line") + " skipped"
+	}
+	if t.noSubject > 0 {
+		a.Note("warning: %s without a subject got the empty key; pass --key-from to choose another key, or --key-from none if this is intended", display.Count(uint64(t.noSubject), "event"))
+	}
+	if t.erased > 0 {
+		a.Note("warning: skipped %s for erased or deleted streams, counted as already present", display.Count(uint64(t.erased), "line"))
+	}
+	if t.changed > 0 {
+		a.Note("warning: skipped %s that an earlier import stored with different content; the stored events are unchanged", display.Count(uint64(t.changed), "row"))
+	}
+	if t.unerased > 0 {
+		a.Note(`an import never removes events; run "gesta erase TOPIC/KEY" for each stream that is still readable, with --event ID if it has newer events to keep`)
+	}
+	if t.Renumbered > 0 {
+		a.Note("warning: %s got a different revision than in the export, starting with %s", display.Count(uint64(t.Renumbered), "event"), t.firstRenumbered)
+		a.Note("  revisions change if the export lacks events within a stream, or if the topic has had other events")
+	}
+	a.Note("%s: %s imported, %s already present%s; %s, %s", t.Topic, display.Count(uint64(t.New), "event"), display.Thousands(uint64(t.Known)), skipped,
+		display.SecondsText(elapsed), display.Rate(t.New+t.Known, elapsed))
+}

@@ -1,0 +1,306 @@
+package resourcecmd
+
+import (
+	"bytes"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/cli/command"
+	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// ApplyCmd is "gesta apply".
+type ApplyCmd struct {
+	command.Remote     `embed:""`
+	command.OutputFlag `embed:""`
+	DryRun             bool     `name:"dry-run" help:"Preview the changes without applying them, and test expressions against the latest events."`
+	Expect             *uint64  `name:"expect" placeholder:"N" help:"Apply only if no resource has changed since resource version N (optimistic concurrency control). Every apply or dry run prints the latest version, which is one counter for all resources."`
+	Force              bool     `name:"force" help:"Apply even if a preflight check fails, for example because a secret is missing or an external system is unreachable."`
+	Now                bool     `name:"now" help:"Enforce the retention policies in these files immediately. By default, a new or stricter policy takes effect after one hour, and age-based deletion is delayed after a jump of the system clock."`
+	Files              []string `arg:"" name:"file" help:"Resource files, directories of .yaml, .yml and .json files, or - for standard input."`
+}
+
+// Help returns the detailed help for gesta apply.
+func (ApplyCmd) Help() string {
+	return `Resources describe the desired state of topics (including retention and compaction), subscriptions, change data capture (CDC) sources,
+schemas (including migrations for upcasting), access rules (RBAC) and OIDC issuers.
+
+All files are applied atomically. Each resource is replaced as a whole, so omitted fields return to their defaults. Resources that do
+not appear in the files are unchanged. If a schema refers to a file as @PATH, that file is uploaded too, along with any
+files that it references.
+
+Examples:
+
+    gesta apply orders.yaml
+    gesta apply --dry-run resources/`
+}
+
+// HistoryCmd is "gesta history".
+type HistoryCmd struct {
+	command.Remote     `embed:""`
+	command.OutputFlag `embed:""`
+	Kind               string `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access, issuer or backup."`
+	Name               string `arg:"" name:"name" help:"Resource name."`
+}
+
+// RollbackCmd is "gesta rollback".
+type RollbackCmd struct {
+	command.Remote     `embed:""`
+	command.OutputFlag `embed:""`
+	DryRun             bool    `name:"dry-run" help:"Preview the changes without applying them."`
+	Expect             *uint64 `name:"expect" placeholder:"N" help:"Roll back only if no resource has changed since resource version N, as printed by the last apply or dry run."`
+	Kind               string  `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access, issuer or backup."`
+	Name               string  `arg:"" name:"name" help:"Resource name."`
+	Change             uint64  `arg:"" name:"version" optional:"" help:"Version to restore, as shown by gesta history (default: the previous version)."`
+}
+
+// DeleteCmd is "gesta delete".
+type DeleteCmd struct {
+	command.Remote `embed:""`
+	Expect         *uint64 `name:"expect" placeholder:"N" help:"Delete only if no resource has changed since resource version N, as printed by the last apply or dry run."`
+	Force          bool    `name:"force" help:"Delete a source even if its upstream is unreachable, which leaves its replication slot in the upstream database. For a schema, delete it even if its migrations, aliases or Protobuf messages apply to stored events; readers then get events as they were written, without conversion."`
+	Kind           string  `arg:"" name:"kind" help:"Resource kind: topic, subscription, source, schema, access, issuer or backup."`
+	Name           string  `arg:"" name:"name" help:"Resource name."`
+}
+
+// Help returns the detailed help for gesta delete.
+func (DeleteCmd) Help() string {
+	return `This command never deletes events. Its effect depends on the kind of resource:
+
+- topic: deletes the topic itself, and fails if the topic has events. To delete the events too, use "gesta topics delete --with-events".
+
+- source: stops ingestion, and drops the replication slot and publication that Gesta created in PostgreSQL. The ingested events remain.
+
+- subscription: stops delivery. Data that was already delivered remains in the sink.
+
+- schema: stops validating events against it. Fails if its migrations, aliases or Protobuf messages convert stored events on read, unless you pass --force.`
+}
+
+func applyOptions(dry, force bool, expect *uint64) (opts []client.ApplyOption) {
+	if dry {
+		opts = append(opts, client.DryRun())
+	}
+	if force {
+		opts = append(opts, client.Force())
+	}
+	if expect != nil {
+		opts = append(opts, client.ExpectChange(*expect))
+	}
+	return opts
+}
+
+// Run executes the command.
+func (c *ApplyCmd) Run(a *command.App) error {
+	texts, err := readResourceFiles(a, c.Files)
+	if err != nil {
+		return err
+	}
+	attached, err := collectAttachments(texts)
+	if err != nil {
+		return err
+	}
+	texts = attached.excludeFrom(texts)
+	server, err := a.Connect(c.Remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	opts := append(applyOptions(c.DryRun, c.Force, c.Expect), client.Attachments(attached.files...))
+	if c.Now {
+		opts = append(opts, client.Immediately())
+	}
+	effects, change, err := server.Apply(a.Ctx, texts, opts...)
+	if err != nil {
+		return splitProblems(err)
+	}
+	return printEffects(a, c.OutputFlag, c.DryRun, effects, change)
+}
+
+// splitProblems formats a multi-line validation error so that each problem is printed on its own line.
+func splitProblems(err error) error {
+	_, message := command.CodeOf(err)
+	problems := strings.Split(message, "\n")
+	if client.CodeOf(err) != client.CodeInvalid || len(problems) == 1 {
+		return err
+	}
+	if strings.HasPrefix(problems[1], " ") { // indented lines continue a single problem
+		return command.WithHint(errs.New(errs.Invalid, "%s", problems[0]), problems[1:]...)
+	}
+	return command.WithHint(errs.New(errs.Invalid, "nothing was applied; found %d problems:", len(problems)), problems...)
+}
+
+// readResourceFiles reads the files, directories and standard input named on the command line.
+func readResourceFiles(a *command.App, names []string) (texts []client.Declarations, err error) {
+	for _, name := range names {
+		if name == "-" {
+			text, err := io.ReadAll(a.In)
+			if err != nil {
+				return nil, err
+			}
+			texts = append(texts, client.Declarations{Name: command.StandardInput, Text: text})
+			continue
+		}
+		files, err := filesIn(name)
+		if err != nil {
+			return nil, err
+		}
+		for _, file := range files {
+			text, err := command.ReadFile(file)
+			if err != nil {
+				return nil, err
+			}
+			texts = append(texts, client.Declarations{Name: file, Text: text})
+		}
+	}
+	return texts, nil
+}
+
+// filesIn returns the resource files in a directory, sorted by name. If name is not a directory, it returns just name.
+func filesIn(name string) ([]string, error) {
+	entries, err := os.ReadDir(name)
+	if err != nil {
+		return []string{name}, nil // not a directory; opening it reports any error
+	}
+	var files []string
+	for _, e := range entries {
+		switch strings.ToLower(filepath.Ext(e.Name())) {
+		case ".yaml", ".yml", ".json":
+			if !e.IsDir() && !strings.HasPrefix(e.Name(), ".") {
+				files = append(files, filepath.Join(name, e.Name()))
+			}
+		}
+	}
+	if len(files) == 0 {
+		return nil, errs.New(errs.NotFound, "no .yaml, .yml or .json files found in directory %s", name).With("file", name)
+	}
+	return files, nil
+}
+
+// applyJSON is the JSON output of the commands that change resources.
+type applyJSON struct {
+	DryRun  bool                    `json:"dry_run,omitempty"`
+	Change  uint64                  `json:"change"`
+	Effects []client.ResourceEffect `json:"effects"`
+}
+
+// printEffects prints the effect of a change on each resource. change is the number of the latest change.
+func printEffects(a *command.App, o command.OutputFlag, dry bool, effects []client.ResourceEffect, change uint64) error {
+	if o.JSON() {
+		return a.PrintJSON(applyJSON{dry, change, effects})
+	}
+	t := display.NewTable(a.Out, o.Width(a.Env), display.Column{Title: "kind"}, display.Column{Title: "name", Min: 12}, display.Column{Title: "action"}, display.Column{Title: "details"})
+	for _, e := range effects {
+		if err := t.Row(e.Kind, e.Name, e.Action, effectText(e)); err != nil {
+			return err
+		}
+		for _, d := range e.Differences {
+			if err := t.Row("", "", "", differenceText(d)); err != nil {
+				return err
+			}
+		}
+	}
+	if err := t.Flush(); err != nil {
+		return err
+	}
+	for _, e := range effects {
+		for _, note := range e.Notes {
+			a.Note("%s %s: %s", e.Kind, e.Name, note)
+		}
+	}
+	if dry {
+		a.Note("dry run: nothing was changed; the latest resource version is %d", change)
+	} else {
+		a.Note("the latest resource version is %d", change)
+	}
+	return nil
+}
+
+func effectText(e client.ResourceEffect) string {
+	switch {
+	case e.Kind == "source" && e.Events > 0:
+		return "up to " + display.Count(e.Events, "event") + " to read"
+	case e.Kind == "subscription" && e.Action == "created" || e.Events > 0:
+		return "up to " + display.Count(e.Events, "event") + " to deliver"
+	}
+	return ""
+}
+
+func differenceText(d client.Difference) string {
+	switch {
+	case d.Was == nil:
+		return "+ " + d.Field + ": " + string(d.Now)
+	case d.Now == nil:
+		return "- " + d.Field + ": " + string(d.Was)
+	case bytes.Equal(d.Was, d.Now):
+		return "~ " + d.Field + ": " + string(d.Now) + " (password changed)"
+	}
+	return "~ " + d.Field + ": " + string(d.Was) + " → " + string(d.Now)
+}
+
+// Run executes the command.
+func (c *HistoryCmd) Run(a *command.App) error {
+	server, err := a.Connect(c.Remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	versions, err := server.ResourceVersions(a.Ctx, c.Kind, c.Name)
+	if err != nil {
+		return err
+	}
+	l := command.NewListing(a, c.OutputFlag, 0, "versions", display.Column{Title: "version", Right: true}, display.Column{Title: "applied"}, display.Column{Title: "by"}, display.Column{Title: "changes"})
+	for _, v := range versions {
+		var what []string
+		for _, d := range v.Differences {
+			what = append(what, differenceText(d))
+		}
+		if more, err := l.Add(v, display.Number(v.Change), display.TimeText(v.Time), v.Actor, strings.Join(what, "; ")); !more || err != nil {
+			return err
+		}
+	}
+	return l.End("", "no versions found")
+}
+
+// Run executes the command.
+func (c *RollbackCmd) Run(a *command.App) error {
+	server, err := a.Connect(c.Remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	effect, change, err := server.RollbackResource(a.Ctx, c.Kind, c.Name, c.Change, applyOptions(c.DryRun, false, c.Expect)...)
+	if err != nil {
+		return err
+	}
+	return printEffects(a, c.OutputFlag, c.DryRun, []client.ResourceEffect{effect}, change)
+}
+
+// Run executes the command.
+func (c *DeleteCmd) Run(a *command.App) error {
+	server, err := a.Connect(c.Remote)
+	if err != nil {
+		return err
+	}
+	defer server.Close()
+	var lost []string
+	if c.Kind == resource.KindAccess {
+		rules, _, _ := server.Resources(a.Ctx, c.Kind) // a failure only suppresses the notes
+		lost = lostPermissions(rules, c.Name)
+	}
+	if err := server.DeleteResource(a.Ctx, c.Kind, c.Name, applyOptions(false, c.Force, c.Expect)...); err != nil {
+		return err
+	}
+	a.Note("deleted %s %s", c.Kind, c.Name)
+	for _, note := range lost {
+		a.Note("%s %s: %s", c.Kind, c.Name, note)
+	}
+	if c.Kind == "source" && !c.Force {
+		a.Note("the source's events are kept; the objects it created upstream were dropped")
+	}
+	return nil
+}

@@ -1,0 +1,26 @@
+package resourcecmd
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/cli/command"
+)
+
+// TestDescribeLane checks that a narrow terminal shows the whole reason, that the head is never below the offset, and
+// that on_error appears only while the policy is suspended.
+func TestDescribeLane(t *testing.T) {
+	for _, suspended := range []bool{false, true} {
+		var out strings.Builder
+		a := &command.App{Env: command.Env{Out: &out, OutTerminal: true, Width: 80}}
+		lane := client.SubscriptionLane{Offset: 12, Head: 10, PolicyHeld: suspended, Reason: strings.Repeat("cause ", 50) + "remedy"}
+		if err := describeLane(a, command.OutputFlag{Output: "auto"}, lane); err != nil {
+			t.Fatal(err)
+		}
+		got := strings.Join(strings.Fields(out.String()), " ")
+		if !strings.Contains(got, "remedy offset 12 head 12") || strings.Contains(got, "on_error") != suspended {
+			t.Errorf("suspended=%v:\n%s", suspended, &out)
+		}
+	}
+}

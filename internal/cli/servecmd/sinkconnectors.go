@@ -1,0 +1,82 @@
+package servecmd
+
+import (
+	"github.com/gesta-db/gesta/internal/base/redact"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate"
+	"github.com/gesta-db/gesta/internal/compat/chiefofstate/readside"
+	mysqlmirror "github.com/gesta-db/gesta/internal/mirror/mysql"
+	postgresmirror "github.com/gesta-db/gesta/internal/mirror/postgres"
+	sqlitemirror "github.com/gesta-db/gesta/internal/mirror/sqlite"
+	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/subscription"
+	"github.com/gesta-db/gesta/internal/subscription/sink/http"
+	"github.com/gesta-db/gesta/internal/subscription/sink/kafka"
+	"github.com/gesta-db/gesta/internal/subscription/sink/mysql"
+	"github.com/gesta-db/gesta/internal/subscription/sink/postgres"
+	"github.com/gesta-db/gesta/internal/subscription/sink/sqlite"
+)
+
+// sinkOptions returns the node options that add the sink connectors. SQLite files are stored in dir.
+func sinkOptions(secrets redact.Store, dir string) []node.Option {
+	text := func(t resource.Text) (string, error) { return secretText(secrets, t) }
+	var postgresPools postgres.Pools
+	var mysqlPools mysql.Pools
+	files := sqlite.Files{Dir: dir}
+	factories := map[string]subscription.Factory{
+		"postgres": func(s *resource.Subscription) (subscription.Receiver, error) {
+			url, err := text(s.To.Postgres.URL)
+			if err != nil {
+				return subscription.Receiver{}, err
+			}
+			open := (*postgres.Pools).Open
+			if s.To.Postgres.Mirror {
+				open = postgresmirror.Open
+			}
+			l, err := open(&postgresPools, s, url)
+			if err != nil {
+				return subscription.Receiver{}, err
+			}
+			return subscription.Receiver{TxSink: l}, nil
+		},
+		"mysql": func(s *resource.Subscription) (subscription.Receiver, error) {
+			url, err := text(s.To.MySQL.URL)
+			if err != nil {
+				return subscription.Receiver{}, err
+			}
+			open := (*mysql.Pools).Open
+			if s.To.MySQL.Mirror {
+				open = mysqlmirror.Open
+			}
+			l, err := open(&mysqlPools, s, url)
+			if err != nil {
+				return subscription.Receiver{}, err
+			}
+			return subscription.Receiver{TxSink: l}, nil
+		},
+		"sqlite": func(s *resource.Subscription) (subscription.Receiver, error) {
+			open := (*sqlite.Files).Open
+			if s.To.SQLite.Mirror {
+				open = sqlitemirror.Open
+			}
+			l, err := open(&files, s)
+			if err != nil {
+				return subscription.Receiver{}, err
+			}
+			return subscription.Receiver{TxSink: l}, nil
+		},
+		"kafka": func(s *resource.Subscription) (subscription.Receiver, error) { return kafka.Open(s, text) },
+		"http": func(s *resource.Subscription) (subscription.Receiver, error) {
+			o, err := http.Open(s, text)
+			if err != nil {
+				return subscription.Receiver{}, err
+			}
+			return subscription.Receiver{Sink: o}, nil
+		},
+	}
+	factories["chief_of_state"] = readside.Open(chiefofstate.Keepalive{})
+	taken := func() node.SinkUsage {
+		return node.SinkUsage{Connections: postgresPools.Connections(), MySQLConnections: mysqlPools.Connections(), FileBytes: files.Size()}
+	}
+	return []node.Option{node.WithSinks(factories), node.WithSinkUsage(taken), node.WithSinkResidue(files.Residue)}
+}
