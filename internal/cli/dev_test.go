@@ -1,12 +1,18 @@
 package cli
 
 import (
+	"bufio"
 	"bytes"
+	"errors"
+	"io"
 	"net"
 	"os"
+	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/cli/command"
 )
@@ -30,19 +36,11 @@ func TestDevNamesTheAddressThatIsInUse(t *testing.T) {
 	}
 }
 
-// TestMain lets the test binary act as gesta, for the nodes that gesta dev starts.
-func TestMain(m *testing.M) {
-	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
-		os.Exit(Main(os.Args[1:], Process("v0.0.0-test")))
-	}
-	os.Exit(m.Run())
-}
-
 func TestDevCommands(t *testing.T) {
 	t.Setenv("GESTA_LIMITS_COMMIT_BYTES", "2MiB")
 	t.Setenv("GESTA_LIMITS_COMMIT_EVENTS", "256")
 	t.Setenv("GESTA_LIMITS_SEGMENT_BYTES", "16MiB")
-	program, err := os.Executable()
+	program, err := exec.LookPath("gesta")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -59,5 +57,60 @@ func TestDevCommands(t *testing.T) {
 			t.Fatalf("%q is missing or out of order:\n%s", want, &out)
 		}
 		rest = after
+	}
+}
+
+const anyDevPorts = "--grpc=127.0.0.1:0 --http=127.0.0.1:0 --peer=127.0.0.1:0"
+
+// devCommand returns a gesta dev command for one node on free ports.
+func devCommand(t *testing.T, dir string) *exec.Cmd {
+	t.Helper()
+	program, err := exec.LookPath("gesta")
+	if err != nil {
+		t.Fatal(err)
+	}
+	cmd := exec.Command(program, append([]string{"dev", "--nodes=1", "--data=" + dir}, strings.Fields(anyDevPorts)...)...)
+	cmd.Env = append(os.Environ(), "GESTA_LIMITS_COMMIT_BYTES=2MiB", "GESTA_LIMITS_COMMIT_EVENTS=256", "GESTA_LIMITS_SEGMENT_BYTES=16MiB")
+	return cmd
+}
+
+func TestDevLeavesNoNodeBehindWhenItIsKilled(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("only Linux kills child processes when their parent exits")
+	}
+	dir := t.TempDir()
+	cmd := devCommand(t, dir)
+	keys, err := cmd.StdinPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer keys.Close()
+	out, err := cmd.StdoutPipe()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := cmd.Start(); err != nil {
+		t.Fatal(err)
+	}
+	output := bufio.NewReader(out)
+	first, _ := output.ReadString('\n')
+	_, addr, _ := strings.Cut(first, "gRPC ")
+	addr, _, _ = strings.Cut(addr, ",")
+	for line := first; !strings.Contains(line, "is ready"); {
+		if line, err = output.ReadString('\n'); err != nil {
+			t.Fatal(err)
+		}
+	}
+	node, err := net.Dial("tcp", addr)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer node.Close()
+	if err := errors.Join(cmd.Process.Kill(), node.SetDeadline(time.Now().Add(10*time.Second))); err != nil {
+		t.Fatal(err)
+	}
+	_ = cmd.Wait() // the error only reports the kill
+	if _, err := io.Copy(io.Discard, node); errors.Is(err, os.ErrDeadlineExceeded) {
+		t.Error("the node is still running")
 	}
 }

@@ -20,11 +20,7 @@ import (
 // testServer starts a server for one test and returns its address.
 func testServer(t *testing.T) string {
 	t.Helper()
-	c := node.DefaultConfig()
-	c.Data, c.GRPC, c.HTTP = filepath.Join(t.TempDir(), "gesta-data"), "127.0.0.1:0", "127.0.0.1:0"
-	// small segments are quick to zero-fill
-	c.Limits.CommitBytes, c.Limits.CommitEvents, c.Limits.SegmentBytes = 2<<20, 256, 16<<20
-	n, err := node.Start(context.Background(), c)
+	n, err := testNode(filepath.Join(t.TempDir(), "gesta-data"))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,4 +1,4 @@
-package scripts
+package cli
 
 import (
 	"bufio"
@@ -21,21 +21,21 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/examples/bank/account"
 	"github.com/gesta-db/gesta/internal/base/ports"
-	"github.com/gesta-db/gesta/internal/cli"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
+// TestMain puts the test binary on the PATH as gesta, for the scripts and for the nodes that gesta dev starts.
 func TestMain(m *testing.M) {
 	testscript.Main(m, map[string]func(){
-		"gesta": func() { os.Exit(cli.Main(os.Args[1:], cli.Process("v0.0.0-test"))) },
+		"gesta": func() { os.Exit(Main(os.Args[1:], Process("v0.0.0-test"))) },
 	})
 }
 
 // quickScripts are the scripts that also run under -short. Each command is a process, so all scripts take a minute.
 var quickScripts = []string{"script-append", "script-entities", "script-topics"}
 
-// TestScripts runs each script against the real command, with its own server.
+// TestScripts runs each script in testdata against the real command, with its own directory, server and processes.
 func TestScripts(t *testing.T) {
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata",
@@ -47,7 +47,7 @@ func TestScripts(t *testing.T) {
 			env.Setenv("GESTA_ADDR", "127.0.0.1:1") // unreachable; each script starts its own server
 			env.Values[serverKey{}] = &runningServer{}
 			env.Values[terminalKey{}] = &terminal{}
-			history, err := filepath.Abs("../demo/history.ndjson.gz")
+			history, err := filepath.Abs("demo/history.ndjson.gz")
 			env.Setenv("DEMO_HISTORY", history)
 			env.Setenv("LONG_TOPIC", strings.Repeat("t", 129))
 			env.Setenv("LONG_KEY", strings.Repeat("k", 1025))
