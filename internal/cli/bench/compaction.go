@@ -31,7 +31,7 @@ func (o *embeddedNode) update(ctx context.Context, cfg *KeepDiskConfig, res *Kee
 	if _, _, err := o.client.Apply(ctx, []client.Declarations{{Text: []byte(rule)}}, client.Immediately()); err != nil {
 		return err
 	}
-	g, err := o.fill(ctx, newestTopic, cfg.Updates, cfg.Size, cfg.keys)
+	g, err := o.fill(ctx, newestTopic, cfg.Updates, cfg.Size, cfg.Keys)
 	if err != nil {
 		return err
 	}
@@ -48,7 +48,7 @@ const stablePeriod = 11 * time.Second
 func (o *embeddedNode) awaitCompaction(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResult) error {
 	began, since := time.Now(), time.Now()
 	defer o.watch(Shrinking, 0, func() uint64 { return 0 })()
-	for time.Since(began) < cfg.timeout {
+	for time.Since(began) < cfg.Timeout {
 		t, err := o.client.Topic(ctx, newestTopic)
 		if err != nil {
 			return err
@@ -59,7 +59,7 @@ func (o *embeddedNode) awaitCompaction(ctx context.Context, cfg *KeepDiskConfig,
 		if now := t.Keep.Shards[0].Bytes; now != res.Left {
 			res.Left, since = now, time.Now()
 		}
-		if t.Events <= uint64(cfg.keys) && time.Since(since) >= stablePeriod {
+		if t.Events <= uint64(cfg.Keys) && time.Since(since) >= stablePeriod {
 			return nil
 		}
 		if err := retry.Sleep(ctx, growSample); err != nil {

@@ -43,6 +43,17 @@ type Target struct {
 	Progress Progress // may be nil
 }
 
+// Node is a node that runs in the benchmark's process.
+type Node interface {
+	Addr() string
+	Client() *client.Client
+	Handle(context.Context, client.Service) error
+	Close(context.Context) error
+}
+
+// OpenNode starts a Node on a data directory. The caller supplies it, so that this package does not link the node.
+type OpenNode func(ctx context.Context, dir string) (Node, error)
+
 // Latency holds request latency percentiles, in milliseconds.
 type Latency struct {
 	P50  float64 `json:"p50_ms"`

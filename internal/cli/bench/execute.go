@@ -8,7 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/gesta-db/gesta"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/retry"
 )
@@ -28,6 +27,7 @@ type ExecuteConfig struct {
 	Cold        int           // if positive, measure loading past states of entities with this many events
 	NoHandler   bool          // another process provides the handler
 	InProcess   string        // data directory for an embedded node and handler; if empty, use Target
+	Open        OpenNode      // required with InProcess
 	NoAppends   bool          // skip the comparison with plain appends
 }
 
@@ -96,7 +96,7 @@ func Execute(ctx context.Context, cfg ExecuteConfig) (ExecuteResult, error) {
 	}
 	var c *client.Client
 	if cfg.InProcess != "" {
-		n, err := gesta.Open(ctx, gesta.Options{Data: cfg.InProcess})
+		n, err := cfg.Open(ctx, cfg.InProcess)
 		if err != nil {
 			return ExecuteResult{}, err
 		}

@@ -8,24 +8,23 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/gesta-db/gesta"
 	"github.com/gesta-db/gesta/client"
 )
 
 // KeepDiskConfig configures the segment rewrite and compaction benchmark. Zero values select the defaults shown in
 // brackets.
 type KeepDiskConfig struct {
+	Open     OpenNode      // required
 	Progress Progress      // may be nil
 	Dir      string        // a directory on the disk to measure [the working directory]
 	MiB      int           // size of the log that is rewritten [1024]
 	Duration time.Duration // length of each append measurement [3s]
 	Updates  uint64        // updates to the compacted topic, in commits of 100 [10,000,000]
 	Size     int           // payload bytes per update [100]
-
-	settings map[string]string // node settings
-	keys     int               // number of keys that are updated [10,000]
-	rounds   int               // [5]
-	timeout  time.Duration     // maximum wait for compaction, which spares the last minute of writes [5 minutes]
+	MinMiB   int           // smallest accepted MiB; smaller logs have too few segments of the default size [256]
+	Keys     int           // number of keys that are updated [10,000]
+	Rounds   int           // [5]
+	Timeout  time.Duration // maximum wait for compaction, which spares the last minute of writes [5 minutes]
 }
 
 // KeepDiskResult holds the cost of segment rewrites and the size of the log after compaction.
@@ -61,16 +60,13 @@ type KeepRound struct {
 	ConcurrentP99     float64 `json:"beside_p99_ms"`
 }
 
-// minRewriteMiB is the smallest log size that has enough segments to measure.
-const minRewriteMiB = 256
-
 // KeepDisk benchmarks segment rewrites and compaction on an embedded node in a temporary directory.
 func KeepDisk(ctx context.Context, cfg KeepDiskConfig) (res KeepDiskResult, err error) {
 	cfg.Dir, cfg.MiB, cfg.Duration = or(cfg.Dir, "."), or(cfg.MiB, 1024), or(cfg.Duration, 3*time.Second)
-	cfg.Updates, cfg.Size, cfg.keys = or(cfg.Updates, 10_000_000), or(cfg.Size, 100), or(cfg.keys, 10_000)
-	cfg.rounds, cfg.timeout = or(cfg.rounds, 5), or(cfg.timeout, 5*time.Minute)
-	if cfg.MiB < minRewriteMiB && cfg.settings == nil {
-		return res, invalid("a log of %d MiB has too few segments to measure; use at least %d MiB", cfg.MiB, minRewriteMiB)
+	cfg.Updates, cfg.Size, cfg.Keys = or(cfg.Updates, 10_000_000), or(cfg.Size, 100), or(cfg.Keys, 10_000)
+	cfg.MinMiB, cfg.Rounds, cfg.Timeout = or(cfg.MinMiB, 256), or(cfg.Rounds, 5), or(cfg.Timeout, 5*time.Minute)
+	if cfg.MiB < cfg.MinMiB {
+		return res, invalid("a log of %d MiB has too few segments to measure; use at least %d MiB", cfg.MiB, cfg.MinMiB)
 	}
 	if cfg.Dir, err = os.MkdirTemp(cfg.Dir, ".gesta-bench-keep-"); err != nil {
 		return res, invalid("cannot create the benchmark directory: %v", err)
@@ -95,7 +91,7 @@ type embeddedNode struct {
 // withNode runs work against an embedded node whose data is in the named subdirectory.
 func (c *KeepDiskConfig) withNode(ctx context.Context, name string, work func(*embeddedNode) error) (err error) {
 	data := filepath.Join(c.Dir, name)
-	n, err := gesta.Open(ctx, gesta.Options{Data: data, Settings: c.settings})
+	n, err := c.Open(ctx, data)
 	if err != nil {
 		return err
 	}

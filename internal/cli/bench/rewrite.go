@@ -34,7 +34,7 @@ func measureRewrites(ctx context.Context, cfg *KeepDiskConfig, res *KeepDiskResu
 			return err
 		}
 		verified = true
-		for i := range cfg.rounds {
+		for i := range cfg.Rounds {
 			r, valid, err := o.round(ctx, cfg, g.keys[2*i], g.keys[2*i+1])
 			if err != nil {
 				return err

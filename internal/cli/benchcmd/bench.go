@@ -1,9 +1,11 @@
 package benchcmd
 
 import (
+	"context"
 	"fmt"
 	"time"
 
+	"github.com/gesta-db/gesta"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/bench"
 	"github.com/gesta-db/gesta/internal/cli/command"
@@ -123,7 +125,7 @@ func (c *benchExecuteCmd) Run(a *command.App) error {
 	}
 	return runBench(a, c.Remote, c.OutputFlag, func(t bench.Target) (any, bool, []string, error) {
 		r, err := bench.Execute(a.Ctx, bench.ExecuteConfig{Target: t, Concurrency: c.Concurrency, Entities: c.Entities, Size: c.Size, Duration: c.Duration,
-			Warmup: warmup(c.Warmup), Once: c.Once, Cold: c.Cold, NoHandler: c.NoHandler, InProcess: c.InProcess, NoAppends: c.NoAppends})
+			Warmup: warmup(c.Warmup), Once: c.Once, Cold: c.Cold, NoHandler: c.NoHandler, InProcess: c.InProcess, Open: openNode, NoAppends: c.NoAppends})
 		what := "commands"
 		if c.Cold > 0 {
 			what = "loads"
@@ -220,6 +222,11 @@ func (c *benchDiskCmd) Run(a *command.App) error {
 	return printBench(a, c.OutputFlag, r, r.Verified, append(
 		[]string{"fdatasync/s", display.PerSecond(r.SyncsPerSecond) + ", each after a 4 KiB write to a zero-filled file", "fill+write", fmt.Sprintf("%.0f MiB/s, including zero-fill and fsync", r.FillMiBPerSec)},
 		append(latencies("syncs", r.Latency), "verified", yesNo(r.Verified)+": read back")...))
+}
+
+// openNode starts an embedded node with the default settings.
+func openNode(ctx context.Context, dir string) (bench.Node, error) {
+	return gesta.Open(ctx, gesta.Options{Data: dir})
 }
 
 // runBench runs a benchmark against a server, shows its progress, and prints the result.

@@ -48,7 +48,7 @@ func (c *benchKeepCmd) Run(a *command.App) error {
 
 // runEmbedded runs the segment rewrite benchmark on an embedded server.
 func (c *benchKeepCmd) runEmbedded(a *command.App) error {
-	r, err := bench.KeepDisk(a.Ctx, bench.KeepDiskConfig{Dir: c.Dir, MiB: c.MiB, Updates: c.Events, Size: c.Size})
+	r, err := bench.KeepDisk(a.Ctx, bench.KeepDiskConfig{Open: openNode, Dir: c.Dir, MiB: c.MiB, Updates: c.Events, Size: c.Size})
 	if err != nil {
 		return err
 	}

@@ -1,20 +1,26 @@
-package bench
+package cli
 
 import (
+	"context"
 	"os"
 	"testing"
 	"time"
+
+	"github.com/gesta-db/gesta"
+	"github.com/gesta-db/gesta/internal/cli/bench"
 )
 
 // TestKeepDisk runs on a log of a few small segments. Erasing a stream rewrites exactly the segments that contain it.
 func TestKeepDisk(t *testing.T) {
 	dir := t.TempDir()
-	r, err := KeepDisk(t.Context(), KeepDiskConfig{
-		Dir: dir, MiB: 24, Duration: 100 * time.Millisecond, Updates: 20_000, keys: 10, rounds: 1, timeout: time.Second,
-		settings: map[string]string{
+	open := func(ctx context.Context, data string) (bench.Node, error) {
+		return gesta.Open(ctx, gesta.Options{Data: data, Settings: map[string]string{
 			"limits.segment_bytes": "4MiB", "limits.commit_bytes": "512KiB", "limits.commit_events": "256", "limits.entry_bytes": "512KiB",
 			"limits.event_bytes": "64KiB", "limits.state_bytes": "64KiB", "limits.reply_bytes": "64KiB",
-		},
+		}})
+	}
+	r, err := bench.KeepDisk(t.Context(), bench.KeepDiskConfig{
+		Open: open, Dir: dir, MiB: 24, MinMiB: 24, Duration: 100 * time.Millisecond, Updates: 20_000, Keys: 10, Rounds: 1, Timeout: time.Second,
 	})
 	if err != nil {
 		t.Fatal(err)
