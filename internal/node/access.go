@@ -45,7 +45,7 @@ func (n *Node) initAuthn(o *options) {
 	group := n.engine.host.Meta()
 	n.issuers = n.newIssuers(o)
 	n.authn = authn.New(authn.Options{
-		Store: group, Known: n.accessStateKnown, Enforcer: &n.authorizer, Clock: o.clock, Own: n.adminAuth.tokenSource, Self: n.ID(), Ran: !n.dataDir.fresh, Issuers: n.issuers,
+		Store: group, Known: n.accessStateKnown, Enforcer: &n.authorizer, Clock: o.clock, Own: n.adminAuth.tokenSource, Self: n.ID(), Ran: !n.dataDir.Fresh, Issuers: n.issuers,
 		Others: n.engine.callMembers, MayChange: n.checkAccessChange, Logger: n.log.With("part", "access"),
 		Obstacles: func() []string { return n.enforcementWarnings(o) }, Unproved: func() string { return n.peerAuthProblem(o) },
 		Refused: func(r authz.Refusal) {

@@ -3,6 +3,7 @@ package node
 import (
 	"crypto/rand"
 	"crypto/subtle"
+	"errors"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -42,7 +43,7 @@ func (n *Node) initAdminAuth(o *options) error {
 		loopbackOnly: n.config.loopbackOnly(o),
 	}
 	n.startupAuth.Store(&n.adminAuth)
-	if err := writePrivate(n.dataDir.fs, filepath.Join(n.dataDir.dir, TokenName), []byte(n.adminAuth.token+"\n")); err != nil {
+	if err := writePrivate(o.fs, filepath.Join(n.config.Data, TokenName), []byte(n.adminAuth.token+"\n")); err != nil {
 		n.log.Warn("failed to write the admin token; commands that require it are denied until the next start", "file", TokenName, "error", err)
 	}
 	return nil
@@ -81,7 +82,7 @@ func readToken(file string) (string, error) {
 
 // writePrivate writes a file that only the server's user can read. The file is not synced and may be lost in a crash.
 func writePrivate(fsys vfs.FS, name string, text []byte) error {
-	if err := fsys.Remove(name); err != nil && !isNotExist(err) {
+	if err := fsys.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	f, err := fsys.Create(name)

@@ -7,9 +7,6 @@ import (
 	"github.com/gesta-db/gesta/internal/resource"
 )
 
-// RecoveryNotice describes the state of a cluster after a forced recovery or a restore.
-const RecoveryNotice = "subscriptions, timers, sources, retention and backups stay paused until you resume them; \"gesta status\" shows what is still paused"
-
 // pauseWarnings counts what a recovery, a restore or --paused has paused, and names the commands that resume it. It reports
 // paused timers regardless of the cause. It also warns if no backup is running, provided that the cluster has a backup or
 // is still recovering. The warnings contain no resource names, because readiness checks need no credentials.

@@ -25,8 +25,8 @@ func WithS3(open func(*resource.BackupS3) (objects.Store, error)) Option {
 // startBackups registers the backup API, and backs up the shards that this node leads.
 func (n *Node) startBackups(o *options) {
 	n.backups = backup.NewServer(backup.Options{
-		Meta: n.engine.host.Meta(), Nodes: backupNodes{otherNodes{n.engine}}, Cluster: func() string { return n.dataDir.currentIdentity().ClusterID },
-		FS: n.dataDir.fs, Dir: n.dataDir.dir,
+		Meta: n.engine.host.Meta(), Nodes: backupNodes{otherNodes{n.engine}}, Cluster: func() string { return n.dataDir.Identity().ClusterID },
+		FS: o.fs, Dir: n.config.Data,
 		OpenStore: func(at resource.BackupLocation) (objects.Store, error) { return n.openBackupStore(o, at) },
 		Secret: func(name string) (string, error) {
 			if o.readSecret == nil {

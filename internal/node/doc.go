@@ -8,32 +8,14 @@
 // listeners.go.
 //
 // The meta group is the Raft group that stores the cluster's members, topics and resources. The gateway is the
-// protocol-independent entry point for requests. A node's incarnation is a random number that identifies its data
-// directory and serves as its Raft replica ID.
+// protocol-independent entry point for requests. Package datadir describes the data directory.
 //
 // The package guarantees the following:
 //   - An invalid configuration is rejected before anything is modified, with an error that names the setting.
-//   - Only one process uses a data directory at a time. A directory that has a newer format, or is not a data
-//     directory, is rejected without being modified.
 //   - No non-loopback address is served without TLS unless insecure is set.
 //   - Close drains the node: it rejects new requests, lets in-flight requests finish within the drain timeout, notifies
 //     readers that follow the log, and closes the log with a durable marker. A second signal stops the node
 //     immediately, which is as safe as a crash.
 //   - While free disk space is below min_free_disk, appends fail with no_space and reads continue. Appends resume
 //     automatically once space is freed.
-//
-// # The data directory
-//
-//	node.yaml   format version, node ID, incarnation, cluster ID, Raft groups, and a checksum
-//	lock        locked by the running process
-//	shards/     the event logs, which are the source of truth
-//	meta/       the meta group
-//	index/      indexes, which can be rebuilt from the logs
-//
-// Before any data is written to the directory, node.yaml is written under a temporary name, synced and renamed, and the
-// directory is synced. A crash before the rename leaves nothing of value, so the next start treats the directory as
-// new. After the rename, the node's identity never changes.
-//
-// The same procedure records the cluster ID, once, and each Raft group before the local replica takes part in that
-// group. A replica whose own directory is later lost is therefore not mistaken for a new one (see package replica).
 package node

@@ -2,6 +2,7 @@ package node
 
 import (
 	"context"
+	"crypto/rand"
 	"encoding/binary"
 	"fmt"
 	"log/slog"
@@ -11,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster/discovery"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/index"
@@ -35,7 +37,7 @@ type engine struct {
 
 // openEngine creates the cluster host and connects it to the peer transport. It does not open the host, because opening
 // may have to wait for other nodes.
-func openEngine(f *dataDir, c *Config, l listeners, m *metrics, with *options, removed func(error)) (*engine, error) {
+func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, with *options, removed func(error)) (*engine, error) {
 	log := with.log
 	self, err := c.member(f, l, *with)
 	if err != nil {
@@ -45,7 +47,7 @@ func openEngine(f *dataDir, c *Config, l listeners, m *metrics, with *options, r
 	if err != nil {
 		return nil, err
 	}
-	if f.identity.ClusterID == "" { // after bootstrap, the list is only a source of peer addresses
+	if f.Identity().ClusterID == "" { // after bootstrap, the list is only a source of peer addresses
 		if err := checkListed(self, forming.Initial); err != nil {
 			return nil, err
 		}
@@ -53,15 +55,15 @@ func openEngine(f *dataDir, c *Config, l listeners, m *metrics, with *options, r
 			return nil, err
 		}
 	}
-	recovering, err := f.resumeRecovery(exceptOwnAddress(with.network.Dial, self.Peer))
+	recovering, err := f.ResumeRecovery(with.network.Dial, self.Peer)
 	if err != nil {
 		return nil, fmt.Errorf("forced recovery: %w", err)
 	}
-	e := &engine{}
+	e, i := &engine{}, f.Identity()
 	o := cluster.Options{
-		FS: f.fs, Dir: f.path, Self: self, Forming: forming, Factor: int(c.Cluster.Replication), Limits: &c.Limits, Transport: cluster.NoPeers{},
-		Identity:      cluster.Identity{Node: f.identity.NodeID, Replica: f.identity.Incarnation, Cluster: f.identity.ClusterID, Founders: f.identity.Founders, Groups: f.identity.Groups, AccessEnforced: f.identity.Closed},
-		EnforceAccess: c.StartsEnforced(), SaveCluster: f.setCluster, SaveGroup: f.addGroup, Clock: with.clock, Logger: log, Listener: m.clusterListener(), Removed: removed,
+		FS: with.fs, Dir: f.Path, Self: self, Forming: forming, Factor: int(c.Cluster.Replication), Limits: &c.Limits, Transport: cluster.NoPeers{},
+		Identity:      cluster.Identity{Node: i.NodeID, Replica: i.Incarnation, Cluster: i.ClusterID, Founders: i.Founders, Groups: i.Groups, AccessEnforced: i.Closed},
+		EnforceAccess: c.StartsEnforced(), SaveCluster: f.SetCluster, SaveGroup: f.AddGroup, Clock: with.clock, Logger: log, Listener: m.clusterListener(), Removed: removed,
 		Yield: func(shard uint32) bool { return e.router.Yield(shard) },
 		Shard: func(number uint32) shard.Options {
 			o := shardOptions(f, c, m, with, number)
@@ -72,7 +74,7 @@ func openEngine(f *dataDir, c *Config, l listeners, m *metrics, with *options, r
 		},
 	}
 	if recovering {
-		o.Recovered, o.DropTokens = f.finishRecovery, f.dropTokens
+		o.Recovered, o.DropTokens = f.FinishRecovery, f.DropTokens
 	}
 	if l.byName("peer") != nil {
 		if e.peers, err = newPeers(&e.mux, c, f, with, m, forming.Join); err != nil {
@@ -127,9 +129,9 @@ func discover(setting string) (func(context.Context) ([]string, error), error) {
 }
 
 // member returns the membership record that this node advertises to the cluster.
-func (c *Config) member(f *dataDir, l listeners, with options) (meta.Member, error) {
+func (c *Config) member(f *datadir.Dir, l listeners, with options) (meta.Member, error) {
 	m := meta.Member{
-		Node: f.identity.NodeID, Replica: f.identity.Incarnation, Zone: c.Cluster.Zone, Version: with.version, Feature: with.feature,
+		Node: f.Identity().NodeID, Replica: f.Identity().Incarnation, Zone: c.Cluster.Zone, Version: with.version, Feature: with.feature,
 		GRPC: advertised(c.Cluster.Advertise, l.byName("grpc")), HTTP: advertised(c.Cluster.HTTPAdvertise, l.byName("http")), Peer: advertised(c.Cluster.PeerAdvertise, l.byName("peer")),
 	}
 	if l.byName("peer") == nil {
@@ -139,15 +141,15 @@ func (c *Config) member(f *dataDir, l listeners, with options) (meta.Member, err
 	return m, checkAdvertised("peer_advertise", m.Peer)
 }
 
-func shardOptions(f *dataDir, c *Config, m *metrics, with *options, number uint32) shard.Options {
+func shardOptions(f *datadir.Dir, c *Config, m *metrics, with *options, number uint32) shard.Options {
 	log := with.log.With("group", "shard", "shard", number)
 	name := fmt.Sprintf("%04d", number)
 	o := shard.Options{
 		Config: shard.Config{
-			Number: number, Cluster: event.FoundedCluster(f.currentIdentity().ClusterID), Replica: f.currentIdentity().Incarnation, Limits: c.Limits,
+			Number: number, Cluster: event.FoundedCluster(f.Identity().ClusterID), Replica: f.Identity().Incarnation, Limits: c.Limits,
 			NewHistory: newHistory, Logger: log, Listener: shardListener(log, m),
 		},
-		FS: f.fs, Dir: f.path("shards", name), IndexDir: f.path("index", name), Clock: with.clock,
+		FS: with.fs, Dir: f.Path("shards", name), IndexDir: f.Path("index", name), Clock: with.clock,
 		LogListener: m.logListener(), IndexListener: indexListener(m.indexListener(), log),
 	}
 	with.shard(&o)
@@ -158,7 +160,7 @@ func shardOptions(f *dataDir, c *Config, m *metrics, with *options, number uint3
 func newHistory() uint64 {
 	var b [8]byte
 	for binary.LittleEndian.Uint64(b[:]) == 0 {
-		mustRead(b[:])
+		_, _ = rand.Read(b[:]) // never fails
 	}
 	return binary.LittleEndian.Uint64(b[:])
 }

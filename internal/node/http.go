@@ -78,7 +78,7 @@ func (n *Node) newHostCheck(o *options) func(*http.Request) error {
 }
 
 func (n *Node) versionInfo() httpserver.Version {
-	i := n.dataDir.currentIdentity()
+	i := n.dataDir.Identity()
 	return httpserver.Version{
 		Version: n.version, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH, Node: i.NodeID, Cluster: i.ClusterID,
 	}

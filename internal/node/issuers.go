@@ -2,7 +2,9 @@ package node
 
 import (
 	"context"
+	"errors"
 	"io"
+	"io/fs"
 	"path/filepath"
 
 	"github.com/gesta-db/gesta/internal/auth/oidc"
@@ -16,12 +18,12 @@ const issuersName = "issuers"
 // newIssuers creates the verifiers for OIDC tokens. Their keys are cached across restarts if the data directory is
 // writable.
 func (n *Node) newIssuers(o *options) *oidc.Issuers {
-	fsys, dir, log := n.dataDir.fs, filepath.Join(n.dataDir.dir, issuersName), n.log.With("part", "access")
+	fsys, dir, log := o.fs, filepath.Join(n.config.Data, issuersName), n.log.With("part", "access")
 	return oidc.New(oidc.Options{
 		Now: o.clock.Now, Logger: log,
 		Load: func(name string) []byte {
 			text, err := readFileFS(fsys, filepath.Join(dir, name+".json"))
-			if err != nil && !isNotExist(err) {
+			if err != nil && !errors.Is(err, fs.ErrNotExist) {
 				log.Warn("failed to read the cached keys of an OIDC issuer; fetching them again", "issuer", name, "error", err)
 			}
 			return text
@@ -38,7 +40,7 @@ func (n *Node) newIssuers(o *options) *oidc.Issuers {
 func storeKeys(fsys vfs.FS, dir, name string, text []byte) error {
 	at := filepath.Join(dir, name)
 	if text == nil {
-		if err := fsys.Remove(at); !isNotExist(err) {
+		if err := fsys.Remove(at); !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
 		return nil

@@ -22,6 +22,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/clusteradmin"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/mirror/verify"
@@ -43,7 +44,7 @@ type Node struct {
 	console   fs.FS // nil if the node serves no console
 	metrics   *metrics
 	parts     *Parts
-	dataDir   *dataDir
+	dataDir   *datadir.Dir
 	adminAuth adminAuth
 	// startupAuth points to adminAuth once that is set, for the admin listener, which starts earlier.
 	startupAuth  atomic.Pointer[adminAuth]
@@ -127,7 +128,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	if n.dataDir, err = openDataDir(o.fs, c.Data, c.Cluster.NodeID); err != nil {
+	if n.dataDir, err = datadir.Open(o.fs, c.Data, c.Cluster.NodeID); err != nil {
 		return err
 	}
 	if err := n.initAdminAuth(o); err != nil {
@@ -173,7 +174,11 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.startTimers(o)
 	n.startRetention(o, n.serveActions(o).CountPending)
 	n.startSchemas()
-	if err := n.repeatErasures(ctx); err != nil {
+	repeated, err := n.dataDir.RepeatErasures(ctx, n.erasures.Repeat)
+	if repeated > 0 {
+		n.log.Info("repeated the erasures that were requested after the restored time", "erasures", repeated)
+	}
+	if err != nil {
 		return err
 	}
 	n.awaitAccess(ctx)
@@ -188,7 +193,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	for _, d := range o.extraServers {
 		n.log.Info("listening", "door", d.Name, "addr", n.listeners.addr(d.Name))
 	}
-	ready := []any{"grpc", n.Addr(), "http", n.HTTPAddr(), "data", c.Data, "node", n.dataDir.currentIdentity().NodeID,
+	ready := []any{"grpc", n.Addr(), "http", n.HTTPAddr(), "data", c.Data, "node", n.dataDir.Identity().NodeID,
 		"version", o.version, "took", time.Since(began).Round(time.Millisecond).String()}
 	if n.console != nil {
 		ready = append(ready, "console", n.ConsoleURL())
@@ -204,7 +209,7 @@ func (n *Node) logStartup(exposed bool) {
 		n.log.Warn("ignoring environment variable " + name + ", which is not a setting")
 	}
 	n.certificates.logExpiryWarnings(n.log)
-	if n.dataDir.fresh {
+	if n.dataDir.Fresh {
 		n.log.Info("created a new data directory", "data", n.config.Data, "node", n.ID())
 	}
 	if exposed {
@@ -358,7 +363,7 @@ func (n *Node) AdminAddr() string { return n.listeners.addr("admin") }
 func (n *Node) Gate() *gateway.Gateway { return n.gate }
 
 // ID returns the node ID.
-func (n *Node) ID() string { return n.dataDir.currentIdentity().NodeID }
+func (n *Node) ID() string { return n.dataDir.Identity().NodeID }
 
 // Failed returns a channel that receives a fatal error, such as a listener that stopped unexpectedly. The caller should
 // then call Close.
@@ -395,7 +400,7 @@ func (n *Node) close(ctx context.Context) error {
 	err := n.engine.close()
 	n.closeServers(ctx, stagePeers)
 	n.serving.Wait()
-	err = errors.Join(err, n.dataDir.close())
+	err = errors.Join(err, n.dataDir.Close())
 	if err != nil {
 		n.log.Error("failed to close the log cleanly", "error", err)
 		return err
@@ -425,6 +430,6 @@ func (n *Node) abortStart() {
 	n.closeServers(canceled, stagePeers)
 	n.serving.Wait()
 	if n.dataDir != nil {
-		_ = n.dataDir.close()
+		_ = n.dataDir.Close()
 	}
 }

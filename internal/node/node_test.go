@@ -187,33 +187,6 @@ func TestRefusedStartsLeaveNothingBehind(t *testing.T) {
 	}
 }
 
-func TestDataDirInUse(t *testing.T) {
-	dir := t.TempDir()
-	expectInUse := func(path, want string) {
-		t.Helper()
-		if _, err := openDataDir(vfs.OS(), path, ""); errs.CodeOf(err) != errs.Unavailable || !strings.Contains(err.Error(), want) {
-			t.Fatalf("got %v, want %q", err, want)
-		}
-	}
-	d, err := openDataDir(vfs.OS(), dir, "")
-	if err != nil {
-		t.Fatal(err)
-	}
-	expectInUse(dir, "already open in this process")
-	if link := filepath.Join(t.TempDir(), "link"); os.Symlink(dir, link) == nil {
-		expectInUse(link, "already open in this process")
-	}
-	if err := d.close(); err != nil {
-		t.Fatal(err)
-	}
-	lock, err := vfs.OS().Lock(filepath.Join(dir, lockName)) // as another process does
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer lock.Close()
-	expectInUse(dir, "in use by another process")
-}
-
 func TestDrainEndsReadsAndReportsNotReady(t *testing.T) {
 	c := testConfig(t, t.TempDir())
 	n, err := Start(testContext(t), c)

@@ -15,6 +15,7 @@ import (
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/cluster/transport"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -29,9 +30,9 @@ type peers struct {
 	mux       *peer.Mux
 }
 
-func newPeers(mux *peer.Mux, c *Config, f *dataDir, with *options, m *metrics, find func(context.Context) ([]string, error)) (*peers, error) {
+func newPeers(mux *peer.Mux, c *Config, f *datadir.Dir, with *options, m *metrics, find func(context.Context) ([]string, error)) (*peers, error) {
 	p := &peers{mux: mux, auth: peerAuth{find: find, clock: with.clock}}
-	i := f.identity
+	i := f.Identity()
 	var err error
 	p.transport, err = transport.New(transport.Options{
 		Self:     transport.Self{Cluster: i.ClusterID, Node: i.NodeID, Incarnation: i.Incarnation, Feature: with.feature, Version: with.version},

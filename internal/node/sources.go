@@ -32,7 +32,7 @@ func (n *Node) startSources(o *options) {
 	n.sources = source.NewSources(source.Options{
 		Declared: n.engine.host.Meta().Declared, Factories: o.sources, Topics: sourceTopics{n.engine.host.Meta()}, Limits: &n.config.Limits,
 		BackedFactory: o.backedReader, Observer: n.engine.backed.Observer, Leads: n.leadsShard, Secrets: o.secrets, BackedUp: n.backedUp,
-		Cluster: func() string { return event.FoundedCluster(n.dataDir.currentIdentity().ClusterID) }, Logger: n.log.With("part", "capture"),
+		Cluster: func() string { return event.FoundedCluster(n.dataDir.Identity().ClusterID) }, Logger: n.log.With("part", "capture"),
 		Validate: n.engine.schemas.Validate, Encode: n.engine.schemas.EncodeData, JSON: n.engine.schemas.Data, Reading: n.reading,
 	})
 	n.metrics.sourceMetrics(n.sources.Status)

@@ -64,7 +64,7 @@ func (n *Node) startSubscriptions(o *options) {
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, Reading: n.reading,
 		WaitOtherWorkers: func(ctx context.Context) { n.sources.Taken(ctx) },
-		State:            n.stateAfter, Commands: n.openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.currentIdentity().ClusterID) },
+		State:            n.stateAfter, Commands: n.openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.Identity().ClusterID) },
 	})
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.sinkUsageMetrics(o.sinkUsage)

@@ -7,20 +7,13 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/retry"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 )
 
-// Repeat is an erasure that a restore has undone. It is stored in the restored data directory.
-type Repeat struct {
-	Topic string `json:"topic"`
-	Key   string `json:"key"`
-	// Event is the ID of the event to erase. If it is empty, the whole stream is erased.
-	Event string `json:"event,omitempty"`
-}
-
 // Repeat erases streams and events without delay, and returns once readers no longer receive them. A second call with
 // the same id erases nothing more. Streams of one topic are erased together if they are adjacent in all.
-func (s *Erasures) Repeat(ctx context.Context, id string, all []Repeat) error {
+func (s *Erasures) Repeat(ctx context.Context, id string, all []datadir.Repeat) error {
 	for len(all) > 0 {
 		first, n := all[0], 1
 		q := &gestav1.EraseRequest{Topic: first.Topic, Keys: []string{first.Key}, Now: true, Id: id}

@@ -4,7 +4,7 @@
 //
 // # Steps
 //
-//  1. A marker file keeps nodes from starting in the directory (node.BeginRestore).
+//  1. A marker file keeps nodes from starting in the directory (datadir.BeginRestore).
 //  2. The sealed segments of all shards are downloaded in parallel. A single read of each file verifies its checksums and
 //     offsets and builds its index table, so that the first start does not read it again.
 //  3. The remaining entries of each shard are appended to its log, up to the cut.

@@ -11,9 +11,9 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/index"
-	"github.com/gesta-db/gesta/internal/retention"
 	"github.com/gesta-db/gesta/internal/seglog"
 	"github.com/gesta-db/gesta/internal/shard"
 )
@@ -27,7 +27,7 @@ const never = math.MaxInt64
 
 // Erasure is an erasure that the restored logs lack.
 type Erasure struct {
-	retention.Repeat
+	datadir.Repeat
 	Requested time.Time `json:"requested"`
 	// Blocked is the reason why an event cannot be erased by itself at the restored time.
 	Blocked string `json:"blocked,omitempty"`
@@ -54,9 +54,9 @@ func (p *Plan) selectErasures(ctx context.Context) error {
 // resolveErasures sets p.Erasures from a scan of the restored logs.
 func (p *Plan) resolveErasures(scan *erasureScan) {
 	p.Erasures, p.SkippedErasures = []Erasure{}, 0
-	listed := map[retention.Repeat]bool{}
+	listed := map[datadir.Repeat]bool{}
 	for _, c := range p.candidates {
-		e := Erasure{Repeat: retention.Repeat{Topic: c.Topic, Key: c.Key, Event: c.Event}, Requested: c.Requested.UTC()}
+		e := Erasure{Repeat: datadir.Repeat{Topic: c.Topic, Key: c.Key, Event: c.Event}, Requested: c.Requested.UTC()}
 		switch skipAfter := p.request.SkipErasuresAfter; {
 		case listed[e.Repeat] || !scan.recorded[c.Name()].Before(c.Requested):
 		case !skipAfter.IsZero() && c.Requested.After(skipAfter):
@@ -68,7 +68,7 @@ func (p *Plan) resolveErasures(scan *erasureScan) {
 		}
 	}
 	p.Erasures = slices.DeleteFunc(p.Erasures, func(e Erasure) bool { // the erasure of a stream includes its events
-		return e.Event != "" && listed[retention.Repeat{Topic: e.Topic, Key: e.Key}]
+		return e.Event != "" && listed[datadir.Repeat{Topic: e.Topic, Key: e.Key}]
 	})
 	for i := range p.Erasures {
 		p.Erasures[i].Blocked = scan.blocked(p.Erasures[i].Repeat, p.keepsState(p.Erasures[i].Topic))
@@ -97,15 +97,15 @@ func (p *Plan) checkErasures() error {
 }
 
 // repeats returns the erasures for the node's first start.
-func (p *Plan) repeats() (all []retention.Repeat) {
-	streams := map[retention.Repeat]bool{}
+func (p *Plan) repeats() (all []datadir.Repeat) {
+	streams := map[datadir.Repeat]bool{}
 	for _, e := range p.Erasures {
-		if whole := (retention.Repeat{Topic: e.Topic, Key: e.Key}); p.ErasesStream(e) && !streams[whole] {
+		if whole := (datadir.Repeat{Topic: e.Topic, Key: e.Key}); p.ErasesStream(e) && !streams[whole] {
 			streams[whole], all = true, append(all, whole)
 		}
 	}
 	for _, e := range p.Erasures {
-		if e.Blocked == "" && !streams[retention.Repeat{Topic: e.Topic, Key: e.Key}] {
+		if e.Blocked == "" && !streams[datadir.Repeat{Topic: e.Topic, Key: e.Key}] {
 			all = append(all, e.Repeat)
 		}
 	}
@@ -239,7 +239,7 @@ func (s *erasureScan) addErasure(recorded []byte) error {
 
 // blocked returns the reason why package retention would refuse an erasure, or "". The scan must be complete.
 // allEntities is set if every stream of the topic counts as an entity.
-func (s *erasureScan) blocked(e retention.Repeat, allEntities bool) string {
+func (s *erasureScan) blocked(e datadir.Repeat, allEntities bool) string {
 	if e.Event == "" {
 		return ""
 	}

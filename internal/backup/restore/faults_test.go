@@ -19,8 +19,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/crashfs"
 	"github.com/gesta-db/gesta/internal/base/vfs/faultfs"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/inspect"
-	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/seglog"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -94,7 +94,7 @@ func (f *faultFixture) wantServing(d disk) {
 func (f *faultFixture) resume(fsys vfs.FS, fault string) disk {
 	f.t.Helper()
 	d := diskOn(fsys)
-	resumes, err := node.CheckRestoreDir(d.FS, dataDir)
+	resumes, err := datadir.CheckRestoreDir(d.FS, dataDir)
 	if resumes {
 		_, refusal := f.tryStart(d, nil)
 		f.wantError(refusal, errs.Conflict, "unfinished restore")

@@ -13,7 +13,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
-	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/shard"
 )
@@ -40,7 +40,7 @@ type Request struct {
 	Workers int
 
 	// Recovery holds the choices for tokens and for old nodes that are still reachable.
-	Recovery node.Recovery
+	Recovery datadir.Recovery
 	// AcceptShardLag permits a restore to the latest consistent state that discards more than maxShardLag.
 	AcceptShardLag bool
 	// SkipErasuresAfter, if not zero, omits the erasures that were requested after it.
@@ -102,7 +102,7 @@ func Prepare(ctx context.Context, repo *repository.Repository, q Request) (*Plan
 	}
 	p := &Plan{repo: repo, request: q}
 	var err error
-	if p.Resumes, err = node.CheckRestoreDir(q.FS, q.Dir); err != nil {
+	if p.Resumes, err = datadir.CheckRestoreDir(q.FS, q.Dir); err != nil {
 		return nil, err
 	}
 	if err := p.selectObjects(ctx); err != nil {
@@ -238,7 +238,7 @@ func (p *Plan) MissingChoices() (missing []error) {
 		missing = append(missing, errs.New(errs.Conflict, "a shard's backup ends at %s, so the latest consistent state discards %s of the other shards; pass --accept-shard-lag to accept that, or --each-shard-latest to restore all of each shard",
 			formatTime(p.Time), p.ShardLag.Round(time.Second)).With("field", "each-shard-latest"))
 	}
-	if len(p.Tokens) > 0 && p.request.Recovery.Tokens == node.AskTokens {
+	if len(p.Tokens) > 0 && p.request.Recovery.Tokens == datadir.AskTokens {
 		missing = append(missing, errs.New(errs.Conflict, "the backup contains access tokens: %s. Any of them that was revoked after the last checkpoint would become valid again; pass --keep-tokens to accept that, or --drop-tokens to revoke them all",
 			strings.Join(p.Tokens, ", ")).With("field", "keep-tokens"))
 	}
@@ -253,7 +253,7 @@ func (p *Plan) checkOldNodes() error {
 	if p.request.Recovery.AllowReachableNodes {
 		return nil
 	}
-	return node.CheckUnreachable(p.meta.Members())
+	return datadir.CheckUnreachable(p.meta.Members())
 }
 
 // survey finds each shard's last offset and the erasures to repeat. It reads as little of the logs as it can, which is

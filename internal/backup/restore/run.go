@@ -11,8 +11,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/inspect"
-	"github.com/gesta-db/gesta/internal/node"
 )
 
 // Result describes a completed restore.
@@ -35,7 +35,7 @@ func (p *Plan) Run(ctx context.Context, progress func(bytes int64)) (result Resu
 		return result, err
 	}
 	defer func() { err = p.explain(err) }()
-	dir, err := node.BeginRestore(p.request.FS, p.request.Dir)
+	dir, err := datadir.BeginRestore(p.request.FS, p.request.Dir)
 	if err != nil {
 		return result, err
 	}

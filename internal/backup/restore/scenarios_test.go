@@ -14,6 +14,7 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/restore"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -198,12 +199,12 @@ func TestAccessControlIsNewest(t *testing.T) {
 
 		_, err = w.tryRestore(newDisk(), q)
 		w.wantError(err, errs.Conflict, "access tokens: shop.")
-		q.Recovery.Tokens = node.DropTokens
+		q.Recovery.Tokens = datadir.DropTokens
 		r, _ := w.restore(q)
 		wantTokens(r)
 		r.stop()
 
-		q.Recovery.Tokens = node.KeepTokens
+		q.Recovery.Tokens = datadir.KeepTokens
 		r, p := w.restore(q)
 		wantTokens(r, "shop")
 		if access, err := r.Access(ctx, 0); err != nil || !access.Closed {
@@ -232,7 +233,7 @@ func TestRevocationAfterDamage(t *testing.T) {
 		_, err := s.CreateToken(ctx, "leaked", 0)
 		w.must(err)
 		s.finish()
-		r, first := w.restore(restore.Request{Recovery: node.Recovery{Tokens: node.KeepTokens}})
+		r, first := w.restore(restore.Request{Recovery: datadir.Recovery{Tokens: datadir.KeepTokens}})
 		w.must(r.ResumeBackup(ctx, "", false))
 		pass(settleTime)
 		r.put("orders", "o", 1)

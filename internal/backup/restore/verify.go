@@ -6,8 +6,8 @@ import (
 	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/inspect"
-	"github.com/gesta-db/gesta/internal/node"
 )
 
 // Verify restores a target of a timeline into the empty directory dir, which the caller deletes, and checks the
@@ -16,7 +16,7 @@ import (
 func Verify(ctx context.Context, repo *repository.Repository, timeline string, target repository.Target, dir string, progress func(done, total int64)) (*Plan, inspect.Report, error) {
 	q := Request{
 		Target: target, Timeline: timeline, FS: vfs.OS(), Dir: dir,
-		Recovery: node.Recovery{AllowReachableNodes: true, Tokens: node.DropTokens}, AcceptShardLag: true, KeepBlockedEvents: true,
+		Recovery: datadir.Recovery{AllowReachableNodes: true, Tokens: datadir.DropTokens}, AcceptShardLag: true, KeepBlockedEvents: true,
 	}
 	p, err := Prepare(ctx, repo, q)
 	if err != nil {

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"cmp"
@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 
@@ -14,7 +13,6 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
-	"github.com/gesta-db/gesta/internal/retention"
 )
 
 // The files of a restore in the data directory.
@@ -25,14 +23,22 @@ const (
 	restoredName = "restored"
 )
 
+// Repeat is an erasure that a restore has undone. It is stored in the restored data directory.
+type Repeat struct {
+	Topic string `json:"topic"`
+	Key   string `json:"key"`
+	// Event is the ID of the event to erase. If it is empty, the whole stream is erased.
+	Event string `json:"event,omitempty"`
+}
+
 // restoredFile is the work that a restore leaves for the node's first start.
 type restoredFile struct {
-	Erasures []retention.Repeat `json:"erasures"`
+	Erasures []Repeat `json:"erasures"`
 }
 
 // RestoreDir is a locked data directory into which a backup is being restored.
 type RestoreDir struct {
-	dir *dataDir
+	dir *Dir
 }
 
 // CheckRestoreDir returns an error unless dir is missing, is empty, or contains an interrupted restore, in which case
@@ -71,12 +77,12 @@ func BeginRestore(fsys vfs.FS, dir string) (*RestoreDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &dataDir{dir: dir, fs: fsys, lock: lock, identity: newIdentity("")}
+	d := &Dir{dir: dir, fs: fsys, lock: lock, identity: newIdentity("")}
 	if _, err = CheckRestoreDir(fsys, dir); err == nil {
-		err = vfs.Replace(fsys, d.path(restoringName), []byte("A restore is in progress. Run gesta backup restore again to complete it.\n"))
+		err = vfs.Replace(fsys, d.Path(restoringName), []byte("A restore is in progress. Run gesta backup restore again to complete it.\n"))
 	}
 	if err != nil {
-		return nil, errors.Join(err, d.close())
+		return nil, errors.Join(err, d.Close())
 	}
 	return &RestoreDir{d}, nil
 }
@@ -86,13 +92,13 @@ func (r *RestoreDir) Replica() uint64 { return r.dir.identity.Incarnation }
 
 // Finish completes a restore whose meta group and shards are durable. It gives the directory an identity in the cluster
 // that was backed up, and has the first start perform a forced recovery and repeat the erasures.
-func (r *RestoreDir) Finish(clusterID string, shards []uint32, how Recovery, erasures []retention.Repeat) error {
+func (r *RestoreDir) Finish(clusterID string, shards []uint32, how Recovery, erasures []Repeat) error {
 	d := r.dir
 	work, err := json.Marshal(restoredFile{Erasures: erasures})
 	if err != nil {
 		return err
 	}
-	if err := vfs.Replace(d.fs, d.path(restoredName), work); err != nil {
+	if err := vfs.Replace(d.fs, d.Path(restoredName), work); err != nil {
 		return err
 	}
 	if err := d.writeRecoveryMarker(&how); err != nil {
@@ -109,11 +115,11 @@ func (r *RestoreDir) Finish(clusterID string, shards []uint32, how Recovery, era
 }
 
 // Close releases the lock.
-func (r *RestoreDir) Close() error { return r.dir.close() }
+func (r *RestoreDir) Close() error { return r.dir.Close() }
 
 // CheckUnreachable returns an error if the peer address of a node of the backed-up cluster accepts connections.
 func CheckUnreachable(members []meta.Member) error {
-	if m := reachableMember(osNetwork{}.Dial, members); m != nil {
+	if m := reachableMember(dialTCP, members); m != nil {
 		return errs.New(errs.Conflict, "node %s of the backed-up cluster is reachable at %s; stop all its nodes first. If the address belongs to another process, or you want a second cluster, pass --allow-reachable-nodes", m.Node, m.Peer).
 			With("node", m.Node)
 	}
@@ -122,48 +128,33 @@ func CheckUnreachable(members []meta.Member) error {
 
 // awaitsFirstStart reports whether the directory was restored and has not yet become a cluster of its own. Its meta
 // group does not list this node until then.
-func (d *dataDir) awaitsFirstStart() bool {
-	_, restored := d.fs.Stat(d.path(restoredName))
-	_, recovering := d.fs.Stat(d.path(recoverName))
+func (d *Dir) awaitsFirstStart() bool {
+	_, restored := d.fs.Stat(d.Path(restoredName))
+	_, recovering := d.fs.Stat(d.Path(recoverName))
 	return restored == nil && recovering == nil
 }
 
 // nameRestoredNode records the node ID with which a restored directory is first started.
-func (d *dataDir) nameRestoredNode(nodeID string) error {
+func (d *Dir) nameRestoredNode(nodeID string) error {
 	return d.updateIdentity(func(i *Identity) {
 		i.NodeID, i.Founders = nodeID, []cluster.Founder{{Replica: i.Incarnation, Node: nodeID}}
 	})
 }
 
-// exceptOwnAddress returns a dialer for which this node's own peer address is unreachable. A restored node may take
-// over the address of a node of the old cluster.
-func exceptOwnAddress(dial dialer, own string) dialer {
-	return func(ctx context.Context, addr string) (net.Conn, error) {
-		if addr == own {
-			return nil, fmt.Errorf("%s is this node's address", addr)
-		}
-		return dial(ctx, addr)
-	}
-}
-
-// repeatErasures repeats the erasures that were requested after the time to which the directory was restored. It runs
-// before clients are admitted, and again after a crash.
-func (n *Node) repeatErasures(ctx context.Context) error {
-	d := n.dataDir
+// RepeatErasures passes repeat the erasures that were requested after the time to which the directory was restored, and
+// returns their number. Call it before clients are admitted. After a crash, it passes them again with the same id.
+func (d *Dir) RepeatErasures(ctx context.Context, repeat func(ctx context.Context, id string, all []Repeat) error) (int, error) {
 	text, err := d.readFile(restoredName)
 	if isNotExist(err) {
-		return nil
+		return 0, nil
 	}
 	var work restoredFile
 	if err := cmp.Or(err, json.Unmarshal(text, &work)); err != nil {
-		return errs.New(errs.Corrupt, "cannot read the erasures to repeat from %s: %w; restore the backup again", d.path(restoredName), err).With("file", d.path(restoredName))
+		return 0, errs.New(errs.Corrupt, "cannot read the erasures to repeat from %s: %w; restore the backup again", d.Path(restoredName), err).With("file", d.Path(restoredName))
 	}
-	id := "restore-" + strconv.FormatUint(d.currentIdentity().Incarnation, 16)
-	if err := n.erasures.Repeat(ctx, id, work.Erasures); err != nil {
-		return fmt.Errorf("repeat the erasures after a restore: %w", err)
+	id := "restore-" + strconv.FormatUint(d.Identity().Incarnation, 16)
+	if err := repeat(ctx, id, work.Erasures); err != nil {
+		return 0, fmt.Errorf("repeat the erasures after a restore: %w", err)
 	}
-	if len(work.Erasures) > 0 {
-		n.log.Info("repeated the erasures that were requested after the restored time", "erasures", len(work.Erasures))
-	}
-	return d.remove(restoredName)
+	return len(work.Erasures), d.remove(restoredName)
 }

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"os"
@@ -54,7 +54,7 @@ func TestDataDirWithNewerFormat(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, identityName), []byte(text), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	_, err := openDataDir(vfs.OS(), dir, "")
+	_, err := Open(vfs.OS(), dir, "")
 	if errs.CodeOf(err) != errs.Unsupported || !strings.Contains(err.Error(), "newer version") {
 		t.Fatal(err)
 	}
@@ -75,12 +75,12 @@ func TestForeignDirectories(t *testing.T) {
 			if err := os.WriteFile(filepath.Join(dir, c.file), nil, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			f, err := openDataDir(vfs.OS(), dir, "")
+			f, err := Open(vfs.OS(), dir, "")
 			if errs.CodeOf(err) != c.code {
 				t.Fatal(err)
 			}
 			if err == nil {
-				if err := f.close(); err != nil {
+				if err := f.Close(); err != nil {
 					t.Fatal(err)
 				}
 				return
@@ -97,7 +97,7 @@ func TestDataDirIsAFile(t *testing.T) {
 	if err := os.WriteFile(name, nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := openDataDir(vfs.OS(), name, ""); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "data" {
+	if _, err := Open(vfs.OS(), name, ""); errs.CodeOf(err) != errs.Invalid || errs.As(err).Details["field"] != "data" {
 		t.Fatal(err)
 	}
 }
@@ -110,7 +110,7 @@ func TestPowerFailureDuringDataDirCreation(t *testing.T) {
 			disk := crashfs.New(seed)
 			faults := faultfs.New(disk)
 			faults.FailNth(n)
-			f, err := openDataDir(faults, "data", "")
+			f, err := Open(faults, "data", "")
 			if err == nil && seed == 0 && faults.Count() < n {
 				return // every operation has been tested
 			}
@@ -118,7 +118,7 @@ func TestPowerFailureDuringDataDirCreation(t *testing.T) {
 			if err == nil {
 				made = &f.identity
 			}
-			again, err := openDataDir(disk.Crash(), "data", "")
+			again, err := Open(disk.Crash(), "data", "")
 			if err != nil {
 				t.Fatalf("operation %d, seed %d: %v", n, seed, err)
 			}
@@ -136,25 +136,52 @@ func TestIdentityIsDurable(t *testing.T) {
 		for seed := range uint64(16) {
 			disk := crashfs.New(seed)
 			faults := faultfs.New(disk)
-			f, err := openDataDir(faults, "data", "")
+			f, err := Open(faults, "data", "")
 			if err != nil {
 				t.Fatal(err)
 			}
 			faults.Fail(faultfs.Rule{After: n, Times: 1})
 			begun := faults.Count()
-			if f.setCluster("c", nil, false) == nil && faults.Count() <= begun+n {
+			if f.SetCluster("c", nil, false) == nil && faults.Count() <= begun+n {
 				return // every operation has been tested
 			}
 			disk = disk.CrashKeepAll()
 			disk.Forget()
-			shown, err := openDataDir(disk, "data", "")
+			shown, err := Open(disk, "data", "")
 			if err != nil {
 				t.Fatal(err)
 			}
-			again, err := openDataDir(disk.CrashKeepSynced(), "data", "")
-			if err != nil || !reflect.DeepEqual(again.currentIdentity(), shown.currentIdentity()) {
-				t.Fatalf("operation %d, seed %d: %+v became %+v: %v", n, seed, shown.currentIdentity(), again, err)
+			again, err := Open(disk.CrashKeepSynced(), "data", "")
+			if err != nil || !reflect.DeepEqual(again.Identity(), shown.Identity()) {
+				t.Fatalf("operation %d, seed %d: %+v became %+v: %v", n, seed, shown.Identity(), again, err)
 			}
 		}
 	}
+}
+
+func TestDataDirInUse(t *testing.T) {
+	dir := t.TempDir()
+	expectInUse := func(path, want string) {
+		t.Helper()
+		if _, err := Open(vfs.OS(), path, ""); errs.CodeOf(err) != errs.Unavailable || !strings.Contains(err.Error(), want) {
+			t.Fatalf("got %v, want %q", err, want)
+		}
+	}
+	d, err := Open(vfs.OS(), dir, "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	expectInUse(dir, "already open in this process")
+	if link := filepath.Join(t.TempDir(), "link"); os.Symlink(dir, link) == nil {
+		expectInUse(link, "already open in this process")
+	}
+	if err := d.Close(); err != nil {
+		t.Fatal(err)
+	}
+	lock, err := vfs.OS().Lock(filepath.Join(dir, lockName)) // as another process does
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer lock.Close()
+	expectInUse(dir, "in use by another process")
 }

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"errors"
@@ -19,22 +19,28 @@ import (
 
 const lockName = "lock"
 
-// dataDir is a data directory that this process has locked.
-type dataDir struct {
+// Dir is a data directory that this process has locked.
+type Dir struct {
 	dir      string
 	fs       vfs.FS
 	mu       sync.Mutex
-	identity Identity // guarded by mu; see currentIdentity
-	fresh    bool     // initialized by this process
+	identity Identity // guarded by mu; see Identity
 	lock     io.Closer
-	// dropTokens is true if a forced recovery that completes during this start must revoke all tokens.
-	dropTokens bool
+	// Fresh is true if this process initialized the directory.
+	Fresh bool
+	// DropTokens is true if a forced recovery that completes during this start must revoke all tokens.
+	DropTokens bool
+}
+
+// invalidSetting returns the error for a setting of the node that does not match the directory.
+func invalidSetting(name, format string, args ...any) error {
+	return errs.New(errs.Invalid, name+" (--"+strings.ReplaceAll(name, "_", "-")+") "+format, args...).With("field", name)
 }
 
 func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 
-// openDataDir creates the data directory if necessary, locks it, and loads or creates the node's identity.
-func openDataDir(fsys vfs.FS, dir, nodeID string) (*dataDir, error) {
+// Open creates the data directory if necessary, locks it, and loads or creates the node's identity.
+func Open(fsys vfs.FS, dir, nodeID string) (*Dir, error) {
 	if err := createDataDir(fsys, dir); err != nil {
 		return nil, err
 	}
@@ -45,7 +51,7 @@ func openDataDir(fsys vfs.FS, dir, nodeID string) (*dataDir, error) {
 	if err != nil {
 		return nil, err
 	}
-	f := &dataDir{dir: dir, fs: fsys, lock: lock}
+	f := &Dir{dir: dir, fs: fsys, lock: lock}
 	// The previous process may have been killed after renaming a file but before syncing the directory.
 	if err = fsys.SyncDir(dir); err == nil {
 		err = f.loadOrCreateIdentity(nodeID)
@@ -147,7 +153,7 @@ func lockFailed(dir string, err error) error {
 	return errs.New(errs.Unavailable, "data directory %s is in use by another process; stop that process or use another directory", dir).With("file", filepath.Join(dir, lockName))
 }
 
-func (d *dataDir) loadOrCreateIdentity(nodeID string) error {
+func (d *Dir) loadOrCreateIdentity(nodeID string) error {
 	i, err := readIdentity(d.fs, d.dir)
 	switch {
 	case err == nil && (nodeID == "" || nodeID == i.NodeID):
@@ -161,32 +167,32 @@ func (d *dataDir) loadOrCreateIdentity(nodeID string) error {
 	case err != nil && !isNotExist(err):
 		return err
 	}
-	d.identity, d.fresh = newIdentity(nodeID), true
+	d.identity, d.Fresh = newIdentity(nodeID), true
 	if err := WriteIdentity(d.fs, d.dir, d.identity); err != nil {
 		return fmt.Errorf("create %s: %w", filepath.Join(d.dir, identityName), err)
 	}
 	return nil
 }
 
-// currentIdentity returns a copy of the node's identity.
-func (d *dataDir) currentIdentity() Identity {
+// Identity returns a copy of the node's identity.
+func (d *Dir) Identity() Identity {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.identity
 }
 
-// setCluster durably records the cluster to which the directory belongs. closed is true if this node bootstrapped the
+// SetCluster durably records the cluster to which the directory belongs. closed is true if this node bootstrapped the
 // cluster in enforced mode.
-func (d *dataDir) setCluster(id string, founders []cluster.Founder, closed bool) error {
+func (d *Dir) SetCluster(id string, founders []cluster.Founder, closed bool) error {
 	return d.updateIdentity(func(i *Identity) { i.ClusterID, i.Founders, i.Closed = id, founders, closed })
 }
 
-// addGroup durably records that the directory has a replica of a Raft group.
-func (d *dataDir) addGroup(group uint32) error {
+// AddGroup durably records that the directory has a replica of a Raft group.
+func (d *Dir) AddGroup(group uint32) error {
 	return d.updateIdentity(func(i *Identity) { i.Groups = append(slices.Clone(i.Groups), group) })
 }
 
-func (d *dataDir) updateIdentity(change func(*Identity)) error {
+func (d *Dir) updateIdentity(change func(*Identity)) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	i := d.identity
@@ -198,13 +204,14 @@ func (d *dataDir) updateIdentity(change func(*Identity)) error {
 	return nil
 }
 
-func (d *dataDir) path(parts ...string) string {
+// Path returns the path of a file or subdirectory.
+func (d *Dir) Path(parts ...string) string {
 	return filepath.Join(append([]string{d.dir}, parts...)...)
 }
 
 // readFile returns the contents of a file in the directory.
-func (d *dataDir) readFile(name string) ([]byte, error) {
-	file, err := d.fs.Open(d.path(name))
+func (d *Dir) readFile(name string) ([]byte, error) {
+	file, err := d.fs.Open(d.Path(name))
 	if err != nil {
 		return nil, err
 	}
@@ -217,8 +224,9 @@ func (d *dataDir) readFile(name string) ([]byte, error) {
 }
 
 // remove durably removes a file from the directory.
-func (d *dataDir) remove(name string) error {
-	return errors.Join(d.fs.Remove(d.path(name)), d.fs.SyncDir(d.dir))
+func (d *Dir) remove(name string) error {
+	return errors.Join(d.fs.Remove(d.Path(name)), d.fs.SyncDir(d.dir))
 }
 
-func (d *dataDir) close() error { return d.lock.Close() }
+// Close releases the lock.
+func (d *Dir) Close() error { return d.lock.Close() }

@@ -1,4 +1,4 @@
-package node
+package datadir
 
 import (
 	"cmp"
@@ -32,11 +32,30 @@ const (
 	markerDropTokens     = "drop tokens\n"   // revoke all tokens
 )
 
+// RecoveryNotice describes the state of a cluster after a forced recovery or a restore.
+const RecoveryNotice = "subscriptions, timers, sources, retention and backups stay paused until you resume them; \"gesta status\" shows what is still paused"
+
 // probeTimeout is how long another node may take to accept a connection before it is considered unreachable.
 const probeTimeout = 2 * time.Second
 
 // dialer connects to an address of another node.
 type dialer func(ctx context.Context, addr string) (net.Conn, error)
+
+func dialTCP(ctx context.Context, addr string) (net.Conn, error) {
+	var d net.Dialer
+	return d.DialContext(ctx, "tcp", addr)
+}
+
+// exceptOwnAddress returns a dialer for which this node's own peer address is unreachable. A restored node may take
+// over the address of a node of the old cluster.
+func exceptOwnAddress(dial dialer, own string) dialer {
+	return func(ctx context.Context, addr string) (net.Conn, error) {
+		if addr == own {
+			return nil, fmt.Errorf("%s is this node's address", addr)
+		}
+		return dial(ctx, addr)
+	}
+}
 
 // Recovery holds the options of a forced recovery.
 type Recovery struct {
@@ -70,13 +89,13 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 	if _, err := readIdentity(fsys, dir); isNotExist(err) {
 		return nil, errs.New(errs.NotFound, "%s is not a Gesta data directory: %s not found", dir, identityName)
 	}
-	f, err := openDataDir(fsys, dir, "")
+	f, err := Open(fsys, dir, "")
 	if err != nil {
 		return nil, err
 	}
-	defer func() { err = errors.Join(err, f.close()) }()
+	defer func() { err = errors.Join(err, f.Close()) }()
 	if !how.AllowReachableNodes {
-		if err := f.checkPeersUnreachable(osNetwork{}.Dial); err != nil {
+		if err := f.checkPeersUnreachable(dialTCP); err != nil {
 			return nil, err
 		}
 	}
@@ -96,8 +115,8 @@ func Recover(fsys vfs.FS, dir string, how Recovery) (shards []uint32, err error)
 
 // checkPeersUnreachable returns an error if any other member's address accepts connections. If both halves of a cluster
 // served requests, they would acknowledge different events at the same offsets.
-func (d *dataDir) checkPeersUnreachable(dial dialer) error {
-	members, _ := meta.In(d.fs, d.path("meta"))
+func (d *Dir) checkPeersUnreachable(dial dialer) error {
+	members, _ := meta.In(d.fs, d.Path("meta"))
 	members = slices.DeleteFunc(members, func(m meta.Member) bool { return m.Replica == d.identity.Incarnation })
 	if m := reachableMember(dial, members); m != nil {
 		return errs.New(errs.Conflict, "node %s of this cluster is reachable at %s. If a majority of the nodes can still run, start them instead to avoid data loss; otherwise stop that node first. If the address belongs to another process, or you want two separate clusters, run gesta recover with --allow-reachable-nodes", m.Node, m.Peer).
@@ -132,9 +151,9 @@ func reachableMember(dial dialer, members []meta.Member) (found *meta.Member) {
 // checkAllShardsPresent returns an error if the directory lacks any shard of the cluster. That shard's events would be
 // lost, although other nodes may still have them. Leftover files of a shard that was moved away are stale and do not
 // count.
-func (d *dataDir) checkAllShardsPresent() error {
-	members, shards := meta.In(d.fs, d.path("meta"))
-	held, err := d.fs.List(d.path("shards"))
+func (d *Dir) checkAllShardsPresent() error {
+	members, shards := meta.In(d.fs, d.Path("meta"))
+	held, err := d.fs.List(d.Path("shards"))
 	if err != nil && !isNotExist(err) {
 		return err
 	}
@@ -163,8 +182,8 @@ func (d *dataDir) checkAllShardsPresent() error {
 
 // checkTokenPolicy returns an error if the directory contains tokens and the operator has not chosen to keep or drop
 // them.
-func (d *dataDir) checkTokenPolicy(policy Tokens) error {
-	tokens := meta.AccessIn(d.fs, d.path("meta")).Tokens
+func (d *Dir) checkTokenPolicy(policy Tokens) error {
+	tokens := meta.AccessIn(d.fs, d.Path("meta")).Tokens
 	if policy != AskTokens || len(tokens) == 0 {
 		return nil
 	}
@@ -176,7 +195,7 @@ func (d *dataDir) checkTokenPolicy(policy Tokens) error {
 		With("field", "keep-tokens")
 }
 
-func (d *dataDir) writeRecoveryMarker(how *Recovery) error {
+func (d *Dir) writeRecoveryMarker(how *Recovery) error {
 	text := "The next start of this node ends a forced recovery.\n"
 	if how.AllowReachableNodes {
 		text = markerAllowReachable
@@ -184,21 +203,21 @@ func (d *dataDir) writeRecoveryMarker(how *Recovery) error {
 	if how.Tokens == DropTokens {
 		text += markerDropTokens
 	}
-	return vfs.Replace(d.fs, d.path(recoverName), []byte(text))
+	return vfs.Replace(d.fs, d.Path(recoverName), []byte(text))
 }
 
-// resumeRecovery reports whether a forced recovery has begun and, if so, repeats its steps. It then gives the directory
+// ResumeRecovery reports whether a forced recovery has begun and, if so, repeats its steps. It then gives the directory
 // a new cluster ID that no other node has. Each attempt may choose a different ID, because no node can join before the
-// recovery completes.
-func (d *dataDir) resumeRecovery(dial dialer) (bool, error) {
+// recovery completes. own is this node's peer address.
+func (d *Dir) ResumeRecovery(dial dialer, own string) (bool, error) {
 	text, err := d.readFile(recoverName)
 	if isNotExist(err) {
 		return false, nil
 	}
 	note := string(text)
-	d.dropTokens = strings.Contains(note, markerDropTokens)
+	d.DropTokens = strings.Contains(note, markerDropTokens)
 	if err == nil && !strings.HasPrefix(note, markerAllowReachable) {
-		err = d.checkPeersUnreachable(dial)
+		err = d.checkPeersUnreachable(exceptOwnAddress(dial, own))
 	}
 	if err == nil {
 		_, err = d.recoverGroups()
@@ -208,17 +227,18 @@ func (d *dataDir) resumeRecovery(dial dialer) (bool, error) {
 	}
 	var suffix [4]byte
 	mustRead(suffix[:])
-	return true, d.setCluster(event.RecoveredCluster(d.identity.ClusterID, hex.EncodeToString(suffix[:])), d.identity.Founders, d.identity.Closed)
+	return true, d.SetCluster(event.RecoveredCluster(d.identity.ClusterID, hex.EncodeToString(suffix[:])), d.identity.Founders, d.identity.Closed)
 }
 
-func (d *dataDir) finishRecovery() error { return d.remove(recoverName) }
+// FinishRecovery removes the marker of a forced recovery.
+func (d *Dir) FinishRecovery() error { return d.remove(recoverName) }
 
 // recoverGroups makes each local replica the only member of its Raft group, and returns the recovered shards.
-func (d *dataDir) recoverGroups() (shards []uint32, err error) {
-	if err := meta.Recover(d.fs, d.path("meta"), d.identity.Incarnation); err != nil {
+func (d *Dir) recoverGroups() (shards []uint32, err error) {
+	if err := meta.Recover(d.fs, d.Path("meta"), d.identity.Incarnation); err != nil {
 		return nil, err
 	}
-	names, err := d.fs.List(d.path("shards"))
+	names, err := d.fs.List(d.Path("shards"))
 	if err != nil && !isNotExist(err) {
 		return nil, err
 	}
@@ -228,7 +248,7 @@ func (d *dataDir) recoverGroups() (shards []uint32, err error) {
 			continue // not a shard directory
 		}
 		c := shard.Config{Number: uint32(number), Replica: d.identity.Incarnation, Limits: limits.Default()}
-		if err := shard.Recover(c, d.fs, filepath.Join(d.path("shards"), name)); err != nil {
+		if err := shard.Recover(c, d.fs, filepath.Join(d.Path("shards"), name)); err != nil {
 			return nil, err
 		}
 		shards = append(shards, uint32(number))
