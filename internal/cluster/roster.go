@@ -287,3 +287,20 @@ func HostsOf(addrs []string) (hosts []string) {
 	}
 	return hosts
 }
+
+// OwnsFiles reports whether files assigned to the given node ID are stored on this node. An empty ID was applied in a
+// single-node cluster, and continues to refer to that node after others join.
+func (r *roster) OwnsFiles(node string) bool {
+	if node != "" {
+		return node == r.o.Self.Node
+	}
+	return !slices.ContainsFunc(r.meta.Members(), func(m meta.Member) bool { return m.Replica < r.self })
+}
+
+// AccessKnown reports whether this node has received the cluster's access-control state. A joining node has none at
+// first. A bootstrapping node always has it, because its log starts with the creation of the cluster.
+func (r *roster) AccessKnown() bool {
+	founders := r.Identity().Founders
+	return len(founders) == 0 || slices.ContainsFunc(founders, func(f Founder) bool { return f.Replica == r.self }) ||
+		slices.ContainsFunc(r.meta.Members(), func(m meta.Member) bool { return m.Replica == r.self })
+}

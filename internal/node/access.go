@@ -2,14 +2,12 @@ package node
 
 import (
 	"context"
-	"slices"
 	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/gateway"
 )
@@ -45,7 +43,7 @@ func (n *Node) initAuthn(o *options) {
 	group := n.engine.host.Meta()
 	n.issuers = n.newIssuers(o)
 	n.authn = authn.New(authn.Options{
-		Store: group, Known: n.accessStateKnown, Enforcer: &n.authorizer, Clock: o.clock, Own: n.adminAuth.tokenSource, Self: n.ID(), Ran: !n.dataDir.Fresh, Issuers: n.issuers,
+		Store: group, Known: func() bool { return n.engine.peers == nil || n.engine.host.AccessKnown() }, Enforcer: &n.authorizer, Clock: o.clock, Own: n.adminAuth.tokenSource, Self: n.ID(), Ran: !n.dataDir.Fresh, Issuers: n.issuers,
 		Others: n.engine.callMembers, MayChange: n.checkAccessChange, Logger: n.log.With("part", "access"),
 		Obstacles: func() []string { return n.enforcementWarnings(o) }, Unproved: func() string { return n.peerAuthProblem(o) },
 		Refused: func(r authz.Refusal) {
@@ -62,15 +60,6 @@ func (n *Node) serveAccess() {
 	n.authn.ServePeers(&n.engine.mux)
 }
 
-// accessStateKnown reports whether this node has received the cluster's access-control state. A joining node has none
-// at first. A bootstrapping node always has it, because its log starts with the creation of the cluster.
-func (n *Node) accessStateKnown() bool {
-	id := n.engine.host.Identity()
-	founded := len(id.Founders) == 0 || slices.ContainsFunc(id.Founders, func(f cluster.Founder) bool { return f.Replica == id.Replica })
-	return n.engine.peers == nil || founded ||
-		slices.ContainsFunc(n.engine.host.Meta().Members(), func(m meta.Member) bool { return m.Replica == id.Replica })
-}
-
 // awaitAccess waits, for a limited time, until a joining node has received the access-control state. After a timeout,
 // startup continues and the node denies reads and writes until the state arrives.
 func (n *Node) awaitAccess(ctx context.Context) {
@@ -78,7 +67,7 @@ func (n *Node) awaitAccess(ctx context.Context) {
 	defer cancel()
 	tick := time.NewTicker(10 * time.Millisecond)
 	defer tick.Stop()
-	for !n.accessStateKnown() {
+	for !n.authn.Known() {
 		select {
 		case <-ctx.Done():
 			return

@@ -8,7 +8,7 @@ func (n *Node) clusterReady() (bool, []string) {
 	host := n.engine.host
 	ok, reasons := host.Ready()
 	if ok {
-		return ok, slices.Concat(reasons, pauseWarnings(host.Meta()), n.backupWarnings())
+		return ok, slices.Concat(reasons, host.Meta().PauseWarnings(), n.backupWarnings())
 	}
 	certProblem := n.certificates.peerCertExpired()
 	if host.AccessEnforced() && n.certificates.peers() == nil && len(host.Meta().Members()) > 1 {
@@ -17,5 +17,5 @@ func (n *Node) clusterReady() (bool, []string) {
 	if certProblem != "" {
 		reasons = append([]string{certProblem}, reasons...)
 	}
-	return ok, append(reasons, staleRulesWarning(host)...)
+	return ok, append(reasons, host.StaleRulesWarning()...)
 }

@@ -44,17 +44,6 @@ func (n *Node) Attach(ctx context.Context, hello *gestav1.Hello) (handling.Link,
 	})
 }
 
-// otherMembers returns the replica IDs of the cluster's other members by node ID.
-func (n *Node) otherMembers() map[string]uint64 {
-	others := map[string]uint64{}
-	for _, m := range n.engine.host.Meta().Members() {
-		if m.Replica != n.engine.host.Identity().Replica {
-			others[m.Node] = m.Replica
-		}
-	}
-	return others
-}
-
 // entityMetrics holds the metrics for entities and their handlers.
 type entityMetrics struct {
 	kinds    perKindMetrics

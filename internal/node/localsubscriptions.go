@@ -2,11 +2,9 @@ package node
 
 import (
 	"context"
-	"slices"
 
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
@@ -23,16 +21,6 @@ func (n *Node) followSubscriptions(ctx context.Context) {
 		}
 		return all
 	})
-}
-
-// ownsFiles reports whether files assigned to the given node ID are stored on this node. An empty ID was applied in a
-// single-node cluster, and continues to refer to that node after others join.
-func (n *Node) ownsFiles(node string) bool {
-	if node != "" {
-		return node == n.ID()
-	}
-	self := n.engine.host.Identity().Replica
-	return !slices.ContainsFunc(n.engine.host.Meta().Members(), func(m meta.Member) bool { return m.Replica < self })
 }
 
 // followedShard is a read-only view of a shard whose leader may be another node. Only the leader can append internal

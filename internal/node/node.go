@@ -244,7 +244,7 @@ func (n *Node) openGate(o *options) {
 		},
 		Entities: &gateway.EntityOptions{
 			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
-			Placement: n.engine.host, Nodes: n.engine.entityPeers(), Others: n.otherMembers,
+			Placement: n.engine.host, Nodes: n.engine.entityPeers(), Others: n.engine.otherReplicas,
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
 			Kept:       n.compactionOf,
 			Migrations: func() entity.Migrations { return n.engine.schemas.Reading() },

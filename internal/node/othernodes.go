@@ -39,6 +39,15 @@ func (e *engine) otherMembers() []meta.Member {
 	return slices.DeleteFunc(slices.Clone(e.host.Meta().Members()), func(m meta.Member) bool { return m.Replica == self })
 }
 
+// otherReplicas returns the replica IDs of the other members by node ID.
+func (e *engine) otherReplicas() map[string]uint64 {
+	others := map[string]uint64{}
+	for _, m := range e.otherMembers() {
+		others[m.Node] = m.Replica
+	}
+	return others
+}
+
 // otherNodes provides access to the other members of the cluster.
 type otherNodes struct{ *engine }
 

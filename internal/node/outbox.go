@@ -29,17 +29,6 @@ func (n *Node) enableActions(ctx context.Context, kinds []string) error {
 	return n.engine.host.Meta().EnableActions(ctx, kinds)
 }
 
-// subscribedTopics returns the shards of each topic that subscriptions can read, and a channel that is closed when a topic
-// is created or deleted. Every shard has an outbox, whose actions outlive the topic of their sender.
-func (n *Node) subscribedTopics() (map[string][]uint32, <-chan struct{}) {
-	group := n.engine.host.Meta()
-	topics, changed := group.TopicShards()
-	for _, s := range group.Shards() {
-		topics[event.Outbox] = append(topics[event.Outbox], s.Number)
-	}
-	return topics, changed
-}
-
 // actionReceipts stores the receipts of actions.
 type actionReceipts struct {
 	receiptStore

@@ -63,7 +63,7 @@ func (n *Node) serveResources(sinks map[string]subscription.Factory, sources map
 		RemoveSource: func(ctx context.Context, name string) error { return n.sourceServer.Remove(ctx, name) },
 	})
 	gestav1.RegisterResourcesServer(n.gate.Admin(), server)
-	gestav1.RegisterFlowsServer(n.gate.Admin(), declaration.NewFlows(n.engine.host.Meta(), n.topicNames))
+	gestav1.RegisterFlowsServer(n.gate.Admin(), declaration.NewFlows(n.engine.host.Meta(), n.engine.host.Meta().TopicNames))
 	server.ServePeers(&n.engine.mux)
 }
 
@@ -191,14 +191,4 @@ func (l applyLog) Topics(yield func(string, uint64) bool) {
 func (l applyLog) DeleteTopic(ctx context.Context, caller gateway.Caller, name string) error {
 	_, err := gestav1.NewTopicsClient(l.gate.As(caller)).DeleteTopic(ctx, &gestav1.DeleteTopicRequest{Name: name})
 	return err
-}
-
-// topicNames returns the names of all topics, sorted.
-func (n *Node) topicNames() (names []string) {
-	group := n.engine.host.Meta()
-	topics, _ := group.Topics("", "", group.Count()+1)
-	for _, t := range topics {
-		names = append(names, t.Name)
-	}
-	return names
 }

@@ -176,7 +176,7 @@ type derivedScope struct {
 // derivedScopes returns, for each scope of a derived topic, how far all its workers have read a shard. The offsets are
 // 0 if a worker's checkpoint cannot be read.
 func (n *Node) derivedScopes(ctx context.Context, r *resource.Resource, s *resource.Source, shard uint32) ([]derivedScope, error) {
-	in := sourceTopics{n.engine.host.Meta()}.Shards(s.Single())
+	in := n.engine.host.Meta().ShardsOf(s.Single())
 	if r.Shard != 0 {
 		in = []uint32{r.Shard}
 	}

@@ -76,7 +76,7 @@ func timestampProto(t time.Time) *timestamppb.Timestamp {
 
 // forecastRetention estimates how much of a topic the retention policy k would delete now.
 func (n *Node) forecastRetention(ctx context.Context, topic string, k *resource.Keep) (r declaration.Removal, err error) {
-	shards := sourceTopics{n.engine.host.Meta()}.Shards(topic)
+	shards := n.engine.host.Meta().ShardsOf(topic)
 	server := n.retention.Load()
 	if server == nil {
 		return r, errs.New(errs.Unavailable, "the node is starting; retry shortly")

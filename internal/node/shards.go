@@ -93,3 +93,18 @@ func (s shards) index() (sum index.Metrics) {
 	}
 	return sum
 }
+
+// leads reports whether this node is a shard's leader.
+func (s shards) leads(number uint32) bool { return s.Leader(number) == s.Identity().Replica }
+
+// busyBytes is the amount of queued append data above which a shard is busy, and delivery yields to appends.
+const busyBytes = 1 << 20
+
+// load returns the offset of the newest event of a local replica, and reports whether many appends are queued.
+func (s shards) load(number uint32) (newest uint64, busy bool) {
+	if l := s.Local(number); l != nil {
+		newest, queued := l.Activity()
+		return newest, queued > busyBytes
+	}
+	return 0, false
+}

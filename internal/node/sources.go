@@ -31,7 +31,7 @@ func WithBackedTopics(write backed.Factory, read source.Factory) Option {
 func (n *Node) startSources(o *options) {
 	n.sources = source.NewSources(source.Options{
 		Declared: n.engine.host.Meta().Declared, Factories: o.sources, Topics: sourceTopics{n.engine.host.Meta()}, Limits: &n.config.Limits,
-		BackedFactory: o.backedReader, Observer: n.engine.backed.Observer, Leads: n.leadsShard, Secrets: o.secrets, BackedUp: n.backedUp,
+		BackedFactory: o.backedReader, Observer: n.engine.backed.Observer, Leads: n.engine.shards.leads, Secrets: o.secrets, BackedUp: n.backedUp,
 		Cluster: func() string { return event.FoundedCluster(n.dataDir.Identity().ClusterID) }, Logger: n.log.With("part", "capture"),
 		Validate: n.engine.schemas.Validate, Encode: n.engine.schemas.EncodeData, JSON: n.engine.schemas.Data, Reading: n.reading,
 	})
@@ -48,16 +48,7 @@ func (n *Node) startSources(o *options) {
 type sourceTopics struct{ meta *meta.Meta }
 
 // Shards returns the shards that store a topic, or nil if the topic does not exist.
-func (t sourceTopics) Shards(topic string) []uint32 {
-	found, ok := t.meta.Topic(topic)
-	switch {
-	case !ok:
-		return nil
-	case len(found.Partitions) > 0:
-		return found.Partitions
-	}
-	return []uint32{found.Shard}
-}
+func (t sourceTopics) Shards(topic string) []uint32 { return t.meta.ShardsOf(topic) }
 
 // Has reports whether a stream is stored on the given shard.
 func (t sourceTopics) Has(topic, key string, shard uint32) bool {

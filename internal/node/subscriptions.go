@@ -50,16 +50,13 @@ type SinkUsage struct {
 // WithSinkUsage sets the function that supplies the sink resource metrics.
 func WithSinkUsage(taken func() SinkUsage) Option { return func(o *options) { o.sinkUsage = taken } }
 
-// busyBytes is the amount of queued append data above which a shard is busy, and delivery yields to appends.
-const busyBytes = 1 << 20
-
 // startSubscriptions registers the subscription API, and runs the subscriptions on the shards that this node leads.
 func (n *Node) startSubscriptions(o *options) {
 	language := sync.OnceValue(filter.New)
 	n.outbox = n.newOutbox()
 	n.subscriptions = runner.NewSubscriptions(runner.Options{
-		Mine: n.ownsFiles, Leads: n.leadsShard, Secrets: o.secrets,
-		Declared: n.engine.host.Meta().Declared, Topics: n.subscribedTopics, Factories: o.sinks, Shard: n.shardLoad, Logger: n.log.With("part", "delivery"),
+		Mine: n.engine.host.OwnsFiles, Leads: n.engine.shards.leads, Secrets: o.secrets,
+		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().SubscribedTopics, Factories: o.sinks, Shard: n.engine.shards.load, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, Reading: n.reading,
@@ -75,18 +72,4 @@ func (n *Node) startSubscriptions(o *options) {
 	server.ServePeers(&n.engine.mux)
 	n.verifier.ServePeers(&n.engine.mux)
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { n.subscriptions.Lead(ctx, lead.Shard, lead) })
-}
-
-// leadsShard reports whether this node is a shard's leader.
-func (n *Node) leadsShard(number uint32) bool {
-	return n.engine.host.Leader(number) == n.engine.host.Identity().Replica
-}
-
-// shardLoad returns the offset of the newest event of a local replica, and reports whether many appends are queued.
-func (n *Node) shardLoad(number uint32) (newest uint64, busy bool) {
-	if l := n.engine.host.Local(number); l != nil {
-		newest, queued := l.Activity()
-		return newest, queued > busyBytes
-	}
-	return 0, false
 }

@@ -29,7 +29,7 @@ func (a subscriptionsAPI) VerifySubscription(
 // newVerifier returns the server that compares mirrors with their sources.
 func (n *Node) newVerifier(o *options) *verify.Server {
 	return verify.NewServer(verify.Options{
-		Store: n.engine.host.Meta(), Sources: n.sourceServer, Subscriptions: n.consumers, Mine: n.ownsFiles,
+		Store: n.engine.host.Meta(), Sources: n.sourceServer, Subscriptions: n.consumers, Mine: n.engine.host.OwnsFiles,
 		Logger: n.log.With("part", "verify"),
 		OpenSource: func(ctx context.Context, r *resource.Resource, s *resource.Source) (tabledef.SourceReader, error) {
 			at := n.sourceEnvironment(r)

@@ -66,3 +66,13 @@ func (s *state) checkActionKind(d *resource.Item) error {
 	}
 	return errs.New(errs.Unsupported, "kind %s cannot both be Kafka-backed and send or receive actions; use a subscription with to.entity instead of actions", kind).With("topic", kind)
 }
+
+// SubscribedTopics returns the shards of each topic that subscriptions can read, and a channel that is closed when a
+// topic is created or deleted. Every shard has an outbox, whose actions outlive the topic of their sender.
+func (c *catalog) SubscribedTopics() (map[string][]uint32, <-chan struct{}) {
+	topics, changed := c.TopicShards()
+	for _, s := range c.Shards() {
+		topics[event.Outbox] = append(topics[event.Outbox], s.Number)
+	}
+	return topics, changed
+}

@@ -92,6 +92,17 @@ func (c *catalog) Topics(prefix, after string, limit int) ([]Topic, bool) {
 	return c.state.Load().list(prefix, after, limit)
 }
 
+// TopicNames returns the names of all topics, sorted.
+func (c *catalog) TopicNames() []string { return slices.Sorted(maps.Keys(c.state.Load().Topics)) }
+
+// ShardsOf returns the shards that store a topic, or nil if the topic does not exist.
+func (c *catalog) ShardsOf(topic string) []uint32 {
+	if t, ok := c.Topic(topic); ok {
+		return t.shards()
+	}
+	return nil
+}
+
 // Count returns the number of topics.
 func (c *catalog) Count() int { return len(c.state.Load().Topics) }
 
