@@ -245,3 +245,11 @@ func readPair(cert, key string) (pair tls.Certificate, err error) {
 	}
 	return tls.X509KeyPair(certPEM, keyPEM)
 }
+
+// peerLeaf returns the certificate that this node presents to its peers, or nil if it connects to them without TLS.
+func (cs *certificates) peerLeaf() *x509.Certificate {
+	if cs.peers() == nil {
+		return nil
+	}
+	return cs.current().peerCert.Leaf
+}

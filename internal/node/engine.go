@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/auth/peerauth"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/discovery"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
@@ -77,12 +78,15 @@ func openEngine(f *datadir.Dir, c *Config, l listeners, m *metrics, with *option
 		o.Recovered, o.DropTokens = f.FinishRecovery, f.DropTokens
 	}
 	if l.byName("peer") != nil {
-		if e.peers, err = newPeers(&e.mux, c, f, with, m, forming.Join); err != nil {
+		if e.peers, err = newPeers(&e.mux, c, f, with, m); err != nil {
 			return nil, err
 		}
 		o.Transport = hostTransport{e.peers.transport}
 	}
 	e.host = cluster.New(o)
+	if e.peers != nil {
+		e.peers.host, e.peers.auth = e.host, peerauth.New(e.host, forming.Join, with.clock)
+	}
 	e.schemas = registry.New(resourceStore{e.host}, log.With("part", "schemas"))
 	e.shards = shards{e.host}
 	e.backed = e.newBackedTopics(c, with)

@@ -34,7 +34,7 @@ func (n *Node) Internals() Internals {
 	}
 	return Internals{
 		Config: n.config, Host: n.engine.host, Router: n.engine.router, Authn: n.authn, Authorizer: &n.authorizer,
-		Subscriptions: n.subscriptions, Sources: n.sources, AdminToken: n.adminAuth.token, Listeners: listeners,
+		Subscriptions: n.subscriptions, Sources: n.sources, AdminToken: n.access.Admin.Token(), Listeners: listeners,
 		IsStateOutdated: n.isStateOutdated,
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/gesta-db/gesta/internal/action/timers"
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/auth/authz"
-	"github.com/gesta-db/gesta/internal/auth/oidc"
 	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/cluster"
@@ -37,21 +36,20 @@ import (
 
 // Node is a running server.
 type Node struct {
-	config    Config
-	log       *slog.Logger
-	clock     clock.Clock
-	version   string
-	console   fs.FS // nil if the node serves no console
-	metrics   *metrics
-	parts     *Parts
-	dataDir   *datadir.Dir
-	adminAuth adminAuth
-	// startupAuth points to adminAuth once that is set, for the admin listener, which starts earlier.
-	startupAuth  atomic.Pointer[adminAuth]
+	config  Config
+	log     *slog.Logger
+	clock   clock.Clock
+	version string
+	console fs.FS // nil if the node serves no console
+	metrics *metrics
+	parts   *Parts
+	dataDir *datadir.Dir
+	// adminAuth is atomic because the admin listener starts before it is set.
+	adminAuth    atomic.Pointer[authn.AdminAuth]
+	access       authn.Authorizer
 	authorizer   authz.Enforcer // evaluates the access rules
 	certificates *certificates  // nil without TLS
 	authn        *authn.Server
-	issuers      *oidc.Issuers
 	engine       *engine
 	gate         *gateway.Gateway
 	disk         *diskMonitor
@@ -181,7 +179,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	if err != nil {
 		return err
 	}
-	n.awaitAccess(ctx)
+	n.authn.AwaitKnown(ctx, meta.LeaderTimeout)
 	n.warnIfPermissive()
 	n.listeners.open(n.gate)
 	n.starting.gate.Store(n.gate)
@@ -236,7 +234,7 @@ func (n *Node) openGate(o *options) {
 		Histories:  requireImportFeature(group),
 		Forms:      n.engine.schemas,
 		Keep:       n.retentionOf,
-		Authorizer: authorizer{&n.authorizer}, Authenticator: n.authn,
+		Authorizer: n.access, Authenticator: n.authn,
 		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, Reserved: group.Reserved, ClusterReady: n.clusterReady, Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
 		Identity: gateway.Identity{
 			NodeID: i.Node, ClusterID: i.Cluster, ClusterName: n.config.Cluster.Name, Version: o.version, Started: time.Now(),
@@ -254,7 +252,8 @@ func (n *Node) openGate(o *options) {
 		},
 	})
 	gestav1.RegisterClusterServer(n.gate.Admin(), n.clusterAdmin())
-	n.serveAccess()
+	gestav1.RegisterAccessServer(n.gate.Admin(), n.authn)
+	n.authn.ServePeers(&n.engine.mux)
 	n.disk = &diskMonitor{fs: o.fs, dir: n.config.Data, minFree: uint64(n.config.MinFreeDisk), gate: n.gate, log: n.log}
 	if n.engine.peers != nil {
 		n.disk.low = n.engine.host.LowDisk

@@ -3,6 +3,7 @@ package node
 import (
 	"cmp"
 	"context"
+	"crypto/tls"
 	"fmt"
 	"io"
 	"net"
@@ -11,6 +12,7 @@ import (
 
 	"go.etcd.io/raft/v3/raftpb"
 
+	"github.com/gesta-db/gesta/internal/auth/peerauth"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
@@ -25,13 +27,13 @@ type peers struct {
 	transport *transport.Transport
 	host      *cluster.Host
 	health    healthSource // supplies this node's own health
-	auth      peerAuth
+	auth      *peerauth.Authenticator
 	gate      atomic.Pointer[gateway.Gateway]
 	mux       *peer.Mux
 }
 
-func newPeers(mux *peer.Mux, c *Config, f *datadir.Dir, with *options, m *metrics, find func(context.Context) ([]string, error)) (*peers, error) {
-	p := &peers{mux: mux, auth: peerAuth{find: find, clock: with.clock}}
+func newPeers(mux *peer.Mux, c *Config, f *datadir.Dir, with *options, m *metrics) (*peers, error) {
+	p := &peers{mux: mux}
 	i := f.Identity()
 	var err error
 	p.transport, err = transport.New(transport.Options{
@@ -42,7 +44,8 @@ func newPeers(mux *peer.Mux, c *Config, f *datadir.Dir, with *options, m *metric
 		Level: func() uint32 { return p.host.FeatureLevel() },
 		Heard: func(from uint64, health []byte, at time.Time) { p.host.RecordReport(from, health, at) },
 		Admit: func(from transport.Peer) error { return p.host.Admit(from.Node, from.Incarnation) },
-		Where: p.where, Latest: p.latest, Prove: p.auth.check,
+		Where: p.where, Latest: p.latest,
+		Prove: func(ctx context.Context, state *tls.ConnectionState) error { return p.auth.Check(ctx, state) },
 	})
 	return p, err
 }
@@ -74,7 +77,6 @@ func (h *healthSource) load() cluster.Health {
 type peerServer struct{ *peers }
 
 func (n *Node) newPeerServer() Server {
-	n.engine.peers.host, n.engine.peers.auth.host = n.engine.host, n.engine.host
 	n.engine.host.ServePeers(&n.engine.mux)
 	transport.ServeShards(&n.engine.mux, n.engine.peers.shard)
 	methodRefreshClock.Handle(&n.engine.mux, func(ctx context.Context, _ peer.Empty) (peer.Empty, error) {
@@ -221,6 +223,24 @@ func (t hostTransport) Fetch(ctx context.Context, to uint64, group uint32, name 
 		}
 		if err := take(piece); err != nil {
 			return err
+		}
+	}
+}
+
+// peerRecheckInterval is how often established peer connections are authenticated again.
+const peerRecheckInterval = time.Second
+
+// recheckLoop periodically closes peer connections that no longer pass authentication, until ctx is done. Access
+// control may have been enabled after they were established.
+func (p *peers) recheckLoop(ctx context.Context) {
+	tick := time.NewTicker(peerRecheckInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			p.transport.Review(ctx)
 		}
 	}
 }

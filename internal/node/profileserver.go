@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/gateway"
@@ -34,7 +35,7 @@ func (c *Config) checkAdmin() error {
 	if err := checkAddress("admin", c.Admin); err != nil {
 		return err
 	}
-	if !IsLoopback(c.Admin) && !c.Insecure {
+	if !authn.IsLoopback(c.Admin) && !c.Insecure {
 		return invalidSetting("admin", "is %s, which is reachable from other hosts, but profiles are served without TLS; listen on 127.0.0.1, or pass --insecure to accept the risk", c.Admin)
 	}
 	if (c.Admin == c.GRPC || c.Admin == c.HTTP) && !freePort(c.Admin) {
@@ -51,12 +52,12 @@ func freePort(addr string) bool {
 // profileServer serves pprof profiles for the lifetime of the node.
 type profileServer struct {
 	server *http.Server
-	gate   atomic.Pointer[gateway.Gateway] // authorizes requests; nil during startup
-	tokens *atomic.Pointer[adminAuth]      // authorizes requests during startup
+	gate   atomic.Pointer[gateway.Gateway]  // authorizes requests; nil during startup
+	tokens *atomic.Pointer[authn.AdminAuth] // authorizes requests during startup
 }
 
 func (n *Node) newAdminServer() Server {
-	d := &profileServer{tokens: &n.startupAuth}
+	d := &profileServer{tokens: &n.adminAuth}
 	// There is no write timeout, because the client chooses how long a profile takes.
 	d.server = &http.Server{Handler: rejectHostNames(d.requireAdmin(profiles())), ReadHeaderTimeout: 5 * time.Second, IdleTimeout: time.Minute}
 	return d
@@ -110,10 +111,10 @@ func (s *profileServer) authorize(r *http.Request) error {
 	gate := s.gate.Load()
 	if gate == nil {
 		caller.ReadHeaders(r.Header.Values)
-		if tokens := s.tokens.Load(); tokens != nil && tokens.isAdmin(caller) {
+		if tokens := s.tokens.Load(); tokens != nil && tokens.IsAdmin(caller) {
 			return nil
 		}
-		return errs.New(errs.Unavailable, "the node is starting and has not loaded the access rules; retry later, or send the token in %s", TokenName)
+		return errs.New(errs.Unavailable, "the node is starting and has not loaded the access rules; retry later, or send the token in %s", authn.TokenName)
 	}
 	var err error
 	if caller.Identity, err = gate.Identify(r.Context(), authz.NewCredential(r.Header.Values, r.TLS, r.RemoteAddr)); err != nil {

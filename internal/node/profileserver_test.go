@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	calls "github.com/gesta-db/gesta/internal/server/admin"
 )
@@ -99,9 +100,14 @@ func TestProfilesRequireAdminTokenDuringStartup(t *testing.T) {
 		handler.ServeHTTP(w, r)
 		return w.Code
 	}
-	before := status("Bearer own")
-	n.startupAuth.Store(&adminAuth{token: "own", insecure: true})
-	got := [...]int{before, status(), status("Bearer other"), status("Bearer own", "Bearer other"), status("Bearer own")}
+	auth, err := authn.NewAdminAuth("", true, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	own := "Bearer " + auth.Token()
+	before := status(own)
+	n.adminAuth.Store(auth)
+	got := [...]int{before, status(), status("Bearer other"), status(own, "Bearer other"), status(own)}
 	if want := [...]int{503, 503, 503, 503, 200}; got != want {
 		t.Errorf("got %v, want %v", got, want)
 	}

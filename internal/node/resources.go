@@ -8,6 +8,7 @@ import (
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	declaration "github.com/gesta-db/gesta/internal/apply"
+	"github.com/gesta-db/gesta/internal/auth/oidc"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
@@ -24,7 +25,7 @@ import (
 // declaration.Options for the callbacks.
 func (n *Node) serveResources(sinks map[string]subscription.Factory, sources map[string]source.Factory, backedReader source.Factory) {
 	server := declaration.New(declaration.Options{
-		Store: n.engine.host.Meta(), Log: applyLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.checkExternalAccess, CheckRules: n.authn.Declare,
+		Store: n.engine.host.Meta(), Log: applyLog{n.engine.router, n.engine.shards, n.gate}, MayReach: n.access.CheckExternalAccess, CheckRules: n.authn.Declare,
 		Self: n.ID(), Nodes: resourceNodes{otherNodes{n.engine}, n},
 		Try: func(ctx context.Context, r *resource.Resource, view event.Reading) (_ []string, err error) {
 			defer func() { errs.LogPanic(n.log.With(r.Kind, r.Name), err) }()
@@ -191,4 +192,13 @@ func (l applyLog) Topics(yield func(string, uint64) bool) {
 func (l applyLog) DeleteTopic(ctx context.Context, caller gateway.Caller, name string) error {
 	_, err := gestav1.NewTopicsClient(l.gate.As(caller)).DeleteTopic(ctx, &gestav1.DeleteTopicRequest{Name: name})
 	return err
+}
+
+// checkIssuer checks that this node can fetch an OIDC issuer's keys.
+func checkIssuer(ctx context.Context, r *resource.Resource) ([]string, error) {
+	body, err := resource.Parse(r.Kind, r.Version().Spec)
+	if err != nil {
+		return nil, err
+	}
+	return oidc.Try(ctx, body.(*resource.Issuer))
 }

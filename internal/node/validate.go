@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/limits"
 )
@@ -43,7 +44,7 @@ func (c *Config) checkPaths() error {
 	if strings.TrimSpace(c.Data) == "" {
 		return invalidSetting("data", "is empty; set it to a directory, for example ./gesta-data")
 	}
-	if _, err := os.Stat(c.AdminTokenFile); err != nil && LooksLikeToken(c.AdminTokenFile) {
+	if _, err := os.Stat(c.AdminTokenFile); err != nil && authn.LooksLikeToken(c.AdminTokenFile) {
 		return invalidSetting("admin_token_file", "does not exist, and its name looks like a token; write the token to a file and give that file's name")
 	}
 	return nil
@@ -140,10 +141,10 @@ func (c *Config) acceptsPlaintextPeers() bool { return c.Cluster.PeerCA == "" ||
 
 // checkExposure rejects non-loopback listeners that accept plaintext, unless the operator has set insecure.
 func (c *Config) checkExposure() error {
-	if k := c.Cluster; c.prefersTLS() && !c.Insecure && k.PeerListen != "" && !IsLoopback(k.PeerListen) {
+	if k := c.Cluster; c.prefersTLS() && !c.Insecure && k.PeerListen != "" && !authn.IsLoopback(k.PeerListen) {
 		return c.plaintextExposedError("peer_listen", k.PeerListen)
 	}
-	if k := c.Cluster; k.PeerListen != "" && k.PeerCA == "" && !c.Insecure && !IsLoopback(k.PeerListen) {
+	if k := c.Cluster; k.PeerListen != "" && k.PeerCA == "" && !c.Insecure && !authn.IsLoopback(k.PeerListen) {
 		return invalidSetting("peer_listen", "is %s, which is reachable from other hosts, but peer authentication is not configured; set --tls-cert, --tls-key and --tls-peer-ca, listen on 127.0.0.1, or pass --insecure to accept that anyone can impersonate a node", k.PeerListen)
 	}
 	return c.checkSecured(c.clientAddresses())
@@ -155,10 +156,10 @@ func (c *Config) plaintextExposedError(setting, addr string) error {
 
 func (c *Config) checkSecured(all []address) error {
 	for _, a := range all {
-		if c.prefersTLS() && !c.Insecure && !IsLoopback(a.addr) {
+		if c.prefersTLS() && !c.Insecure && !authn.IsLoopback(a.addr) {
 			return c.plaintextExposedError(a.setting, a.addr)
 		}
-		if c.TLSCert == "" && !c.Insecure && !IsLoopback(a.addr) {
+		if c.TLSCert == "" && !c.Insecure && !authn.IsLoopback(a.addr) {
 			return invalidSetting(a.setting, "is %s, which is reachable from other hosts, but TLS is not configured; set --tls-cert and --tls-key, listen on 127.0.0.1, or pass --insecure to accept that anyone can read and write all data", a.addr)
 		}
 	}
@@ -175,20 +176,6 @@ func (c *Config) checkClients(all []address) error {
 
 // exposed reports whether other hosts can connect to the server without TLS.
 func (c *Config) exposed(clients []address) bool {
-	open := c.acceptsPlaintext() && slices.ContainsFunc(clients, func(a address) bool { return !IsLoopback(a.addr) })
-	return open || c.Cluster.PeerListen != "" && c.acceptsPlaintextPeers() && !IsLoopback(c.Cluster.PeerListen)
-}
-
-// IsLoopback reports whether addr is a loopback IP address or localhost. It does not resolve other host names, because
-// their addresses may change after the check.
-func IsLoopback(addr string) bool {
-	host, _, err := net.SplitHostPort(addr)
-	if err != nil {
-		return false
-	}
-	if host == "localhost" {
-		return true
-	}
-	ip := net.ParseIP(host)
-	return ip != nil && ip.IsLoopback()
+	open := c.acceptsPlaintext() && slices.ContainsFunc(clients, func(a address) bool { return !authn.IsLoopback(a.addr) })
+	return open || c.Cluster.PeerListen != "" && c.acceptsPlaintextPeers() && !authn.IsLoopback(c.Cluster.PeerListen)
 }

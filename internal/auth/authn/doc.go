@@ -6,6 +6,8 @@
 //   - Before rejecting an unknown token, a node refreshes its state in case another node has just created it.
 //     Concurrent lookups share one refresh.
 //   - Enabling enforced mode fails, with the reasons, if it would lock out a caller or a prerequisite is missing.
+//   - Even in permissive mode, only a trusted caller may change access control or use the node's secrets; see
+//     [Authorizer] and [AdminAuth].
 //
 // The node supplies storage and peer communication through [Options]. Package authz evaluates the rules, and package
 // oidc validates tokens from external issuers. Start reading at [Server.Identify] and [Server.Update].

@@ -156,3 +156,20 @@ func (s *Server) Update() (changed <-chan struct{}) {
 	}
 	return changed
 }
+
+// AwaitKnown waits, for a limited time, until a joining node has received the access-control state. After a timeout,
+// startup continues and the node denies reads and writes until the state arrives.
+func (s *Server) AwaitKnown(ctx context.Context, timeout time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	tick := time.NewTicker(10 * time.Millisecond)
+	defer tick.Stop()
+	for !s.Known() {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+	s.Update()
+}

@@ -25,8 +25,8 @@ type Options struct {
 	Now func() time.Time
 	// Load and Keep read and write an issuer's cached keys, which survive a restart. Keep deletes the entry if text is
 	// nil. Load returns nil if there is no entry.
-	Load   func(name string) []byte
-	Keep   func(name string, text []byte)
+	Load   func(name string) ([]byte, error)
+	Keep   func(name string, text []byte) error
 	Logger *slog.Logger
 }
 
@@ -75,7 +75,7 @@ func (s *Issuers) Set(declared []resource.Resource) {
 	s.storeMu.Lock()
 	defer s.storeMu.Unlock()
 	for _, name := range gone {
-		s.Keep(name, nil)
+		s.storeKeys(name, nil)
 	}
 }
 
@@ -138,7 +138,7 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 			k.Issuer, k.URL = i.spec.Issuer, i.spec.Keys.URL
 			text, err := json.Marshal(k)
 			if err == nil {
-				s.Keep(i.name, text)
+				s.storeKeys(i.name, text)
 			}
 		},
 		notify: func(err error) {
@@ -149,8 +149,19 @@ func (s *Issuers) open(r *resource.Resource) (*issuer, error) {
 			s.Logger.Warn("failed to fetch issuer keys; cached keys remain valid for one day", "issuer", i.name, "error", err)
 		},
 	}
-	i.restoreKeys(s.Load(i.name))
+	text, err := s.Load(i.name)
+	if err != nil {
+		s.Logger.Warn("failed to read the cached keys of an OIDC issuer; fetching them again", "issuer", i.name, "error", err)
+	}
+	i.restoreKeys(text)
 	return i, nil
+}
+
+// storeKeys calls Keep and logs its error. s.storeMu must be held.
+func (s *Issuers) storeKeys(name string, text []byte) {
+	if err := s.Keep(name, text); err != nil {
+		s.Logger.Warn("failed to cache the keys of an OIDC issuer; after a restart they are unavailable until the issuer responds", "issuer", name, "error", err)
+	}
 }
 
 // restoreKeys loads keys that were cached before a restart, if they came from the same issuer and URL.

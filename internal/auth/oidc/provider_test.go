@@ -160,17 +160,18 @@ func newHarness(t *testing.T) *harness {
 func (b *harness) open() *Issuers {
 	return New(Options{
 		Now: b.clock.Now, Logger: slog.New(slog.NewTextHandler(b.log, nil)),
-		Load: func(name string) []byte {
+		Load: func(name string) ([]byte, error) {
 			text, _ := b.files.Load(name)
 			found, _ := text.([]byte)
-			return found
+			return found, nil
 		},
-		Keep: func(name string, text []byte) {
+		Keep: func(name string, text []byte) error {
 			if text == nil {
 				b.files.Delete(name)
-				return
+				return nil
 			}
 			b.files.Store(name, text)
+			return nil
 		},
 	})
 }

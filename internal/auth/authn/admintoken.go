@@ -1,59 +1,43 @@
-package node
+package authn
 
 import (
 	"crypto/rand"
 	"crypto/subtle"
-	"errors"
-	"io/fs"
+	"net"
 	"os"
-	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/base/vfs"
-	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
 // TokenName is the name of the file in the data directory that holds the node's admin token. Anyone who can read the
 // directory therefore has full access to the node. The token is regenerated at every start.
 const TokenName = "admin.token"
 
-// adminAuth holds the credentials that identify this node's admin, and the conditions under which a caller without
+// AdminAuth holds the credentials that identify this node's admin, and the conditions under which a caller without
 // credentials counts as an admin in permissive mode.
-type adminAuth struct {
+type AdminAuth struct {
 	token        string
 	file         string // path of an operator-supplied token file; may be empty
 	insecure     bool   // the operator has opted to trust every caller
 	loopbackOnly bool   // the node listens only on loopback addresses
 }
 
-// initAdminAuth generates the admin token and writes it to the data directory. If the write fails, for example because
-// the disk is full or read-only, the node still starts, but no caller can obtain the token.
-func (n *Node) initAdminAuth(o *options) error {
-	if file := n.config.AdminTokenFile; file != "" {
+// NewAdminAuth generates the admin token. It returns an error if file is set and does not contain a valid token.
+func NewAdminAuth(file string, insecure, loopbackOnly bool) (*AdminAuth, error) {
+	if file != "" {
 		if _, err := readToken(file); err != nil {
-			return err
+			return nil, err
 		}
 	}
-	n.adminAuth = adminAuth{
-		token: "gesta_" + strings.ToLower(rand.Text()), file: n.config.AdminTokenFile, insecure: n.config.Insecure,
-		loopbackOnly: n.config.loopbackOnly(o),
-	}
-	n.startupAuth.Store(&n.adminAuth)
-	if err := writePrivate(o.fs, filepath.Join(n.config.Data, TokenName), []byte(n.adminAuth.token+"\n")); err != nil {
-		n.log.Warn("failed to write the admin token; commands that require it are denied until the next start", "file", TokenName, "error", err)
-	}
-	return nil
+	return &AdminAuth{token: "gesta_" + strings.ToLower(rand.Text()), file: file, insecure: insecure, loopbackOnly: loopbackOnly}, nil
 }
 
-// loopbackOnly reports whether the node listens only on loopback addresses.
-func (c *Config) loopbackOnly(o *options) bool {
-	all := append(c.addresses(), o.addresses()...)
-	return !slices.ContainsFunc(all, func(a address) bool { return a.addr != "" && !IsLoopback(a.addr) })
-}
+// Token returns the generated token, which the node writes to the file TokenName.
+func (a *AdminAuth) Token() string { return a.token }
 
 // minTokenLength is the minimum length of an operator-supplied token. It makes guessing impractical.
 const minTokenLength = 20
@@ -80,32 +64,11 @@ func readToken(file string) (string, error) {
 	return token, nil
 }
 
-// writePrivate writes a file that only the server's user can read. The file is not synced and may be lost in a crash.
-func writePrivate(fsys vfs.FS, name string, text []byte) error {
-	if err := fsys.Remove(name); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return err
-	}
-	f, err := fsys.Create(name)
-	if err != nil {
-		return err
-	}
-	defer f.Close()
-	if modes, ok := fsys.(interface {
-		Chmod(name string, mode fs.FileMode) error
-	}); ok {
-		if err := modes.Chmod(name, 0o600); err != nil {
-			return err
-		}
-	}
-	_, err = f.WriteAt(text, 0)
-	return err
-}
+// IsAdmin reports whether the caller presented the node's admin token or the operator-supplied token.
+func (a *AdminAuth) IsAdmin(caller admin.Caller) bool { return a.TokenSource(caller.Token) != "" }
 
-// isAdmin reports whether the caller presented the node's admin token or the operator-supplied token.
-func (a *adminAuth) isAdmin(caller gateway.Caller) bool { return a.tokenSource(caller.Token) != "" }
-
-// tokenSource describes which admin token matches the presented one. It returns "" if neither matches.
-func (a *adminAuth) tokenSource(presented authz.Token) string {
+// TokenSource describes which admin token matches the presented one. It returns "" if neither matches.
+func (a *AdminAuth) TokenSource(presented authz.Token) string {
 	switch {
 	case presented == "":
 		return ""
@@ -125,12 +88,26 @@ func constantTimeEqual(a, b string) bool {
 }
 
 // checkExternal returns an error unless the caller may apply resources that connect to external systems.
-func (a *adminAuth) checkExternal(caller gateway.Caller) error {
+func (a *AdminAuth) checkExternal(caller admin.Caller) error {
 	switch {
-	case a.insecure, a.isAdmin(caller), caller.Local, a.loopbackOnly && IsLoopback(caller.Addr) && !caller.Forwarded:
+	case a.insecure, a.IsAdmin(caller), caller.Local, a.loopbackOnly && IsLoopback(caller.Addr) && !caller.Forwarded:
 		return nil
 	case caller.Token != "":
 		return errs.New(errs.Forbidden, "applying a resource that connects to an external system requires this node's admin token, and the token sent does not match; use the file %s in the data directory, which changes at every start, or set admin_token_file for a permanent token", TokenName)
 	}
 	return errs.New(errs.Forbidden, "this node is exposed to the network, so only an admin may apply a resource that connects to an external system; run gesta on the node's host as a user who can read the data directory, or pass the token in %s with --token-file or GESTA_TOKEN", TokenName)
+}
+
+// IsLoopback reports whether addr is a loopback IP address or localhost. It does not resolve other host names, because
+// their addresses may change after the check.
+func IsLoopback(addr string) bool {
+	host, _, err := net.SplitHostPort(addr)
+	if err != nil {
+		return false
+	}
+	if host == "localhost" {
+		return true
+	}
+	ip := net.ParseIP(host)
+	return ip != nil && ip.IsLoopback()
 }
