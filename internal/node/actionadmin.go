@@ -10,7 +10,7 @@ import (
 func (n *Node) serveActions(o *options) *actionadmin.Server {
 	server := actionadmin.NewServer(actionadmin.Options{
 		Router: n.engine.router, Meta: n.engine.host.Meta(), Gateway: n.gate, Outbox: n.outbox, Subscriptions: n.consumers,
-		Limits: &n.config.Limits, Now: o.clock.Now, TimerNow: n.timerNow, Advance: n.advanceTime,
+		Limits: &n.config.Limits, Now: o.clock.Now, TimerNow: n.timerControl.Now, Advance: n.timerControl.Advance,
 	})
 	gestav1.RegisterActionsServer(n.gate.Admin(), server)
 	return server

@@ -3,6 +3,8 @@ package node
 import (
 	"context"
 
+	"github.com/gesta-db/gesta/internal/action/inbox"
+	"github.com/gesta-db/gesta/internal/action/outbox"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/entity"
 	"github.com/gesta-db/gesta/internal/event"
@@ -43,18 +45,21 @@ func (n *Node) isStateOutdated(kind string, s *event.State) bool {
 	return newer(n.gate.Writes(kind)) || newer(n.engine.host.Writes(kind))
 }
 
-// openEntitySink opens the sink that delivers a subscription's events to entities as commands. Such a
-// subscription always runs on the leader of the shard that it reads.
-func (n *Node) openEntitySink(id string, s *resource.Subscription, log runner.Log) (subscription.Sink, error) {
-	lead, _ := log.(router.Lead)
-	if s.Topic == event.Outbox {
-		return n.outbox.Sink(lead.Shard), nil
+// entitySinks returns the outbox, and the function that opens the sink of a subscription that delivers events to
+// entities as commands. Such a subscription always runs on the leader of the shard that it reads.
+func (n *Node) entitySinks() (*outbox.Outbox, func(string, *resource.Subscription, runner.Log) (subscription.Sink, error)) {
+	receipts := inbox.LogStore{Router: n.engine.router, Meta: n.engine.host.Meta()}
+	execute := func(ctx context.Context, c *entity.Call) (entity.Outcome, error) {
+		return n.gate.ExecuteOne(ctx, subscriptionCaller, c)
 	}
-	return commands.Open(id, s, commands.Options{
-		Execute: func(ctx context.Context, c *entity.Call) (entity.Outcome, error) {
-			return n.gate.ExecuteOne(ctx, subscriptionCaller, c)
-		},
-		Receipts: receiptStore{n.engine.router, n.engine.host.FeatureLevel},
-		Term:     lead.Term,
+	actions := outbox.New(outbox.Options{
+		Execute: execute, Receipts: inbox.CreatingStore{LogStore: receipts}, Finished: n.metrics.actionMetrics(), Logger: n.log.With("part", "actions"),
 	})
+	return actions, func(id string, s *resource.Subscription, log runner.Log) (subscription.Sink, error) {
+		lead, _ := log.(router.Lead)
+		if s.Topic == event.Outbox {
+			return actions.Sink(lead.Shard), nil
+		}
+		return commands.Open(id, s, commands.Options{Execute: execute, Receipts: receipts, Term: lead.Term})
+	}
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/backup"
-	"github.com/gesta-db/gesta/internal/base/clock"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/clusteradmin"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
@@ -38,7 +37,6 @@ import (
 type Node struct {
 	config  Config
 	log     *slog.Logger
-	clock   clock.Clock
 	version string
 	console fs.FS // nil if the node serves no console
 	metrics *metrics
@@ -63,6 +61,7 @@ type Node struct {
 	subscriptions *runner.Subscriptions
 	outbox        *outbox.Outbox
 	timers        *timers.Workers
+	timerControl  *timers.Controller
 	sources       *source.Sources
 	retention     atomic.Pointer[retention.Server]
 	sourceServer  *source.Server      // set before requests are served
@@ -91,7 +90,7 @@ func Start(ctx context.Context, c Config, with ...Option) (*Node, error) {
 		return nil, err
 	}
 	n := &Node{
-		config: c, log: o.log, clock: o.clock, version: o.version, console: o.console, metrics: newMetrics(), failed: make(chan error, 1), starting: &readiness{},
+		config: c, log: o.log, version: o.version, console: o.console, metrics: newMetrics(), failed: make(chan error, 1), starting: &readiness{},
 	}
 	n.metrics.startGauges(o.version, func() bool { ready, _ := n.starting.Ready(); return ready })
 	if err := n.open(ctx, o); err != nil {
@@ -230,6 +229,8 @@ func (n *Node) openGate(o *options) {
 	i := n.engine.host.Identity()
 	group := n.engine.host.Meta()
 	n.initAuthn(o)
+	n.timerControl = &timers.Controller{Meta: group, Router: n.engine.router, Others: n.engine.callOthers, TestClock: n.config.Timers.TestClock, Clock: o.clock}
+	n.timerControl.ServePeers(&n.engine.mux)
 	n.gate = gateway.New(gateway.Options{
 		Histories:  requireImportFeature(group),
 		Forms:      n.engine.schemas,
@@ -247,8 +248,12 @@ func (n *Node) openGate(o *options) {
 			Kept:       n.compactionOf,
 			Migrations: func() entity.Migrations { return n.engine.schemas.Reading() },
 
-			EnableActions: n.enableActions,
-			ClockShift:    n.commandShift(),
+			EnableActions: func(ctx context.Context, kinds []string) error {
+				ctx, cancel := context.WithTimeout(ctx, gateway.DefaultTimeout)
+				defer cancel()
+				return group.EnableActions(ctx, kinds)
+			},
+			ClockShift: n.timerControl.CommandShift(),
 		},
 	})
 	gestav1.RegisterClusterServer(n.gate.Admin(), n.clusterAdmin())

@@ -79,9 +79,6 @@ type peerServer struct{ *peers }
 func (n *Node) newPeerServer() Server {
 	n.engine.host.ServePeers(&n.engine.mux)
 	transport.ServeShards(&n.engine.mux, n.engine.peers.shard)
-	methodRefreshClock.Handle(&n.engine.mux, func(ctx context.Context, _ peer.Empty) (peer.Empty, error) {
-		return peer.Empty{}, n.engine.host.Meta().Refresh(ctx)
-	})
 	return peerServer{n.engine.peers}
 }
 

@@ -53,7 +53,8 @@ func WithSinkUsage(taken func() SinkUsage) Option { return func(o *options) { o.
 // startSubscriptions registers the subscription API, and runs the subscriptions on the shards that this node leads.
 func (n *Node) startSubscriptions(o *options) {
 	language := sync.OnceValue(filter.New)
-	n.outbox = n.newOutbox()
+	actions, openEntitySink := n.entitySinks()
+	n.outbox = actions
 	n.subscriptions = runner.NewSubscriptions(runner.Options{
 		Mine: n.engine.host.OwnsFiles, Leads: n.engine.shards.leads, Secrets: o.secrets,
 		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().SubscribedTopics, Factories: o.sinks, Shard: n.engine.shards.load, Logger: n.log.With("part", "delivery"),
@@ -61,7 +62,7 @@ func (n *Node) startSubscriptions(o *options) {
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, Reading: n.reading,
 		WaitOtherWorkers: func(ctx context.Context) { n.sources.Taken(ctx) },
-		State:            n.stateAfter, Commands: n.openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.Identity().ClusterID) },
+		State:            n.stateAfter, Commands: openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.Identity().ClusterID) },
 	})
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.sinkUsageMetrics(o.sinkUsage)

@@ -8,9 +8,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/gesta-db/gesta/internal/action/timers"
-	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/cluster/meta"
-	"github.com/gesta-db/gesta/internal/cluster/peer"
 	"github.com/gesta-db/gesta/internal/router"
 )
 
@@ -47,28 +44,17 @@ func (n *Node) startTimers(o *options) {
 	group := n.engine.host.Meta()
 	lateness := n.metrics.timerLateness()
 	n.timers = timers.New(timers.Options{
-		Control: n.timerControl, Refresh: group.Refresh, Pause: group.PauseTimersForClock,
+		Control: n.timerControl.Control, Refresh: group.Refresh, Pause: group.PauseTimersForClock,
 		Fired:        func(late time.Duration) { lateness.Observe(late.Seconds()) },
 		TopicDeleted: func(topic string, shard uint32) bool { return slices.Contains(group.Dropped()[topic], shard) },
 		MaxClockJump: n.config.Timers.MaxClockJump, Clock: o.clock, Logger: n.log.With("part", "timers"),
 	})
-	n.metrics.timerGauges(n.timers, n.timerControl)
+	n.metrics.timerGauges(n.timers, n.timerControl.Control)
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) {
 		if replica := n.engine.host.Local(lead.Shard); replica != nil {
 			n.timers.Lead(ctx, lead.Shard, timers.Log{Replica: replica, Submit: lead.Submit})
 		}
 	})
-}
-
-// timerControl returns the state that controls the timer workers. Without the test clock, it ignores any stored shift.
-func (n *Node) timerControl() (timers.Control, <-chan struct{}) {
-	group := n.engine.host.Meta()
-	state, changed := group.Timers()
-	c := timers.Control{Enabled: group.Feature() >= meta.FeatureActions, Paused: state.Paused != "", Confirmed: state.Resumed}
-	if n.config.Timers.TestClock {
-		c.Shift = state.TimerShift
-	}
-	return c, changed
 }
 
 func (m *metrics) timerLateness() prometheus.Histogram {
@@ -88,60 +74,4 @@ func (m *metrics) timerGauges(workers *timers.Workers, control func() (timers.Co
 		}
 		return 0
 	})
-}
-
-// timerNow returns the time by which timers fire.
-func (n *Node) timerNow() time.Time {
-	c, _ := n.timerControl()
-	return n.clock.Now().Add(c.Shift)
-}
-
-// commandShift returns the function that reports how far the test clock is ahead for commands, or nil without the test
-// clock.
-func (n *Node) commandShift() func() time.Duration {
-	if !n.config.Timers.TestClock {
-		return nil
-	}
-	return func() time.Duration {
-		state, _ := n.engine.host.Meta().Timers()
-		return state.CommandShift
-	}
-}
-
-// advanceTime moves the cluster's test clock forward; see timers.TestClock.
-func (n *Node) advanceTime(ctx context.Context, d time.Duration, undelivered func(context.Context) (string, error)) (time.Time, error) {
-	if !n.config.Timers.TestClock {
-		return time.Time{}, errs.New(errs.Unsupported, "cannot advance the time: this node has no test clock; use gesta dev, or start a test node with --timers-test-clock")
-	}
-	if err := n.engine.host.Meta().Refresh(ctx); err != nil {
-		return time.Time{}, err
-	}
-	tc := timers.TestClock{Control: n.timerControl, SetShift: n.setClockShift, Undelivered: undelivered, Clock: n.clock}
-	for _, number := range n.engine.router.Shards() {
-		log, err := n.engine.router.Shard(number)
-		if err != nil {
-			return time.Time{}, err
-		}
-		tc.Shards = append(tc.Shards, log)
-	}
-	return tc.Advance(ctx, d)
-}
-
-// methodRefreshClock is the peer method that waits until a node knows the current shifts of the test clock.
-var methodRefreshClock = peer.NewMethod[peer.Empty, peer.Empty]("timers.refresh_clock")
-
-// refreshClockTimeout limits the wait for other nodes, which may be down.
-const refreshClockTimeout = 5 * time.Second
-
-// setClockShift raises the shift of the test clock. It shifts commands on all nodes before timers, so that no timer's
-// command appears to arrive before its due time.
-func (n *Node) setClockShift(ctx context.Context, shift time.Duration) error {
-	group := n.engine.host.Meta()
-	if err := group.ShiftClock(ctx, shift, 0); err != nil {
-		return err
-	}
-	limited, cancel := context.WithTimeout(ctx, refreshClockTimeout)
-	defer cancel()
-	methodRefreshClock.Broadcast(limited, n.engine.callOthers, peer.Empty{}) // a node that is down catches up when it starts
-	return group.ShiftClock(ctx, shift, shift)
 }

@@ -3,6 +3,7 @@
 //
 // Start with core.go, which makes all decisions and performs no I/O. worker.go drives it, fire.go builds the commits,
 // retention.go keeps pending timers from being trimmed, and advance.go implements the test clock.
+// controller.go connects the workers and the test clock to the cluster's metadata.
 //
 // # Guarantees
 //
