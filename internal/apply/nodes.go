@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cluster/peer"
@@ -15,12 +16,17 @@ import (
 // Nodes provides access to the nodes that run resources. Each has its own secrets and network connectivity, so each
 // must be checked.
 type Nodes interface {
-	// For returns the nodes that may run a *resource.Subscription or *resource.Source. It returns an Invalid error if
-	// the resource names no existing node.
-	For(body any) ([]string, error)
+	// Peers returns the IDs of the other nodes.
+	Peers() []string
 	// Sender returns the function that sends requests to another node.
 	Sender(node string) peer.Sender
 }
+
+// checkTimeout is how long an external system may take to respond while a resource is being applied.
+const checkTimeout = 5 * time.Second
+
+// remoteCheckTimeout is how long another node may take to check a resource.
+const remoteCheckTimeout = checkTimeout + time.Second
 
 // methodTry is the peer method that checks whether a resource would currently work on a node.
 var methodTry = peer.NewMethod[resource.Resource, outcome]("resources.try")
@@ -48,14 +54,34 @@ func (s *Server) ServePeers(mux *peer.Mux) {
 func (s *Server) tryLocal(ctx context.Context, r *resource.Resource, by event.Reading) (o outcome) {
 	var notes []string
 	err := errs.Guard(func() (err error) {
-		notes, err = s.Try(ctx, r, by)
+		notes, err = s.tryConnector(ctx, r, by)
 		return err
 	})
+	errs.LogPanic(s.Logger.With(r.Kind, r.Name), err)
 	if o.Notes = strings.Join(notes, "\n"); err != nil {
 		// driver errors can span several lines
 		o.Code, o.Message = errs.CodeOf(err), strings.Join(strings.Fields(err.Error()), " ")
 	}
 	return o
+}
+
+// tryConnector checks the external system that a resource connects to.
+func (s *Server) tryConnector(ctx context.Context, r *resource.Resource, by event.Reading) (notes []string, err error) {
+	switch r.Kind {
+	case resource.KindSource, resource.KindTopic:
+		return s.TrySource(ctx, r, by, checkTimeout)
+	case resource.KindIssuer:
+		body, err := resource.Parse(r.Kind, r.Version().Spec)
+		if err != nil {
+			return nil, err
+		}
+		return s.TryIssuer(ctx, body.(*resource.Issuer))
+	}
+	spec, err := r.Subscription()
+	if err != nil {
+		return nil, err
+	}
+	return s.TrySink(ctx, spec, checkTimeout)
 }
 
 // finding is an outcome that one or more nodes share.
@@ -75,9 +101,36 @@ func (f *finding) String() string {
 	return "on node " + strings.Join(f.nodes, ", ") + ": " + f.Message
 }
 
+// nodesFor returns the IDs of the nodes on which a resource must be checked. For a SQLite sink, this is the node that
+// stores the file. For a resource that connects to an external system, it is every node, because any node can become a
+// shard's leader. Otherwise it is this node.
+func (s *Server) nodesFor(body any) ([]string, error) {
+	all := append([]string{s.Self}, s.Nodes.Peers()...)
+	if spec, is := body.(*resource.Subscription); is && spec.To.SQLite != nil {
+		return ownerOf(spec.To.SQLite.NodeID, all)
+	}
+	if isExternal(body) {
+		return all, nil
+	}
+	return all[:1], nil
+}
+
+// ownerOf returns the node that stores a SQLite file. The name may be omitted in a single-node cluster.
+func ownerOf(name string, all []string) ([]string, error) {
+	switch {
+	case slices.Contains(all, name):
+		return []string{name}, nil
+	case name == "" && len(all) == 1:
+		return all, nil
+	}
+	slices.Sort(all)
+	return nil, errs.New(errs.Invalid, "node_id is %q; it must be the node that stores the sink's SQLite file, one of: %s",
+		name, strings.Join(all, ", "))
+}
+
 // tryNodes checks a resource concurrently on every node that may run it.
 func (s *Server) tryNodes(ctx context.Context, body any, r resource.Resource, by event.Reading) ([]*finding, error) {
-	nodes, err := s.Nodes.For(body)
+	nodes, err := s.nodesFor(body)
 	if err != nil {
 		return nil, err
 	}
@@ -117,7 +170,7 @@ func groupOutcomes(nodes []string, found []outcome) (all []*finding) {
 
 // tryRemote checks a resource on another node. It ignores nodes of older versions, which lack the method.
 func (s *Server) tryRemote(ctx context.Context, node string, r *resource.Resource) outcome {
-	o, err := methodTry.Send(ctx, s.Nodes.Sender(node), *r)
+	o, err := methodTry.Send(ctx, s.Nodes.Sender(node).WithTimeout(remoteCheckTimeout), *r)
 	if err != nil && errs.CodeOf(err) != errs.Unsupported {
 		return outcome{unreachable: true}
 	}

@@ -3,7 +3,9 @@ package apply
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/timestamppb"
@@ -53,12 +55,14 @@ type Options struct {
 	// CheckRules validates the resulting access rules, and returns notes for the applied ones. Unless force is set, it
 	// rejects rules that would lock out the caller. It may be nil.
 	CheckRules func(caller admin.Caller, rules, declared []authz.Rule, force bool) (notes map[string][]string, err error)
-	// Try opens a subscription's sink or a source's upstream on this node and checks that it would work. The notes are
+	// TrySource checks on this node that the upstream of a source or Kafka-backed topic would work. The notes are
 	// warnings for the operator. An Invalid error means that the resource itself is wrong. by is the schema view to
-	// use, or nil for the current one.
-	Try func(ctx context.Context, r *resource.Resource, by event.Reading) (notes []string, err error)
+	// use, or nil for the current one. TrySink and TryIssuer do the same for a subscription and an OIDC issuer.
+	TrySource func(ctx context.Context, r *resource.Resource, by event.Reading, timeout time.Duration) (notes []string, err error)
+	TrySink   func(ctx context.Context, s *resource.Subscription, timeout time.Duration) (notes []string, err error)
+	TryIssuer func(ctx context.Context, i *resource.Issuer) (notes []string, err error)
 	// PrepareBackup checks the store of a backup on all nodes and, unless dryRun is set, creates its repository. The
-	// results are as for Try.
+	// results are as for TrySource.
 	PrepareBackup func(ctx context.Context, r *resource.Resource, dryRun bool) (notes []string, err error)
 	// RemoveSource pauses a source and drops the objects that it created upstream.
 	RemoveSource func(ctx context.Context, name string) error
@@ -77,8 +81,9 @@ type Options struct {
 	// Taken waits briefly until subscriptions and sources run the current resource version. It may be nil.
 	Taken func(ctx context.Context)
 	// Self is this node's name in Nodes.
-	Self  string
-	Nodes Nodes
+	Self   string
+	Nodes  Nodes
+	Logger *slog.Logger
 }
 
 // Server implements the Resources service.

@@ -7,7 +7,6 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/backup"
 	"github.com/gesta-db/gesta/internal/backup/objects"
-	"github.com/gesta-db/gesta/internal/backup/repository"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
@@ -57,13 +56,6 @@ func (n *Node) openBackupStore(o *options, at resource.BackupLocation) (objects.
 		return nil, errs.New(errs.Invalid, "this binary was built without S3 support; back up to a directory")
 	}
 	return o.openS3(at.S3)
-}
-
-// backedUp returns the last offset of a shard that this node leads which a restore to the latest time would include, or
-// 0 if that is unknown.
-func (n *Node) backedUp(number uint32) uint64 {
-	s, _ := n.engine.host.Meta().Shard(number)
-	return n.backups.Covered(repository.ChainID{Shard: number, History: s.History})
 }
 
 // leaderLog is the log of a shard's leader in one term.

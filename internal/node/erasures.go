@@ -5,14 +5,12 @@ import (
 	"maps"
 	"math"
 	"slices"
-	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
-	"github.com/gesta-db/gesta/internal/source"
 	"github.com/gesta-db/gesta/internal/source/derived"
 )
 
@@ -22,7 +20,7 @@ func (n *Node) serveErasures(work *retention.Retention) {
 	server := retention.NewErasures(work, retention.ErasureOptions{
 		Topic: n.topicPlacement, Removed: group.Removed, Replicas: n.replicas, Self: n.ID(), ErasedUpTo: n.erasedUpTo, Readers: n.erasureReaders, Limits: &n.config.Limits,
 		TopicEvents: n.topicEvents, UsersOf: group.UsersOf, DropTopic: n.dropTopic, Lineage: n.lineage(), Files: n.sinkFiles,
-		Reimports: n.reimports, Backups: n.backupCopies,
+		Reimports: n.sourceServer.Reimports, Backups: n.backupCopies,
 		Allow: func(ctx context.Context) error {
 			return group.Require(ctx, meta.FeatureRemovals, "deleting events")
 		},
@@ -86,21 +84,12 @@ func (n *Node) dropTopic(ctx context.Context, topic string) error {
 	if err != nil {
 		return err
 	}
-	patterns := map[string]*resource.Source{}
-	declared, _, _ := group.Declared(resource.KindSource)
-	for i := range declared {
-		if s, err := declared[i].Source(); err == nil && s.HasPatterns() && s.MayWrite(topic) {
-			patterns[declared[i].Name] = s
-		}
+	log, err := n.engine.router.Shard(t.Shard)
+	if err != nil {
+		return err
 	}
-	if len(patterns) > 0 {
-		log, err := n.engine.router.Shard(t.Shard)
-		if err == nil {
-			err = source.CheckTopicDeletion(ctx, log, topic, func(name string) *resource.Source { return patterns[name] })
-		}
-		if err != nil {
-			return err
-		}
+	if err := n.sources.CheckTopicDeletion(ctx, log, topic); err != nil {
+		return err
 	}
 	n.backups.Flush(ctx)
 	return group.DropTopic(ctx, topic)
@@ -184,34 +173,4 @@ func (n *Node) erasureReaders(ctx context.Context, shards []uint32) (all []reten
 		}
 	}
 	return all
-}
-
-// catchUpTimeout limits how long an erasure waits for a source that may import its stream again.
-const catchUpTimeout = 3 * time.Second
-
-// reimports returns the sources that ingest a topic from an external system and that a recovery or restore has paused. It
-// also returns those among earlier that have not caught up with that system.
-func (n *Node) reimports(ctx context.Context, topic string, earlier []string) (names []string) {
-	ctx, cancel := context.WithTimeout(ctx, catchUpTimeout)
-	defer cancel()
-	declared, _, _ := n.engine.host.Meta().Declared(resource.KindSource)
-	for i := range declared {
-		r := &declared[i]
-		if s, err := r.Source(); err != nil || s.Events != nil || !s.MayWrite(topic) {
-			continue
-		}
-		if r.AutoPaused || slices.Contains(earlier, r.Name) && !n.hasCaughtUp(ctx, r.Name) {
-			names = append(names, r.Name)
-		}
-	}
-	return names
-}
-
-// hasCaughtUp reports whether a source has ingested all upstream changes, and has no snapshot in progress.
-func (n *Node) hasCaughtUp(ctx context.Context, name string) bool {
-	if n.sourceServer.Drain(ctx, name) != nil {
-		return false
-	}
-	list, err := n.sourceServer.ListSources(ctx, &gestav1.ListSourcesRequest{Name: name})
-	return err == nil && !slices.ContainsFunc(list.GetSources(), func(s *gestav1.SourceStatus) bool { return s.GetPhase() == "reading" })
 }

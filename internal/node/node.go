@@ -147,9 +147,9 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	if err := n.engine.host.Open(ctx); err != nil {
 		return err
 	}
-	o.sources = n.withDerived(o.sources)
+	n.sources = n.newSources(o)
 	n.openGate(o)
-	n.serveResources(o.sinks, o.sources, o.backedReader)
+	n.serveResources(o.sinks)
 	n.openMetrics()
 	if n.engine.peers == nil {
 		if others := n.engine.host.OtherVoters(); len(others) > 0 {
@@ -166,7 +166,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		}
 	}
 	n.startBackups(o)
-	n.startSources(o)
+	n.startSources()
 	n.startSubscriptions(o) // after sources, which subscriptions wait for
 	n.startTimers(o)
 	n.startRetention(o, n.serveActions(o).CountPending)

@@ -74,6 +74,9 @@ func timestampProto(t time.Time) *timestamppb.Timestamp {
 	return timestamppb.New(t)
 }
 
+// forecastTimeout limits how long the leaders of a topic's shards may take to estimate the effect of a policy.
+const forecastTimeout = 5 * time.Second
+
 // forecastRetention estimates how much of a topic the retention policy k would delete now.
 func (n *Node) forecastRetention(ctx context.Context, topic string, k *resource.Keep) (r declaration.Removal, err error) {
 	shards := n.engine.host.Meta().ShardsOf(topic)
@@ -81,7 +84,7 @@ func (n *Node) forecastRetention(ctx context.Context, topic string, k *resource.
 	if server == nil {
 		return r, errs.New(errs.Unavailable, "the node is starting; retry shortly")
 	}
-	ctx, cancel := context.WithTimeout(ctx, checkTimeout)
+	ctx, cancel := context.WithTimeout(ctx, forecastTimeout)
 	defer cancel()
 	found, err := server.Forecast(ctx, topic, k, shards)
 	r.Least, r.Silent = n.config.Limits.IDWindow, slices.Clone(shards)

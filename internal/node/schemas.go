@@ -2,11 +2,9 @@ package node
 
 import (
 	"context"
-	"time"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/cluster"
-	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/schema/registry"
@@ -27,9 +25,6 @@ func (s resourceStore) Declared(kind string) ([]resource.Resource, uint64, <-cha
 	return s.host.Meta().Declared(kind)
 }
 
-// reading returns the rules for decoding and migrating events under the current schemas.
-func (n *Node) reading() event.Reading { return n.engine.schemas.Reading() }
-
 // startSchemas registers the schema API, and starts recording schema changes in the shards that this node leads.
 func (n *Node) startSchemas() {
 	book := n.engine.schemas
@@ -39,17 +34,4 @@ func (n *Node) startSchemas() {
 	server.ServePeers(&n.engine.mux)
 	n.metrics.schemaMetrics(book.Tallies)
 	n.engine.router.Leads(func(ctx context.Context, lead router.Lead) { book.Lead(ctx, lead) })
-}
-
-// schemaActivationTimeout limits how long an apply request waits for shards that have no leader.
-const schemaActivationTimeout = 5 * time.Second
-
-// awaitSchemas waits until a schema change is in effect on all shards. It returns the position from which the change
-// applies, and the shards that have not activated it in time.
-func (n *Node) awaitSchemas(ctx context.Context, change uint64) (from string, left []uint32) {
-	ctx, cancel := context.WithTimeout(ctx, schemaActivationTimeout)
-	defer cancel()
-	at, left := registry.Await(ctx, change, n.engine.router.Shards(),
-		func(shard uint32) (registry.Loader, error) { return n.engine.router.Shard(shard) })
-	return at.String(), left
 }

@@ -60,7 +60,7 @@ func (n *Node) startSubscriptions(o *options) {
 		Declared: n.engine.host.Meta().Declared, Topics: n.engine.host.Meta().SubscribedTopics, Factories: o.sinks, Shard: n.engine.shards.load, Logger: n.log.With("part", "delivery"),
 		Store: n.engine.host.Meta(), Nodes: otherNodes{n.engine}, Memory: n.config.memoryLimit() / deliveryShare,
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
-		JSON:    n.engine.schemas.Data, Reading: n.reading,
+		JSON:    n.engine.schemas.Data, Reading: func() event.Reading { return n.engine.schemas.Reading() },
 		WaitOtherWorkers: func(ctx context.Context) { n.sources.Taken(ctx) },
 		State:            n.stateAfter, Commands: openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.Identity().ClusterID) },
 	})

@@ -9,6 +9,7 @@ import (
 	"github.com/gesta-db/gesta/internal/mirror/verify"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/placement"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptionadmin"
 )
@@ -32,37 +33,19 @@ func (n *Node) newVerifier(o *options) *verify.Server {
 		Store: n.engine.host.Meta(), Sources: n.sourceServer, Subscriptions: n.consumers, Mine: n.engine.host.OwnsFiles,
 		Logger: n.log.With("part", "verify"),
 		OpenSource: func(ctx context.Context, r *resource.Resource, s *resource.Source) (tabledef.SourceReader, error) {
-			at := n.sourceEnvironment(r)
-			at.Definitions = func(ctx context.Context) ([]*tabledef.Table, error) {
+			return n.sources.ReadTables(ctx, r, s, func(ctx context.Context) ([]*tabledef.Table, error) {
 				shard, err := n.engine.router.Shard(r.Shard)
 				if err != nil {
 					return nil, err
 				}
-				return source.LoadDefinitions(ctx, shard, s, sourceTopics{n.engine.host.Meta()})
-			}
-			return readSourceTables(ctx, o.sources[s.Kind()], at, s)
+				return source.LoadDefinitions(ctx, shard, s, placement.Topics{Meta: n.engine.host.Meta()})
+			})
 		},
 		OpenMirror: func(ctx context.Context, id string, s *resource.Subscription) (tabledef.RowReader, error) {
 			return readMirrorTables(ctx, o.sinks[s.To.Kind()], id, s)
 		},
 		Others: n.engine.callOthers,
 	})
-}
-
-// readSourceTables connects to the database of a source.
-func readSourceTables(
-	ctx context.Context, open source.Factory, at source.Environment, s *resource.Source,
-) (tabledef.SourceReader, error) {
-	if open != nil {
-		connector, err := open(at, s)
-		if err != nil {
-			return nil, err
-		}
-		if tables, ok := connector.(source.TableReader); ok {
-			return tables.ReadTables(ctx)
-		}
-	}
-	return nil, errs.New(errs.Unsupported, "this build cannot read the tables of a %s source", s.Kind())
 }
 
 // readMirrorTables connects to the target of a mirror.

@@ -13,8 +13,23 @@ import (
 // the table again, so the topic would silently lack its earlier rows. The metadata protects only the topics of listed
 // tables, because it does not know which tables a pattern selects.
 //
-// log is the topic's shard. sourceOf returns a source's definition, or nil if there is no such source.
-func CheckTopicDeletion(ctx context.Context, log StreamLoader, topic string, sourceOf func(name string) *resource.Source) error {
+// log is the topic's shard.
+func (m *Sources) CheckTopicDeletion(ctx context.Context, log StreamLoader, topic string) error {
+	writers := map[string]*resource.Source{}
+	declared, _, _ := m.o.Declared(resource.KindSource)
+	for i := range declared {
+		if s, err := declared[i].Source(); err == nil && s.HasPatterns() && s.MayWrite(topic) {
+			writers[declared[i].Name] = s
+		}
+	}
+	if len(writers) == 0 {
+		return nil
+	}
+	return checkTopicDeletion(ctx, log, topic, func(name string) *resource.Source { return writers[name] })
+}
+
+// checkTopicDeletion looks up the table of a topic. sourceOf returns a source's definition, or nil if there is none.
+func checkTopicDeletion(ctx context.Context, log StreamLoader, topic string, sourceOf func(name string) *resource.Source) error {
 	key := []byte((&tabledef.Table{Topic: topic}).StreamKey())
 	head, _, err := log.Head(ctx, []byte(event.Tables), key)
 	if err != nil || head.Revision == 0 {

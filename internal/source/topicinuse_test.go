@@ -47,7 +47,7 @@ func TestTopicOfACapturedTableCannotBeDeleted(t *testing.T) {
 		"deleted source": {topic: "orders"},
 	} {
 		log := &oneDefinition{tabledef.Table{Source: "shop", Schema: "public", DefaultSchema: true, Name: "orders", Topic: "orders", Dropped: c.dropped}}
-		err := CheckTopicDeletion(t.Context(), log, c.topic, func(string) *resource.Source { return c.source })
+		err := checkTopicDeletion(t.Context(), log, c.topic, func(string) *resource.Source { return c.source })
 		if c.refused && errs.CodeOf(err) != errs.Conflict || !c.refused && err != nil {
 			t.Errorf("%s: got %v", name, err)
 		}

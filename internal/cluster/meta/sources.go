@@ -82,7 +82,7 @@ func errWrongShard(source string, t *Topic, shard uint32) error {
 }
 
 // writerOf returns the name of a source that writes to a topic, or "" if there is none. It does not cover the tables
-// that a pattern selects; see source.CheckTopicDeletion.
+// that a pattern selects; see source.Sources.CheckTopicDeletion.
 func (s *state) writerOf(topic string) string {
 	return s.findSource(func(body *resource.Source) bool { return slices.Contains(body.Topics(), topic) })
 }

@@ -113,11 +113,16 @@ func (in *recordedChange) read(ctx context.Context, log Loader) error {
 	return nil
 }
 
+// activationTimeout limits how long an apply request waits for shards that have no leader.
+const activationTimeout = 5 * time.Second
+
 // Await waits until a schema change is in effect on the given shards, and returns the positions from which it applies.
-// left lists the shards that had not confirmed it when ctx was done. The change takes effect on those before anything
+// left lists the shards that had not confirmed it in time. The change takes effect on those before anything
 // else is written.
 func Await(ctx context.Context, change uint64, shards []uint32,
 	log func(shard uint32) (Loader, error)) (from position.List, left []uint32) {
+	ctx, cancel := context.WithTimeout(ctx, activationTimeout)
+	defer cancel()
 	for _, shard := range shards {
 		var in recordedChange
 		backoff := retry.Backoff{Min: shortWait, Max: longWait / 4}

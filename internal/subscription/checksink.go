@@ -1,0 +1,45 @@
+package subscription
+
+import (
+	"context"
+	"time"
+
+	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/resource"
+)
+
+// CheckSink opens a subscription's sink as its worker would and, if the sink supports it, checks that the external
+// system is reachable within the timeout. It returns warnings for the operator when the check succeeds.
+func CheckSink(ctx context.Context, open Factory, s *resource.Subscription, timeout time.Duration) (notes []string, err error) {
+	if open == nil {
+		return nil, nil
+	}
+	r, err := open(s)
+	if errs.CodeOf(err) == errs.Invalid && errs.As(err).Details["secret"] != "" {
+		return nil, errs.New(errs.Unavailable, "%w", err) // the resource itself may still be valid
+	}
+	if err != nil {
+		return nil, err
+	}
+	var receiver interface{ Close() } = r.Sink
+	if r.TxSink != nil {
+		receiver = r.TxSink
+	}
+	defer receiver.Close()
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	switch remote := receiver.(type) {
+	case interface {
+		Reach(ctx context.Context) error
+	}:
+		err = remote.Reach(ctx)
+	case interface {
+		Check(ctx context.Context) ([]string, error)
+	}:
+		notes, err = remote.Check(ctx)
+	}
+	if err != nil {
+		return nil, errs.New(errs.Unavailable, "%w", err)
+	}
+	return notes, nil
+}
