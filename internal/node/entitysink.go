@@ -23,28 +23,6 @@ var (
 	subscriptionCaller = gateway.Caller{Name: "subscription", Identity: authz.Server()}
 )
 
-// stateAfter returns an entity's state at a revision. It uses the snapshot stored in the commit unless handlers now
-// write a newer version of the state. Otherwise it computes the state, like `gesta state --at`. A sink therefore never
-// sees old state versions mixed with new ones.
-func (n *Node) stateAfter(
-	ctx context.Context, kind, key string, revision uint64, snapshot *event.State,
-) (*event.State, error) {
-	if snapshot != nil && !n.isStateOutdated(kind, snapshot) {
-		if s, ok := n.gate.StateInJSON(kind, snapshot); ok {
-			return s, nil
-		}
-	}
-	o, err := n.gate.State(ctx, subscriptionCaller, &gateway.StateQuery{Kind: kind, Key: key, Revision: revision, JSON: true})
-	return o.State, err
-}
-
-// isStateOutdated reports whether any handler writes a newer version of the state than s. Information about handlers on
-// other nodes may be up to a second old.
-func (n *Node) isStateOutdated(kind string, s *event.State) bool {
-	newer := func(state string, version uint32) bool { return s.Type == state && s.Version < version }
-	return newer(n.gate.Writes(kind)) || newer(n.engine.host.Writes(kind))
-}
-
 // entitySinks returns the outbox, and the function that opens the sink of a subscription that delivers events to
 // entities as commands. Such a subscription always runs on the leader of the shard that it reads.
 func (n *Node) entitySinks() (*outbox.Outbox, func(string, *resource.Subscription, runner.Log) (subscription.Sink, error)) {

@@ -35,6 +35,6 @@ func (n *Node) Internals() Internals {
 	return Internals{
 		Config: n.config, Host: n.engine.host, Router: n.engine.router, Authn: n.authn, Authorizer: &n.authorizer,
 		Subscriptions: n.subscriptions, Sources: n.sources, AdminToken: n.access.Admin.Token(), Listeners: listeners,
-		IsStateOutdated: n.isStateOutdated,
+		IsStateOutdated: n.states.IsOutdated,
 	}
 }

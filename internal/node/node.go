@@ -29,6 +29,7 @@ import (
 	"github.com/gesta-db/gesta/internal/server/otlp"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/subscription/remotelog"
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 	"github.com/gesta-db/gesta/internal/subscription/subscriptionadmin"
 )
@@ -50,6 +51,7 @@ type Node struct {
 	authn        *authn.Server
 	engine       *engine
 	gate         *gateway.Gateway
+	states       gateway.SinkStates
 	disk         *diskMonitor
 	load         loadTracker
 	starting     *readiness
@@ -256,6 +258,7 @@ func (n *Node) openGate(o *options) {
 			ClockShift: n.timerControl.CommandShift(),
 		},
 	})
+	n.states = gateway.SinkStates{Gateway: n.gate, Caller: subscriptionCaller, ClusterWrites: n.engine.host.Writes}
 	gestav1.RegisterClusterServer(n.gate.Admin(), n.clusterAdmin())
 	gestav1.RegisterAccessServer(n.gate.Admin(), n.authn)
 	n.authn.ServePeers(&n.engine.mux)
@@ -320,7 +323,9 @@ func (n *Node) startBackground() {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stopBackground = stop
 	n.publishReadiness()
-	n.serving.Go(func() { n.followSubscriptions(ctx) })
+	n.serving.Go(func() {
+		n.subscriptions.Follow(ctx, func() map[uint32]runner.Log { return remotelog.Shards(n.engine.router, n.engine.schemas.Data) })
+	})
 	n.serving.Go(func() { n.authn.Run(ctx) })
 	n.serving.Go(func() {
 		<-ctx.Done()

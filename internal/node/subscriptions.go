@@ -18,7 +18,6 @@ import (
 var (
 	_ router.RemovalSource   = (*shard.Shard)(nil)
 	_ runner.RemovalReporter = router.Lead{}
-	_ runner.RemovalReporter = followedShard{}
 )
 
 // WithSinks sets the available sink connectors, keyed by their names in a subscription's `to` field.
@@ -62,7 +61,7 @@ func (n *Node) startSubscriptions(o *options) {
 		Compile: func(text string) (runner.Condition, error) { return language().Compile(text) },
 		JSON:    n.engine.schemas.Data, Reading: func() event.Reading { return n.engine.schemas.Reading() },
 		WaitOtherWorkers: func(ctx context.Context) { n.sources.Taken(ctx) },
-		State:            n.stateAfter, Commands: openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.Identity().ClusterID) },
+		State:            n.states.After, Commands: openEntitySink, Cluster: func() string { return event.FoundedCluster(n.dataDir.Identity().ClusterID) },
 	})
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.sinkUsageMetrics(o.sinkUsage)

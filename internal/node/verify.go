@@ -4,7 +4,6 @@ import (
 	"context"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
-	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/mirror/tabledef"
 	"github.com/gesta-db/gesta/internal/mirror/verify"
 	"github.com/gesta-db/gesta/internal/resource"
@@ -42,45 +41,8 @@ func (n *Node) newVerifier(o *options) *verify.Server {
 			})
 		},
 		OpenMirror: func(ctx context.Context, id string, s *resource.Subscription) (tabledef.RowReader, error) {
-			return readMirrorTables(ctx, o.sinks[s.To.Kind()], id, s)
+			return subscription.ReadMirrorTables(ctx, o.sinks[s.To.Kind()], id, s)
 		},
 		Others: n.engine.callOthers,
 	})
-}
-
-// readMirrorTables connects to the target of a mirror.
-func readMirrorTables(
-	ctx context.Context, open subscription.Factory, id string, s *resource.Subscription,
-) (tabledef.RowReader, error) {
-	unsupported := errs.New(errs.Unsupported, "this build cannot read the tables of a %s mirror", s.To.Kind())
-	if open == nil {
-		return nil, unsupported
-	}
-	to, err := open(s)
-	if err != nil {
-		return nil, err
-	}
-	mirror, ok := to.TxSink.(subscription.Mirror)
-	if !ok {
-		to.TxSink.Close()
-		return nil, unsupported
-	}
-	reader, err := mirror.ReadTables(ctx, id)
-	if err != nil {
-		mirror.Close()
-		return nil, err
-	}
-	return mirrorReader{reader, mirror}, nil
-}
-
-// mirrorReader is a reader that owns its sink.
-type mirrorReader struct {
-	tabledef.RowReader
-	sink subscription.Mirror
-}
-
-// Close closes the reader and the sink.
-func (r mirrorReader) Close() {
-	r.RowReader.Close()
-	r.sink.Close()
 }

@@ -1,4 +1,6 @@
-package node
+// Package remotelog provides the log for the subscriptions that run on the node that stores their SQLite file, instead
+// of on each shard's leader.
+package remotelog
 
 import (
 	"context"
@@ -10,18 +12,19 @@ import (
 	"github.com/gesta-db/gesta/internal/subscription/runner"
 )
 
-// followSubscriptions runs the subscriptions whose SQLite files are stored on this node, until ctx is done.
-func (n *Node) followSubscriptions(ctx context.Context) {
-	n.subscriptions.Follow(ctx, func() map[uint32]runner.Log {
-		all := map[uint32]runner.Log{}
-		for _, number := range n.engine.router.Shards() {
-			if s, err := n.engine.router.Shard(number); err == nil {
-				all[number] = followedShard{s, n.engine.schemas.Data}
-			}
+// Shards returns a read-only view of every shard. json decodes payloads for filters.
+func Shards(r *router.Router, json func(*eventwire.View) []byte) map[uint32]runner.Log {
+	all := map[uint32]runner.Log{}
+	for _, number := range r.Shards() {
+		if s, err := r.Shard(number); err == nil {
+			all[number] = followedShard{s, json}
 		}
-		return all
-	})
+	}
+	return all
 }
+
+// Subscriptions learn of erasures through this optional interface.
+var _ runner.RemovalReporter = followedShard{}
 
 // followedShard is a read-only view of a shard whose leader may be another node. Only the leader can append internal
 // events.
