@@ -54,3 +54,14 @@ func (s *session) saveDivergence(reason string) {
 		s.log.Warn("failed to record that the backup has diverged", "error", err)
 	}
 }
+
+// Warnings reports a backup that has stopped because it diverged. It does not name the backup, because readiness checks
+// need no credentials.
+func (s *Server) Warnings() []string {
+	for _, b := range s.Known() {
+		if b.GetState() == Diverged {
+			return []string{"a backup has stopped because this cluster's log differs from the one in its repository (gesta backup status)"}
+		}
+	}
+	return nil
+}

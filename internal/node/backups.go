@@ -26,7 +26,7 @@ func (n *Node) startBackups(o *options) {
 	n.backups = backup.NewServer(backup.Options{
 		Meta: n.engine.host.Meta(), Nodes: backupNodes{otherNodes{n.engine}}, Cluster: func() string { return n.dataDir.Identity().ClusterID },
 		FS: o.fs, Dir: n.config.Data,
-		OpenStore: func(at resource.BackupLocation) (objects.Store, error) { return n.openBackupStore(o, at) },
+		OpenStore: backup.Stores{FS: o.fs, MinFreeDisk: uint64(n.config.MinFreeDisk), OpenS3: o.openS3}.Open,
 		Secret: func(name string) (string, error) {
 			if o.readSecret == nil {
 				return "", errs.New(errs.Invalid, "this server has no secrets")
@@ -43,19 +43,6 @@ func (n *Node) startBackups(o *options) {
 			n.backups.Lead(ctx, lead.Shard, leaderLog{replica.BackupLog(), replica, lead.Term})
 		}
 	})
-}
-
-// openBackupStore returns the store at a location.
-func (n *Node) openBackupStore(o *options, at resource.BackupLocation) (objects.Store, error) {
-	switch {
-	case at.S3 == nil:
-		dir := objects.NewDirectory(o.fs, at.Directory)
-		dir.Reserve = 2 * uint64(n.config.MinFreeDisk) // on the data volume, the backup must stop before appends do
-		return dir, nil
-	case o.openS3 == nil:
-		return nil, errs.New(errs.Invalid, "this binary was built without S3 support; back up to a directory")
-	}
-	return o.openS3(at.S3)
 }
 
 // leaderLog is the log of a shard's leader in one term.
@@ -127,18 +114,4 @@ func (m *metrics) backupMetrics(known func() []backup.Known, now func() time.Tim
 			}
 		}
 	})
-}
-
-// backupWarnings reports a backup that has stopped because it diverged. It does not name the backup, because readiness
-// checks need no credentials.
-func (n *Node) backupWarnings() []string {
-	if n.starting.gate.Load() == nil { // n.backups may not be set yet
-		return nil
-	}
-	for _, b := range n.backups.Known() {
-		if b.GetState() == backup.Diverged {
-			return []string{"a backup has stopped because this cluster's log differs from the one in its repository (gesta backup status)"}
-		}
-	}
-	return nil
 }

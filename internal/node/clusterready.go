@@ -8,7 +8,11 @@ func (n *Node) clusterReady() (bool, []string) {
 	host := n.engine.host
 	ok, reasons := host.Ready()
 	if ok {
-		return ok, slices.Concat(reasons, host.Meta().PauseWarnings(), n.backupWarnings())
+		reasons = slices.Concat(reasons, host.Meta().PauseWarnings())
+		if n.starting.gate.Load() != nil { // n.backups may not be set earlier
+			reasons = append(reasons, n.backups.Warnings()...)
+		}
+		return ok, reasons
 	}
 	certProblem := n.certificates.peerCertExpired()
 	if host.AccessEnforced() && n.certificates.peers() == nil && len(host.Meta().Members()) > 1 {
