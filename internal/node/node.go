@@ -65,12 +65,12 @@ type Node struct {
 	timers        *timers.Workers
 	timerControl  *timers.Controller
 	sources       *source.Sources
-	retention     atomic.Pointer[retention.Server]
-	sourceServer  *source.Server      // set before requests are served
-	verifier      *verify.Server      // set before requests are served
-	backups       *backup.Server      // set before requests are served
-	erasures      *retention.Erasures // set before requests are served
-	sinkResidue   SinkResidue
+	policies      *retention.Policies
+	retention     *retention.Topics         // set before requests are served
+	sourceServer  *source.Server            // set before requests are served
+	verifier      *verify.Server            // set before requests are served
+	backups       *backup.Server            // set before requests are served
+	erasures      *retention.Erasures       // set before requests are served
 	consumers     *subscriptionadmin.Server // set before requests are served
 
 	stopBackground context.CancelFunc
@@ -233,10 +233,13 @@ func (n *Node) openGate(o *options) {
 	n.initAuthn(o)
 	n.timerControl = &timers.Controller{Meta: group, Router: n.engine.router, Others: n.engine.callOthers, TestClock: n.config.Timers.TestClock, Clock: o.clock}
 	n.timerControl.ServePeers(&n.engine.mux)
+	n.policies = retention.NewPolicies(group)
 	n.gate = gateway.New(gateway.Options{
-		Histories:  requireImportFeature(group),
-		Forms:      n.engine.schemas,
-		Keep:       n.retentionOf,
+		Histories: requireImportFeature(group),
+		Forms:     n.engine.schemas,
+		Keep: func(ctx context.Context, t *gateway.Topic, all bool) *gestav1.TopicKeep {
+			return n.retention.Describe(ctx, t, all)
+		},
 		Authorizer: n.access, Authenticator: n.authn,
 		Log: n.engine.router, Topics: topicStore{group}, Cursors: cursorStore{group}, Reserved: group.Reserved, ClusterReady: n.clusterReady, Limits: &n.config.Limits, Clock: o.clock, Listener: n.metrics.gatewayListener(), Tracer: n.push.Tracer(), Checks: o.checks,
 		Identity: gateway.Identity{
@@ -247,7 +250,7 @@ func (n *Node) openGate(o *options) {
 			Logger: n.log.With("part", "entities"), Listener: n.entityListener(), IDs: newCommandIDPrefix(),
 			Placement: n.engine.host, Nodes: n.engine.entityPeers(), Others: n.engine.otherReplicas,
 			EveryState: func() bool { return n.engine.host.FeatureLevel() >= meta.FeatureResources },
-			Kept:       n.compactionOf,
+			Kept:       n.policies.Compaction,
 			Migrations: func() entity.Migrations { return n.engine.schemas.Reading() },
 
 			EnableActions: func(ctx context.Context, kinds []string) error {

@@ -18,6 +18,7 @@ import (
 	"github.com/gesta-db/gesta/internal/gateway"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/retention/holders"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/server/rpc"
 	"github.com/gesta-db/gesta/internal/shard"
@@ -44,7 +45,7 @@ type options struct {
 	// sinks holds the sink connectors for subscriptions.
 	sinks       map[string]subscription.Factory
 	sinkUsage   func() SinkUsage
-	sinkResidue SinkResidue
+	sinkResidue holders.SinkResidue
 	// sources holds the source connectors.
 	sources map[string]source.Factory
 	// backedWriter and backedReader write to and read from the Kafka topics behind Kafka-backed topics.

@@ -39,8 +39,12 @@ func (n *Node) serveResources(sinks map[string]subscription.Factory) {
 			from, left := registry.Await(ctx, change, log.Shards(), func(shard uint32) (registry.Loader, error) { return log.Shard(shard) })
 			return from.String(), left
 		},
-		Taken:        func(ctx context.Context) { n.consumers.Taken(ctx) },
-		Removes:      n.forecastRetention,
+		Taken: func(ctx context.Context) { n.consumers.Taken(ctx) },
+		Removes: func(ctx context.Context, topic string, k *resource.Keep) (r declaration.Removal, err error) {
+			r.Least = n.config.Limits.IDWindow
+			r.Events, r.Bytes, r.Silent, err = n.retention.Forecast(ctx, topic, k)
+			return r, err
+		},
 		Writes:       n.engine.host.Writes,
 		Serves:       func(kind string) string { service, _ := n.engine.host.Service(kind); return service },
 		RemoveSource: func(ctx context.Context, name string) error { return n.sourceServer.Remove(ctx, name) },

@@ -7,6 +7,7 @@ import (
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/filter"
+	"github.com/gesta-db/gesta/internal/retention/holders"
 	"github.com/gesta-db/gesta/internal/router"
 	"github.com/gesta-db/gesta/internal/shard"
 	"github.com/gesta-db/gesta/internal/subscription"
@@ -49,6 +50,11 @@ type SinkUsage struct {
 // WithSinkUsage sets the function that supplies the sink resource metrics.
 func WithSinkUsage(taken func() SinkUsage) Option { return func(o *options) { o.sinkUsage = taken } }
 
+// WithSinkResidue sets the function that supplies the files that erasure receipts list.
+func WithSinkResidue(residue holders.SinkResidue) Option {
+	return func(o *options) { o.sinkResidue = residue }
+}
+
 // startSubscriptions registers the subscription API, and runs the subscriptions on the shards that this node leads.
 func (n *Node) startSubscriptions(o *options) {
 	language := sync.OnceValue(filter.New)
@@ -66,7 +72,7 @@ func (n *Node) startSubscriptions(o *options) {
 	n.metrics.subscriptionMetrics(n.subscriptions.Summaries)
 	n.metrics.sinkUsageMetrics(o.sinkUsage)
 	server := subscriptionadmin.NewServer(n.subscriptions, n.engine.host.Meta(), n.engine.callOthers)
-	n.consumers, n.sinkResidue = server, o.sinkResidue
+	n.consumers = server
 	n.verifier = n.newVerifier(o)
 	gestav1.RegisterSubscriptionsServer(n.gate.Admin(), subscriptionsAPI{server, n.verifier})
 	server.ServePeers(&n.engine.mux)

@@ -5,6 +5,7 @@
 // Start with [Retention.Lead] in retention.go and the job list in jobs.go. plan.go decides which events have expired,
 // and trim.go and expire.go delete them. compaction.go deletes superseded events, and erasureservice.go, erase.go and
 // erasejob.go implement erasure, and eraseactions.go extends it to an entity's timers and actions.
+// policies.go reads the policies from the cluster's metadata, and topics.go has the operations on whole topics.
 //
 // # Terms
 //
@@ -44,5 +45,5 @@
 // # Out of scope
 //
 // Package shard hides events and rewrites files. Applying policies and authorizing requests are handled by other
-// packages.
+// packages. Package holders finds the subscriptions, derived topics and backups that need or have copies of events.
 package retention

@@ -1,4 +1,4 @@
-package node
+package holders
 
 import (
 	"context"
@@ -16,20 +16,17 @@ import (
 // whether the subscription with an ID exists.
 type SinkResidue func(ctx context.Context, exists func(subscription string) bool) map[string]string
 
-// WithSinkResidue sets the function that supplies the files that erasure receipts list.
-func WithSinkResidue(residue SinkResidue) Option { return func(o *options) { o.sinkResidue = residue } }
-
-// sinkFiles returns the sinks' files on this node that may contain erased data.
-func (n *Node) sinkFiles(ctx context.Context) (all []retention.Holder) {
-	if n.sinkResidue == nil {
+// SinkFiles returns the sinks' files on this node that may contain erased data.
+func (f *Finder) SinkFiles(ctx context.Context) (all []retention.Holder) {
+	if f.o.SinkResidue == nil {
 		return nil
 	}
-	declared, _, _ := n.engine.host.Meta().Declared(resource.KindSubscription)
-	files := n.sinkResidue(ctx, func(id string) bool {
+	declared, _, _ := f.meta.Declared(resource.KindSubscription)
+	files := f.o.SinkResidue(ctx, func(id string) bool {
 		return slices.ContainsFunc(declared, func(r resource.Resource) bool { return r.ID == id })
 	})
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		all = append(all, retention.Holder{Kind: retention.HolderFile, Name: name, Reason: "on node " + n.ID() + ": " + files[name]})
+		all = append(all, retention.Holder{Kind: retention.HolderFile, Name: name, Reason: "on node " + f.o.Host.Identity().Node + ": " + files[name]})
 	}
 	return all
 }

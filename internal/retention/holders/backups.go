@@ -1,4 +1,4 @@
-package node
+package holders
 
 import (
 	"context"
@@ -13,26 +13,26 @@ import (
 // repositoryTimeout limits how long an erasure receipt waits for the repositories of the backups.
 const repositoryTimeout = 5 * time.Second
 
-// backupCopies returns what each backup can restore, for erasure receipts.
-func (n *Node) backupCopies(ctx context.Context) (all []retention.Backup) {
+// BackupCopies returns what each backup can restore, for erasure receipts.
+func (f *Finder) BackupCopies(ctx context.Context) (all []retention.Backup) {
 	ctx, cancel := context.WithTimeout(ctx, repositoryTimeout)
 	defer cancel()
-	declared, _, _ := n.engine.host.Meta().Declared(resource.KindBackup)
+	declared, _, _ := f.meta.Declared(resource.KindBackup)
 	for i := range declared {
 		b := retention.Backup{Name: declared[i].Name}
-		b.Lifetime, b.Timelines, b.Err = n.timelinesOf(ctx, &declared[i])
+		b.Lifetime, b.Timelines, b.Err = f.timelinesOf(ctx, &declared[i])
 		all = append(all, b)
 	}
 	return all
 }
 
 // timelinesOf reads the timelines of a backup, and returns how long the current one keeps erased data.
-func (n *Node) timelinesOf(ctx context.Context, r *resource.Resource) (lifetime time.Duration, all []retention.Timeline, err error) {
+func (f *Finder) timelinesOf(ctx context.Context, r *resource.Resource) (lifetime time.Duration, all []retention.Timeline, err error) {
 	spec, err := r.Backup()
 	if err != nil {
 		return 0, nil, err
 	}
-	list, err := n.backups.ListTimelines(ctx, &gestav1.ListTimelinesRequest{Name: r.Name})
+	list, err := f.o.Backups.ListTimelines(ctx, &gestav1.ListTimelinesRequest{Name: r.Name})
 	for _, m := range list.GetTimelines() {
 		t := retention.Timeline{ID: m.GetId(), Current: m.GetCurrent(), Points: map[string]time.Time{}}
 		for _, p := range m.GetRanges() {

@@ -1,0 +1,152 @@
+package holders
+
+import (
+	"context"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/resource"
+	"github.com/gesta-db/gesta/internal/retention"
+	"github.com/gesta-db/gesta/internal/source"
+	"github.com/gesta-db/gesta/internal/source/derived"
+	"github.com/gesta-db/gesta/internal/subscription/runner"
+)
+
+// CarryCursor appends a source's or subscription's checkpoint to the log again, so that it survives retention.
+func CarryCursor(ctx context.Context, log retention.Log, key string) error {
+	if strings.HasSuffix(key, source.CursorSuffix) {
+		return source.RewriteCheckpoint(ctx, log, key)
+	}
+	return runner.Carry(ctx, log, key)
+}
+
+// sourceHold is how long retention waits for a derived topic to read an event.
+const sourceHold = 7 * 24 * time.Hour
+
+// PendingReaders returns the subscriptions and derived topics that may still need a shard's events up to offset upTo.
+func (f *Finder) PendingReaders(ctx context.Context, shard uint32, log retention.Log, upTo uint64) (all []retention.Waiting, err error) {
+	backlogs, err := f.o.Subscriptions.Backlogs(ctx, shard, log, upTo)
+	if err != nil {
+		return nil, err
+	}
+	for _, b := range backlogs {
+		r := retention.Waiting{Kind: resource.KindSubscription, Name: b.Subscription, Hold: b.Hold, Actions: b.Actions, Reads: b.Reads, Since: b.Since, Position: b.Position}
+		for at, h := range b.Held {
+			r.Held = append(r.Held, retention.Held{Offset: h.Offset, Recorded: h.Recorded, Topic: at.Topic, Key: at.Key, Alone: at.Alone != 0})
+		}
+		all = append(all, r)
+	}
+	declared, _, _ := f.meta.Declared(resource.KindSource)
+	for i := range declared {
+		s, err := declared[i].Source()
+		if err != nil || s.Events == nil {
+			continue
+		}
+		scopes, err := f.derivedScopes(ctx, &declared[i], s, shard)
+		if err != nil {
+			return nil, err
+		}
+		for _, scope := range scopes {
+			if scope.offset < upTo {
+				all = append(all, retention.Waiting{Kind: resource.KindSource, Name: declared[i].Name, Hold: sourceHold, Since: declared[i].Version().Time, Reads: scope.reads, Position: scope.offset})
+			}
+		}
+	}
+	return all, nil
+}
+
+// ErasureReaders returns the subscriptions and derived topics that may have read erased events. The list is incomplete
+// if some subscriptions cannot be queried.
+func (f *Finder) ErasureReaders(ctx context.Context, shards []uint32) (all []retention.Reader) {
+	list, err := f.o.Consumers.ListSubscriptions(ctx, &gestav1.ListSubscriptionsRequest{})
+	if err != nil {
+		f.o.Logger.Warn("cannot list subscriptions; the erasure receipt is incomplete", "error", err)
+	}
+	restarts := f.o.Consumers.RestartTimes(ctx) // after the list, so that it includes any restart that moved a listed lane
+	for _, l := range list.GetLanes() {
+		r, ok := f.meta.Resource(resource.KindSubscription, l.GetSubscription())
+		if !ok {
+			continue
+		}
+		spec, err := r.Subscription()
+		if err != nil {
+			continue
+		}
+		all = append(all, retention.Reader{
+			Kind: retention.HolderSubscription, Name: r.Name, Shard: l.GetShard(), Offset: l.GetOffset(), Reads: spec.Reads, Remains: residualData(r.Name, spec),
+			Restarted: restarts[r.Name][l.GetShard()], Remedy: skippedDeletionRemedy(r.Name, spec),
+			Holds: func(topic, key string) bool {
+				return slices.ContainsFunc(l.GetHeld(), func(h *gestav1.HeldStream) bool { return !h.GetAlone() && h.GetTopic() == topic && h.GetKey() == key })
+			},
+		})
+	}
+	subscriptions, _, _ := f.meta.Declared(resource.KindSubscription)
+	for i := range subscriptions {
+		all = append(all, formerSinks(&subscriptions[i], shards)...)
+	}
+	declared, _, _ := f.meta.Declared(resource.KindSource)
+	for i := range declared {
+		s, err := declared[i].Source()
+		if err != nil || s.Events == nil {
+			continue
+		}
+		for _, shard := range shards {
+			// Progress is irrelevant if the erasure does not propagate.
+			scopes := []derivedScope{{reads: s.Events.Reads, offset: math.MaxUint64}}
+			if !isRekeyed(s) {
+				if scopes, err = f.derivedScopes(ctx, &declared[i], s, shard); err != nil {
+					scopes = []derivedScope{{reads: s.Events.Reads}}
+				}
+			}
+			for _, scope := range scopes {
+				all = append(all, retention.Reader{
+					Kind: retention.HolderSource, Name: declared[i].Name, Shard: shard, Offset: scope.offset, Reads: scope.reads, Remains: derivedResidualData(s),
+				})
+			}
+		}
+	}
+	return all
+}
+
+// derivedScope is the offset up to which a derived topic has read some of its input topics in a shard.
+type derivedScope struct {
+	reads  func(topic string) bool
+	offset uint64
+}
+
+// derivedScopes returns, for each scope of a derived topic, how far all its workers have read a shard. The offsets are
+// 0 if a worker's checkpoint cannot be read.
+func (f *Finder) derivedScopes(ctx context.Context, r *resource.Resource, s *resource.Source, shard uint32) ([]derivedScope, error) {
+	in := f.meta.ShardsOf(s.Single())
+	if r.Shard != 0 {
+		in = []uint32{r.Shard}
+	}
+	scopes := make([]derivedScope, max(len(r.Scopes), 1))
+	for i := range scopes {
+		scopes[i] = derivedScope{offset: math.MaxUint64, reads: func(topic string) bool {
+			return s.Events.Reads(topic) && (len(r.Scopes) <= 1 || resource.ScopeOf(r.Scopes, topic) == i)
+		}}
+	}
+	for _, number := range in {
+		log, err := f.o.Router.Shard(number)
+		if err != nil {
+			return nil, err
+		}
+		at, err := source.CursorOf(ctx, log, r.ID)
+		if err != nil {
+			f.o.Logger.Debug("cannot read the checkpoint of a derived topic; retention waits for it", "source", r.Name, "shard", number, "error", err)
+			return []derivedScope{{reads: s.Events.Reads}}, nil
+		}
+		offsets, err := derived.ReadUpTo(at, r, shard)
+		if err != nil {
+			return nil, err
+		}
+		for i, offset := range offsets {
+			scopes[i].offset = min(scopes[i].offset, offset)
+		}
+	}
+	return scopes, nil
+}
