@@ -1,8 +1,8 @@
 // Package node assembles, runs and shuts down one Gesta server. It is the composition root: it loads the configuration,
 // locks the data directory, opens the meta group and the shards, puts the gateway in front of them and the protocol
 // servers in front of the gateway, and turns the other packages' listener callbacks into metrics. It links no
-// connectors to external systems; the program supplies those as options. Validating, storing and encoding events is
-// left to other packages.
+// connectors to external systems; the program supplies those as options. It contains no feature logic: a feature's file
+// here only calls its constructors, adapts their interfaces and registers its metrics.
 //
 // Start reading at [Start] and Node.open in node.go. Settings are defined in config.go and fields.go, and listeners in
 // listeners.go.

@@ -24,17 +24,15 @@ func newCommandIDPrefix() string { return strings.ToLower(rand.Text()[:13]) }
 func (n *Node) newGRPCServer() Server {
 	p := n.parts
 	n.grpc = grpcserver.New(grpcserver.Options{
-		Gateway: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, Plain: p.Plain, TraceEvery: uint64(n.config.TraceEvery), Attach: n.attach,
+		Gateway: p.Starting, Limits: p.Limits, Memory: p.Memory, TLS: p.TLS, Plain: p.Plain, TraceEvery: uint64(n.config.TraceEvery),
+		Attach: func(caller gateway.Caller, frames *grpcserver.Frames) error {
+			return remote.Serve(frames, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
+				return n.gate.Attach(ctx, caller, hello, h)
+			})
+		},
 		Consume: func(c *grpcserver.Consumer) error { return n.consumers.ServeConsumer(c) },
 	})
 	return n.grpc
-}
-
-// attach attaches a remote handler's frame stream to the gateway and serves it.
-func (n *Node) attach(caller gateway.Caller, frames *grpcserver.Frames) error {
-	return remote.Serve(frames, func(ctx context.Context, hello *gestav1.Hello, h entity.Handler) (*entity.Attached, *gestav1.Welcome, error) {
-		return n.gate.Attach(ctx, caller, hello, h)
-	})
 }
 
 // Attach attaches an in-process handler. It returns the same errors as the gateway's Attach.

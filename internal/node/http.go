@@ -42,8 +42,12 @@ func (h HTTPConfig) settings() httpserver.Settings {
 
 func (n *Node) newHTTPServer() Server {
 	return httpserver.New(httpserver.Options{
-		Gateway: n.starting, Metrics: n.metrics.handler(), TLS: n.parts.WebTLS, Plain: n.parts.Plain, Logger: n.log, Version: n.versionInfo,
+		Gateway: n.starting, Metrics: n.metrics.handler(), TLS: n.parts.WebTLS, Plain: n.parts.Plain, Logger: n.log,
 		Settings: n.config.Web.settings(), Memory: n.parts.Memory, CheckHost: n.parts.CheckHost, Console: n.console,
+		Version: func() httpserver.Version {
+			i := n.dataDir.Identity()
+			return httpserver.Version{Version: n.version, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH, Node: i.NodeID, Cluster: i.ClusterID}
+		},
 	})
 }
 
@@ -74,13 +78,6 @@ func (n *Node) newHostCheck(o *options) func(*http.Request) error {
 			return nil
 		}
 		return policy.Check(r)
-	}
-}
-
-func (n *Node) versionInfo() httpserver.Version {
-	i := n.dataDir.Identity()
-	return httpserver.Version{
-		Version: n.version, Go: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH, Node: i.NodeID, Cluster: i.ClusterID,
 	}
 }
 

@@ -1,9 +1,11 @@
 package node
 
 import (
+	"log/slog"
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/cluster"
 )
 
@@ -32,8 +34,8 @@ func (c *Config) checkBootstrap(f *cluster.Forming) error {
 }
 
 // warnIfPermissive logs a warning if initial_access requests enforced mode but the existing cluster is permissive.
-func (n *Node) warnIfPermissive() {
-	if p := n.authorizer.Policy(); n.config.StartsEnforced() && !p.Closed && !p.Unknown {
-		n.log.Warn("access control is disabled: initial_access applies only to a new cluster; run gesta access enable to enforce it")
+func (c *Config) warnIfPermissive(log *slog.Logger, p *authz.Policy) {
+	if c.StartsEnforced() && !p.Closed && !p.Unknown {
+		log.Warn("access control is disabled: initial_access applies only to a new cluster; run gesta access enable to enforce it")
 	}
 }

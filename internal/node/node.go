@@ -170,8 +170,8 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 	n.startBackups(o)
 	n.startSources()
 	n.startSubscriptions(o) // after sources, which subscriptions wait for
-	n.startTimers(o)
-	n.startRetention(o, n.serveActions(o).CountPending)
+	actions := n.startTimers(o)
+	n.startRetention(o, actions.CountPending)
 	n.startSchemas()
 	repeated, err := n.dataDir.RepeatErasures(ctx, n.erasures.Repeat)
 	if repeated > 0 {
@@ -181,7 +181,7 @@ func (n *Node) open(ctx context.Context, o *options) (err error) {
 		return err
 	}
 	n.authn.AwaitKnown(ctx, meta.LeaderTimeout)
-	n.warnIfPermissive()
+	c.warnIfPermissive(n.log, n.authorizer.Policy())
 	n.listeners.open(n.gate)
 	n.starting.gate.Store(n.gate)
 	n.startBackground()
@@ -325,7 +325,11 @@ func (n *Node) fail(err error) {
 func (n *Node) startBackground() {
 	ctx, stop := context.WithCancel(context.Background())
 	n.stopBackground = stop
-	n.publishReadiness()
+	publishReadiness := func() {
+		ready, _ := n.gate.Ready()
+		n.listeners.setReady(ready)
+	}
+	publishReadiness()
 	n.serving.Go(func() {
 		n.subscriptions.Follow(ctx, func() map[uint32]runner.Log { return remotelog.Shards(n.engine.router, n.engine.schemas.Data) })
 	})
@@ -347,16 +351,11 @@ func (n *Node) startBackground() {
 			case at := <-tick.C:
 				n.load.record(sample{at, n.metrics.appendCount.Load(), time.Duration(n.metrics.appendNanos.Load()), cpuTime()})
 				n.disk.poll()
-				n.publishReadiness()
+				publishReadiness()
 				n.certificates.logExpiryWarnings(n.log)
 			}
 		}
 	})
-}
-
-func (n *Node) publishReadiness() {
-	ready, _ := n.gate.Ready()
-	n.listeners.setReady(ready)
 }
 
 // Addr returns the address of the gRPC listener, with the actual port if port 0 was configured.

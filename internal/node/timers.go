@@ -7,6 +7,9 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/api/handling"
+	"github.com/gesta-db/gesta/internal/action/actionadmin"
 	"github.com/gesta-db/gesta/internal/action/timers"
 	"github.com/gesta-db/gesta/internal/router"
 )
@@ -39,8 +42,8 @@ func (c *Config) checkTimers() error {
 	return nil
 }
 
-// startTimers starts firing the timers of the shards that this node leads.
-func (n *Node) startTimers(o *options) {
+// startTimers fires the timers of the shards that this node leads, and registers the admin API for timers and actions.
+func (n *Node) startTimers(o *options) *actionadmin.Server {
 	group := n.engine.host.Meta()
 	lateness := n.metrics.timerLateness()
 	n.timers = timers.New(timers.Options{
@@ -55,6 +58,12 @@ func (n *Node) startTimers(o *options) {
 			n.timers.Lead(ctx, lead.Shard, timers.Log{Replica: replica, Submit: lead.Submit})
 		}
 	})
+	server := actionadmin.NewServer(actionadmin.Options{
+		Router: n.engine.router, Meta: n.engine.host.Meta(), Gateway: n.gate, Outbox: n.outbox, Subscriptions: n.consumers,
+		Limits: &n.config.Limits, Now: o.clock.Now, TimerNow: n.timerControl.Now, Advance: n.timerControl.Advance,
+	})
+	gestav1.RegisterActionsServer(n.gate.Admin(), server)
+	return server
 }
 
 func (m *metrics) timerLateness() prometheus.Histogram {
@@ -74,4 +83,14 @@ func (m *metrics) timerGauges(workers *timers.Workers, control func() (timers.Co
 		}
 		return 0
 	})
+}
+
+// actionMetrics registers the counter of action outcomes, and returns the function that increments it.
+func (m *metrics) actionMetrics() func(kind, outcome string) {
+	outcomes := m.counterVec("gesta_actions_total",
+		"Commands between entities whose outcome this node has recorded, by the target's kind and the outcome: accepted, rejected, gone or abandoned.", "kind", "outcome")
+	for _, outcome := range []string{handling.OutcomeAccepted, handling.OutcomeRejected, handling.OutcomeGone, handling.OutcomeAbandoned} {
+		outcomes.WithLabelValues(otherKinds, outcome)
+	}
+	return func(kind, outcome string) { outcomes.WithLabelValues(m.entity.kinds.served(kind).name, outcome).Inc() }
 }
