@@ -103,6 +103,9 @@ var plan = map[string]rule{
 	"internal/router":  {layer: layerEngine, imports: []string{"internal/event"}},
 	"internal/inspect": {layer: layerEngine, imports: []string{"internal/shard", "internal/cluster/meta", "internal/replica", "internal/seglog", "internal/index", "internal/event"}},
 
+	// datadir locks the data directory, stores the node's identity, and performs forced recoveries.
+	"internal/datadir": {layer: layerEngine, imports: []string{"internal/cluster", "internal/cluster/meta", "internal/shard", "internal/event"}},
+
 	// The gateway declares small interfaces that the engine implements. The router is the only engine package that it
 	// imports.
 	"internal/gateway": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/router", "internal/server/admin", "internal/entity", "internal/event", "internal/filter", "internal/schema"}},
@@ -123,6 +126,8 @@ var plan = map[string]rule{
 	"internal/schema/registry": {layer: layerServices, imports: []string{"internal/event", "internal/filter", "internal/resource", "internal/schema", "internal/schema/framing"}},
 
 	// These packages authenticate callers and serve the token and access-control API.
+	// authenticates the other nodes
+	"internal/auth/peerauth": {layer: layerServices, imports: []string{"internal/cluster"}},
 	// authenticates tokens from external issuers
 	"internal/auth/oidc":  {layer: layerServices, imports: []string{"internal/auth/authz", "internal/filter", "internal/resource"}},
 	"internal/auth/authn": {layer: layerServices, imports: []string{"internal/auth/authz", "internal/server/admin", "internal/event", "internal/resource"}},
@@ -139,10 +144,12 @@ var plan = map[string]rule{
 	"internal/subscription/subscriptionadmin": {layer: layerServices, imports: []string{"internal/subscription", "internal/subscription/lane", "internal/subscription/consumer", "internal/subscription/runner", "internal/action", "internal/resource", "internal/event"}},
 	// test fixtures
 	"internal/subscription/subscriptiontest": {layer: layerServices, imports: []string{"internal/subscription", "internal/resource", "internal/event"}},
+	// remotelog is the log of the subscriptions that do not run on the leader.
+	"internal/subscription/remotelog": {layer: layerServices, imports: []string{"internal/subscription/runner", "internal/router", "internal/event"}},
 	// inbox records the outcomes of commands that are delivered to entities.
-	"internal/action/inbox": {layer: layerServices, imports: []string{"internal/event"}},
+	"internal/action/inbox": {layer: layerServices, imports: []string{"internal/event", "internal/cluster/meta", "internal/router"}},
 	// timers fires the timers of entities.
-	"internal/action/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event"}},
+	"internal/action/timers": {layer: layerServices, imports: []string{"internal/action", "internal/event", "internal/cluster/meta", "internal/router"}},
 	// actionadmin serves the admin API for timers and actions.
 	"internal/action/actionadmin": {layer: layerServices, imports: []string{"internal/action", "internal/server/admin", "internal/auth/authz", "internal/event", "internal/gateway", "internal/cluster/meta",
 		"internal/action/outbox", "internal/resource", "internal/router", "internal/subscription", "internal/subscription/subscriptionadmin", "internal/action/timers"}},
@@ -154,6 +161,8 @@ var plan = map[string]rule{
 
 	// source ingests data from external systems. Connectors build on it and have no access to the log.
 	"internal/source": {layer: layerServices, imports: []string{"internal/resource", "internal/event"}},
+	// placement maps the topics of sources to shards.
+	"internal/source/placement": {layer: layerServices, imports: []string{"internal/cluster/meta"}},
 	// backed handles appends to Kafka-backed topics. A source reads the events back into the log.
 	"internal/source/backed": {layer: layerServices, imports: []string{"internal/source", "internal/event", "internal/resource"}},
 	// The built-in source that derives topics from other topics. The node registers it.
@@ -165,8 +174,14 @@ var plan = map[string]rule{
 	// backup ships logs and metadata to a repository. It reads a shard's log through a small interface.
 	"internal/backup": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/backup/objects", "internal/cluster/meta", "internal/seglog", "internal/event", "internal/resource"}},
 
+	// restore builds a data directory from a backup with the engine's offline functions.
+	"internal/backup/restore": {layer: layerServices, imports: []string{"internal/backup/repository", "internal/datadir", "internal/inspect",
+		"internal/cluster/meta", "internal/shard", "internal/replica", "internal/seglog", "internal/index", "internal/event", "internal/resource"}},
+
 	// retention deletes expired events. It operates on the segments of the leader's replica.
-	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/action/timers", "internal/shard", "internal/index", "internal/event", "internal/resource"}},
+	"internal/retention": {layer: layerServices, imports: []string{"internal/action", "internal/action/timers", "internal/datadir", "internal/shard", "internal/index", "internal/event", "internal/resource", "internal/cluster/meta", "internal/entity", "internal/router"}},
+	// holders finds the features that need, or have copies of, the events to delete.
+	"internal/retention/holders": {layer: layerServices, imports: []string{"internal/retention", "internal/backup", "internal/backup/repository", "internal/cluster", "internal/cluster/meta", "internal/event", "internal/filter", "internal/resource", "internal/router", "internal/source", "internal/source/derived", "internal/subscription/runner", "internal/subscription/subscriptionadmin"}},
 
 	"test/servers": {layer: layerFoundation, imports: []string{"internal/base/ports"}}, // third-party servers for tests
 	"test/testkit": {layer: layerFoundation, imports: []string{"internal/base/ports"}},
@@ -250,29 +265,27 @@ var plan = map[string]rule{
 	// The node constructs, starts and stops all components, so it imports from every lower layer.
 	"internal/node": {layer: layerTop, imports: []string{"internal/auth/authz", "internal/auth/oidc", "internal/auth/authn", "internal/entity", "internal/entity/handler/local", "internal/entity/handler/remote", "internal/entity/handler/webhook", "internal/server/rpc", "internal/server/grpc", "internal/server/http", "internal/cluster/transport", "internal/cluster", "internal/cluster/clusteradmin", "internal/server/otlp", "internal/cluster/discovery", "internal/gateway", "internal/router", "internal/subscription", "internal/subscription/runner", "internal/subscription/subscriptionadmin", "internal/subscription/commands", "internal/source", "internal/source/derived", "internal/source/backed", "internal/retention", "internal/resource", "internal/filter", "internal/shard", "internal/cluster/meta",
 		"internal/action", "internal/action/actionadmin", "internal/apply", "internal/action/inbox", "internal/action/outbox", "internal/action/timers", "internal/mirror/verify", "internal/schema/registry", "internal/inspect", "internal/replica", "internal/seglog", "internal/index", "internal/event",
-		"internal/backup", "internal/backup/repository", "internal/backup/objects"}},
-	// restore builds a data directory from a backup, so it needs the node's layout and the engine's offline functions.
-	"internal/backup/restore": {layer: layerTop, imports: []string{"internal/backup/repository", "internal/node", "internal/inspect", "internal/retention",
-		"internal/cluster/meta", "internal/shard", "internal/replica", "internal/seglog", "internal/index", "internal/event", "internal/resource"}},
+		"internal/backup", "internal/backup/repository", "internal/backup/objects",
+		"internal/datadir", "internal/auth/peerauth", "internal/retention/holders", "internal/source/placement", "internal/subscription/remotelog"}},
 	"internal/cli/bench":   {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/demo":    {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/tabular": {layer: layerTop},
 	// localcluster runs the binary and uses only its public interfaces.
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/display":      {layer: layerTop},
-	"internal/cli/command":      {layer: layerTop, imports: []string{"client", "internal/cli/display", "internal/node"}},
+	"internal/cli/command":      {layer: layerTop, imports: []string{"client", "internal/cli/display", "internal/node", "internal/auth/authn"}},
 	"internal/cli/accesscmd":    {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/resource"}},
 	"internal/cli/backupcmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/backup/objects", "internal/backup/objects/s3",
-		"internal/backup/repository", "internal/backup/restore", "internal/inspect", "internal/node", "internal/resource", "internal/base/redact"}},
+		"internal/backup/repository", "internal/backup/restore", "internal/inspect", "internal/node", "internal/datadir", "internal/resource", "internal/base/redact"}},
 	"internal/cli/benchcmd":    {layer: layerTop, imports: []string{".", "internal/cli/command", "internal/cli/display", "internal/cli/bench", "internal/cli/localcluster"}},
 	"internal/cli/clustercmd":  {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/action"}},
-	"internal/cli/compatcmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/resource"}},
+	"internal/cli/compatcmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/servecmd", "internal/compat/...", "internal/node", "internal/auth/authn", "internal/resource"}},
 	"internal/cli/entitycmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "client/conformance", "internal/entity/handler/webhook"}},
 	"internal/cli/eventcmd":    {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/importcmd", "internal/resource"}},
 	"internal/cli/importcmd":   {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/tabular", "internal/resource", "internal/schema"}},
 	"internal/cli/resourcecmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/auth/authz", "internal/resource", "internal/schema", "internal/schema/registry"}},
 	"internal/cli/servecmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/cli/backupcmd", "internal/cli/clustercmd",
-		"internal/cli/importcmd", "internal/cli/demo", "internal/cli/localcluster", "internal/node", "internal/server/console", "internal/resource", "internal/base/redact",
+		"internal/cli/importcmd", "internal/cli/demo", "internal/cli/localcluster", "internal/node", "internal/auth/authn", "internal/server/console", "internal/resource", "internal/base/redact",
 		"internal/source", "internal/source/backed", "internal/source/backed/writer", "internal/source/kafka", "internal/source/mysql", "internal/source/postgres",
 		"internal/subscription", "internal/subscription/sink/http", "internal/subscription/sink/kafka", "internal/subscription/sink/mysql",
 		"internal/subscription/sink/postgres", "internal/subscription/sink/sqlite", "internal/compat/...",
@@ -357,7 +370,7 @@ var restrictedImports = map[string][]string{
 	"github.com/prometheus":         {"internal/node", "internal/server/otlp", "internal/server/http", "internal/compat/goethe"},
 	"go.opentelemetry.io":           {"internal/server/otlp"},
 	"github.com/alecthomas/kong":    {"internal/cli", "internal/cli/eventcmd", "internal/cli/servecmd"},
-	"go.yaml.in/yaml/v3":            {"internal/node", "internal/cli/resourcecmd", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
+	"go.yaml.in/yaml/v3":            {"internal/node", "internal/datadir", "internal/cli/resourcecmd", "internal/resource", "internal/server/http", "internal/base/text/yamltext", "internal/compat/..."},
 	"net/http":                      {"client", "internal/entity/handler/webhook", "internal/server/http", "internal/base/tlsmux", "internal/cluster/discovery/kubernetes", "internal/node", "internal/cli/bench", "internal/cli/demo", "internal/subscription/sink/http", "internal/auth/oidc", "internal/connector/kafka", "internal/connector/kafka/confluent/...", "internal/backup/objects/s3", "test/servers", "bench/profile", "internal/compat/...", "test/apps/shop"},
 	// net/http/pprof would expose profiles and heap dumps on the default mux of programs that embed a node.
 	"net/http/pprof":                  {},
@@ -391,6 +404,8 @@ var upwardTestImports = map[string][]string{
 	"internal/cluster/meta":  {"internal/gateway/gatewaytest"},
 	"client":                 {"internal/base/errs", "internal/base/limits"},
 	"internal/source/backed": {"internal/connector/kafka", "internal/connector/kafka/kafkatest"},
+
+	"internal/backup/restore": {"internal/node", "client"}, // starts nodes in the restored directories
 
 	"internal/entity/handler/webhook": {"client/conformance"}, // runs the handler scripts over HTTP
 

@@ -12,6 +12,7 @@ import (
 	"github.com/gesta-db/gesta/api/eventwire"
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/source"
@@ -75,7 +76,7 @@ func (x *recoveryFixture) restore(dir string, downtime time.Duration) {
 	x.config.Data = x.t.TempDir()
 	x.check(os.CopyFS(x.config.Data, os.DirFS(dir)))
 	x.check(os.RemoveAll(x.config.Data + "/admin.token")) // the copy has lost its file mode
-	_, err := node.Recover(vfs.OS(), x.config.Data, node.Recovery{})
+	_, err := datadir.Recover(vfs.OS(), x.config.Data, datadir.Recovery{})
 	x.check(err)
 	x.start()
 }

@@ -8,8 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials/insecure"
 	"google.golang.org/grpc/status"
@@ -19,6 +17,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cluster"
 	"github.com/gesta-db/gesta/internal/cluster/meta"
+	"github.com/gesta-db/gesta/internal/datadir"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/test/testkit"
 )
 
@@ -31,8 +31,8 @@ func TestLostInitialMemberIsReplaced(t *testing.T) {
 		founders = append(founders, cluster.Founder{Replica: uint64(i + 1), Node: name, Peer: c.conf[name].Cluster.PeerListen})
 	}
 	for _, f := range founders[:2] {
-		i := node.Identity{Format: node.FormatVersion, NodeID: f.Node, Incarnation: f.Replica, ClusterID: "c1", Founders: founders}
-		if err := node.WriteIdentity(vfs.OS(), c.conf[f.Node].Data, i); err != nil {
+		i := datadir.Identity{Format: datadir.FormatVersion, NodeID: f.Node, Incarnation: f.Replica, ClusterID: "c1", Founders: founders}
+		if err := datadir.WriteIdentity(vfs.OS(), c.conf[f.Node].Data, i); err != nil {
 			t.Fatal(err)
 		}
 	}

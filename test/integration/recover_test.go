@@ -6,14 +6,14 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/api/position"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/event"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/replica"
 )
 
@@ -30,7 +30,7 @@ func TestRecoveryFromALostMajority(t *testing.T) {
 	c.drop("n1")
 	c.drop("n2")
 
-	if _, err := node.Recover(vfs.OS(), c.conf["n3"].Data, node.Recovery{}); err != nil {
+	if _, err := datadir.Recover(vfs.OS(), c.conf["n3"].Data, datadir.Recovery{}); err != nil {
 		t.Fatal(err)
 	}
 	c.start("n3")
@@ -92,7 +92,7 @@ func TestRecoveryWithReachableNodes(t *testing.T) {
 	c.heads("a", 3)
 	c.drop("n3")
 	data := c.conf["n3"].Data
-	if _, err := node.Recover(vfs.OS(), data, node.Recovery{}); errs.CodeOf(err) != errs.Conflict {
+	if _, err := datadir.Recover(vfs.OS(), data, datadir.Recovery{}); errs.CodeOf(err) != errs.Conflict {
 		t.Fatalf("recovered while other nodes are reachable: %v", err)
 	}
 	c.start("n3") // the failed recovery changed nothing
@@ -101,7 +101,7 @@ func TestRecoveryWithReachableNodes(t *testing.T) {
 		c.drop(name)
 	}
 
-	if _, err := node.Recover(vfs.OS(), data, node.Recovery{}); err != nil {
+	if _, err := datadir.Recover(vfs.OS(), data, datadir.Recovery{}); err != nil {
 		t.Fatal(err)
 	}
 	c.start("n1", "n2")
@@ -109,7 +109,7 @@ func TestRecoveryWithReachableNodes(t *testing.T) {
 		t.Fatalf("started after a recovery while other nodes are reachable: %v", err)
 	}
 
-	if _, err := node.Recover(vfs.OS(), data, node.Recovery{AllowReachableNodes: true}); err != nil {
+	if _, err := datadir.Recover(vfs.OS(), data, datadir.Recovery{AllowReachableNodes: true}); err != nil {
 		t.Fatal(err)
 	}
 	c.start("n3")
@@ -147,7 +147,7 @@ func TestRecoveredGrows(t *testing.T) {
 	for _, name := range []string{"n1", "n2", "n3"} {
 		c.drop(name)
 	}
-	if _, err := node.Recover(vfs.OS(), c.conf["n3"].Data, node.Recovery{}); err != nil {
+	if _, err := datadir.Recover(vfs.OS(), c.conf["n3"].Data, datadir.Recovery{}); err != nil {
 		t.Fatal(err)
 	}
 	c.start("n3")
@@ -182,10 +182,10 @@ func TestRecoveredWithoutAShard(t *testing.T) {
 	for _, name := range names {
 		c.drop(name)
 	}
-	if _, err := node.Recover(vfs.OS(), c.conf[left].Data, node.Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "no replica of shard 1") {
+	if _, err := datadir.Recover(vfs.OS(), c.conf[left].Data, datadir.Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "no replica of shard 1") {
 		t.Fatalf("recovered a directory that lacks a shard: %v", err)
 	}
-	if _, err := node.Recover(vfs.OS(), c.conf[left].Data, node.Recovery{AllowMissingShards: true}); err != nil {
+	if _, err := datadir.Recover(vfs.OS(), c.conf[left].Data, datadir.Recovery{AllowMissingShards: true}); err != nil {
 		t.Fatal(err)
 	}
 	c.start(left)

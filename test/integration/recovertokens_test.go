@@ -4,12 +4,11 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/server/admin"
 )
 
@@ -26,15 +25,15 @@ func TestRecoveryRequiresTokenPolicy(t *testing.T) {
 		t.Fatal(err)
 	}
 	closeNode(t, n)
-	if _, err := node.Recover(vfs.OS(), c.Data, node.Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "billing") {
+	if _, err := datadir.Recover(vfs.OS(), c.Data, datadir.Recovery{}); errs.CodeOf(err) != errs.Conflict || !strings.Contains(err.Error(), "billing") {
 		t.Fatalf("recovery without a token policy: %v", err)
 	}
-	for _, message := range []node.Tokens{node.KeepTokens, node.DropTokens} {
-		if _, err := node.Recover(vfs.OS(), c.Data, node.Recovery{Tokens: message}); err != nil {
+	for _, message := range []datadir.Tokens{datadir.KeepTokens, datadir.DropTokens} {
+		if _, err := datadir.Recover(vfs.OS(), c.Data, datadir.Recovery{Tokens: message}); err != nil {
 			t.Fatal(err)
 		}
 		n = start(t, c)
-		if s := n.Internals().Host.Meta().Access(); !s.Closed || (len(s.Tokens) == 1) != (message == node.KeepTokens) {
+		if s := n.Internals().Host.Meta().Access(); !s.Closed || (len(s.Tokens) == 1) != (message == datadir.KeepTokens) {
 			t.Errorf("%v: %+v", message, s)
 		}
 		if err := n.Internals().Authorizer.Allow(nil, authz.Read, []byte("orders")); errs.CodeOf(err) != errs.Unauthenticated {

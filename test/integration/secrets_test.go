@@ -13,14 +13,14 @@ import (
 	"sync"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	"google.golang.org/grpc/metadata"
 	"google.golang.org/protobuf/encoding/prototext"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
+	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/auth/authz"
 	"github.com/gesta-db/gesta/internal/gateway"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/server/admin"
 	"github.com/gesta-db/gesta/test/testkit"
 )
@@ -137,7 +137,7 @@ func fetch(t *testing.T, address, header string, out *output) {
 func collectDataDir(t *testing.T, dir string, out *output) {
 	t.Helper()
 	err := filepath.WalkDir(dir, func(name string, d fs.DirEntry, err error) error {
-		if err != nil || d.IsDir() || d.Name() == node.TokenName {
+		if err != nil || d.IsDir() || d.Name() == authn.TokenName {
 			return err
 		}
 		text, err := os.ReadFile(name)

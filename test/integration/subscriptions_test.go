@@ -9,13 +9,13 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/gesta-db/gesta/internal/node"
-
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
 	gestav1 "github.com/gesta-db/gesta/api/gesta/v1"
 	"github.com/gesta-db/gesta/internal/base/vfs"
+	"github.com/gesta-db/gesta/internal/datadir"
+	"github.com/gesta-db/gesta/internal/node"
 	"github.com/gesta-db/gesta/internal/resource"
 	"github.com/gesta-db/gesta/internal/subscription"
 	"github.com/gesta-db/gesta/test/testkit"
@@ -149,7 +149,7 @@ func TestCopiesDeliverNothing(t *testing.T) {
 	}
 	testkit.Eventually(t, "delivery continues", func() bool { return table.has(2) })
 	closeNode(t, n)
-	if _, err := node.Recover(vfs.OS(), c.Data, node.Recovery{}); err != nil {
+	if _, err := datadir.Recover(vfs.OS(), c.Data, datadir.Recovery{}); err != nil {
 		t.Fatal(err)
 	}
 	n = start(t, c, table.sinks())

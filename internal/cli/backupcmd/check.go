@@ -7,8 +7,8 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
+	"github.com/gesta-db/gesta/internal/datadir"
 	"github.com/gesta-db/gesta/internal/inspect"
-	"github.com/gesta-db/gesta/internal/node"
 )
 
 // CheckCmd is "gesta check".
@@ -27,7 +27,7 @@ it at the next start.`
 
 // Run executes the command.
 func (c *CheckCmd) Run(a *command.App) error {
-	unknown := node.CheckIdentity(vfs.OS(), c.Dir)
+	unknown := datadir.CheckIdentity(vfs.OS(), c.Dir)
 	if errs.CodeOf(unknown) == errs.Unsupported {
 		return unknown // a newer format is not corruption
 	}

@@ -5,7 +5,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
-	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/datadir"
 )
 
 // RecoverCmd is "gesta recover".
@@ -49,18 +49,18 @@ func (c *RecoverCmd) Run(a *command.App) error {
 	if !c.Accept {
 		return errs.New(errs.Invalid, "forced recovery can lose acknowledged events; read gesta recover --help, then pass --accept-loss-of-acknowledged-events").With("field", "accept-loss-of-acknowledged-events")
 	}
-	tokens := node.AskTokens
+	tokens := datadir.AskTokens
 	switch {
 	case c.Keep:
-		tokens = node.KeepTokens
+		tokens = datadir.KeepTokens
 	case c.Drop:
-		tokens = node.DropTokens
+		tokens = datadir.DropTokens
 	}
-	shards, err := node.Recover(vfs.OS(), c.Dir, node.Recovery{AllowReachableNodes: c.AllowReachableNodes, AllowMissingShards: c.AllowMissingShards, Tokens: tokens})
+	shards, err := datadir.Recover(vfs.OS(), c.Dir, datadir.Recovery{AllowReachableNodes: c.AllowReachableNodes, AllowMissingShards: c.AllowMissingShards, Tokens: tokens})
 	if err != nil {
 		return err
 	}
 	a.Note("prepared %s with %s; start the node to complete the recovery", c.Dir, display.Count(uint64(len(shards)), "shard"))
-	a.Note("%s", node.RecoveryNotice)
+	a.Note("%s", datadir.RecoveryNotice)
 	return nil
 }

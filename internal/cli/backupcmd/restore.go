@@ -12,7 +12,7 @@ import (
 	"github.com/gesta-db/gesta/internal/base/vfs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
-	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/datadir"
 )
 
 type backupRestoreCmd struct {
@@ -59,14 +59,14 @@ Examples:
 // request converts the flags.
 func (c *backupRestoreCmd) request() (q restore.Request, err error) {
 	q = restore.Request{
-		Timeline: c.Timeline, FS: vfs.OS(), Dir: c.Data, Recovery: node.Recovery{AllowReachableNodes: c.AllowReachableNodes},
+		Timeline: c.Timeline, FS: vfs.OS(), Dir: c.Data, Recovery: datadir.Recovery{AllowReachableNodes: c.AllowReachableNodes},
 		AcceptShardLag: c.AcceptShardLag, EraseBlockedStreams: c.EraseBlockedStreams, KeepBlockedEvents: c.KeepBlockedEvents,
 	}
 	switch {
 	case c.KeepTokens:
-		q.Recovery.Tokens = node.KeepTokens
+		q.Recovery.Tokens = datadir.KeepTokens
 	case c.DropTokens:
-		q.Recovery.Tokens = node.DropTokens
+		q.Recovery.Tokens = datadir.DropTokens
 	}
 	if c.SkipErasuresAfter != "" {
 		if q.SkipErasuresAfter, err = time.Parse(time.RFC3339Nano, c.SkipErasuresAfter); err != nil {
@@ -121,7 +121,7 @@ func (c *backupRestoreCmd) run(a *command.App, plan *restore.Plan) error {
 	}
 	a.Note("restored %s to %s; %s", display.Count(uint64(len(plan.Shards)), "shard"), restoreTime(plan.Time), display.SecondsText(elapsed))
 	a.Note("start the node with \"gesta serve --data %s\"", usertext.ShellWord(c.Data))
-	a.Note("%s", node.RecoveryNotice)
+	a.Note("%s", datadir.RecoveryNotice)
 	return nil
 }
 

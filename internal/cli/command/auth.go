@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/gesta-db/gesta/client"
+	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/node"
 )
@@ -73,7 +74,7 @@ func useTokenFile(o *client.Options, file string) error {
 
 // CheckTokenFileName rejects a token that was given in place of a file name, which a file error would reveal.
 func CheckTokenFileName(file string) error {
-	if _, err := os.Stat(file); err == nil || !node.LooksLikeToken(file) {
+	if _, err := os.Stat(file); err == nil || !authn.LooksLikeToken(file) {
 		return nil
 	}
 	return errs.New(errs.NotFound, "the token file does not exist, and its name looks like a token; give a file name, or set GESTA_TOKEN to the token").
@@ -97,7 +98,7 @@ func (a *App) adminToken() string {
 		if dir == "" {
 			continue
 		}
-		file := filepath.Join(dir, node.TokenName)
+		file := filepath.Join(dir, authn.TokenName)
 		text, err := os.ReadFile(file)
 		if err == nil {
 			return strings.TrimSpace(string(text))

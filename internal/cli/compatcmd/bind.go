@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/node"
 )
 
 // ModeBinding selects the address on which a compatibility mode listens.
@@ -34,7 +34,7 @@ func (b *ModeBinding) Rebind(addrs ...*string) error {
 // LogPlaintext logs the addresses on which a mode serves data without TLS. It warns if other hosts can reach one.
 func LogPlaintext(log *slog.Logger, product string, addrs ...string) {
 	addrs = slices.DeleteFunc(addrs, func(addr string) bool { return addr == "" })
-	if slices.ContainsFunc(addrs, func(addr string) bool { return !node.IsLoopback(addr) }) {
+	if slices.ContainsFunc(addrs, func(addr string) bool { return !authn.IsLoopback(addr) }) {
 		log.Warn("serving "+product+" clients without TLS; anyone who can reach the port can read and write their data; restrict it with --bind or a firewall", "addrs", addrs)
 		return
 	}

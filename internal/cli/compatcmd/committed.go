@@ -3,6 +3,7 @@ package compatcmd
 import (
 	"os"
 
+	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/servecmd"
@@ -67,11 +68,11 @@ func (c *committedCmd) runNode(a *command.App, s *committed.Settings) error {
 	if len(s.Ignored) > 0 {
 		log.Warn("these Committed environment variables have no effect", "variables", s.Ignored)
 	}
-	if s.CertFile == "" && s.Token != "" && !node.IsLoopback(s.Addr) {
+	if s.CertFile == "" && s.Token != "" && !authn.IsLoopback(s.Addr) {
 		log.Warn("serving Committed clients without TLS; anyone who can observe the traffic can read the token and the data", "addr", s.Addr)
 	} else if s.CertFile == "" {
 		LogPlaintext(log, "Committed", s.Addr)
-	} else if s.Token == "" && s.ClientCAFile == "" && !node.IsLoopback(s.Addr) {
+	} else if s.Token == "" && s.ClientCAFile == "" && !authn.IsLoopback(s.Addr) {
 		log.Warn("serving Committed clients without authentication; set COMMITTED_API_TOKEN, or restrict the port with --bind or a firewall", "addr", s.Addr)
 	}
 	c.DerivedSecrets = server.Secret

@@ -5,6 +5,7 @@ import (
 	"net"
 	"path/filepath"
 
+	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/base/text/usertext"
 	"github.com/gesta-db/gesta/internal/cli/command"
 	"github.com/gesta-db/gesta/internal/cli/display"
@@ -32,7 +33,7 @@ func BannerText(called string, config *node.Config, grpc, http string) string {
 		scheme, flags = "https", flags+" --tls-ca "+usertext.ShellWord(config.TLSCert)
 	}
 	if config.StartsEnforced() {
-		flags += " --token-file " + usertext.ShellWord(filepath.Join(config.Data, node.TokenName))
+		flags += " --token-file " + usertext.ShellWord(filepath.Join(config.Data, authn.TokenName))
 	}
 	web := scheme + "://" + dialableAddr(http)
 	return fmt.Sprintf(`Gesta is listening on %s (gRPC) and %s. Data directory: %s
