@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/gesta-db/gesta/internal/base/errs"
+	"github.com/gesta-db/gesta/internal/base/text/userinput"
 )
 
 // fromFile loads a configuration file with the given contents.
@@ -159,7 +160,7 @@ func TestMisspelledVariablesAreRejected(t *testing.T) {
 // A wrong path does not cause a huge file to be read into memory.
 func TestConfigFileSizeLimit(t *testing.T) {
 	const endless = "/dev/zero"
-	if !pathExists(endless) {
+	if !userinput.PathExists(endless) {
 		t.Skip("requires /dev/zero")
 	}
 	cert, key := certificate(t)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/gesta-db/gesta/internal/base/errs"
 	"github.com/gesta-db/gesta/internal/base/text/suggest"
+	"github.com/gesta-db/gesta/internal/base/text/userinput"
 )
 
 // Sources lists the sources of settings in increasing order of precedence: defaults, file, environment, flags.
@@ -73,7 +74,7 @@ func (c *Config) readEnv(environ []string) error {
 			c.unknownEnv += " " + name
 			continue
 		}
-		if strings.Contains(value, " # ") && !pathExists(value) {
+		if strings.Contains(value, " # ") && !userinput.PathExists(value) {
 			return errs.New(errs.Invalid, "environment variable %s: %q contains an inline comment, which would become part of the value; "+
 				"move the comment to its own line", name, value).With("field", f.stableName())
 		}

@@ -40,6 +40,7 @@ var foundation = map[string]rule{
 	"internal/base/lazy":             {layer: layerFoundation},
 	"internal/base/text/suggest":     {layer: layerFoundation},
 	"internal/base/text/usertext":    {layer: layerFoundation},
+	"internal/base/text/userinput":   {layer: layerFoundation, imports: []string{"internal/base/errs"}},
 	"internal/base/text/yamltext":    {layer: layerFoundation, imports: []string{"internal/base/text/usertext"}},
 	"internal/mirror/tabledef":       {layer: layerFoundation},                                          // describes captured tables, for sources and sinks
 	"internal/base/tlsmux":           {layer: layerFoundation},                                          // serves TLS and plaintext on one address
@@ -273,7 +274,7 @@ var plan = map[string]rule{
 	// localcluster runs the binary and uses only its public interfaces.
 	"internal/cli/localcluster": {layer: layerTop, imports: []string{"client"}},
 	"internal/cli/display":      {layer: layerTop},
-	"internal/cli/command":      {layer: layerTop, imports: []string{"client", "internal/cli/display", "internal/node", "internal/auth/authn"}},
+	"internal/cli/command":      {layer: layerTop, imports: []string{"client", "internal/cli/display", "internal/auth/authn"}},
 	"internal/cli/accesscmd":    {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/resource"}},
 	"internal/cli/backupcmd": {layer: layerTop, imports: []string{"client", "internal/cli/command", "internal/cli/display", "internal/backup/objects", "internal/backup/objects/s3",
 		"internal/backup/repository", "internal/backup/restore", "internal/inspect", "internal/node", "internal/datadir", "internal/resource", "internal/base/redact"}},

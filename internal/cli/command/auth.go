@@ -11,7 +11,7 @@ import (
 	"github.com/gesta-db/gesta/client"
 	"github.com/gesta-db/gesta/internal/auth/authn"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/base/text/userinput"
 )
 
 // setCredentials configures the client's token. It uses the first source that is present, without falling back: the
@@ -51,7 +51,7 @@ func useTokenFile(o *client.Options, file string) error {
 	if err := CheckTokenFileName(file); err != nil {
 		return err
 	}
-	path, err := node.PathOf(file)
+	path, err := userinput.PathOf(file)
 	if err != nil {
 		return errs.New(errs.Invalid, "%w", err)
 	}

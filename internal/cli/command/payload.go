@@ -10,7 +10,7 @@ import (
 
 	"github.com/gesta-db/gesta/api/jsondata"
 	"github.com/gesta-db/gesta/internal/base/errs"
-	"github.com/gesta-db/gesta/internal/node"
+	"github.com/gesta-db/gesta/internal/base/text/userinput"
 )
 
 // maxData limits how much is read from a file or standard input for one event. It is one byte more than the largest
@@ -97,7 +97,7 @@ func ReadFile(name string) ([]byte, error) {
 
 // OpenFile opens a file named on the command line. It expands a leading ~, which shells do not expand after @.
 func OpenFile(name string) (*os.File, error) {
-	path, err := node.PathOf(name)
+	path, err := userinput.PathOf(name)
 	if err != nil {
 		return nil, errs.New(errs.Invalid, "%w", err)
 	}
